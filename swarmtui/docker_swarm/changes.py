@@ -28,7 +28,7 @@ class Conflict(SwarmError):
 
 @attrs.frozen
 class Change:
-    """A change to the object at `path`, which was `seen` when it was planned. A value of None removes its field."""
+    """A change to the object at `path`. `seen` is the object as it was read. A None value removes its field."""
 
     path: str
     name: str

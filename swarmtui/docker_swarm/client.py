@@ -38,7 +38,7 @@ from swarmtui.util.screen_text import one_line
 
 API_VERSION_MIN = (1, 41)
 RESPONSE_LIMIT_S = 30.0  # longer than the 20 s after which Docker reports that it has no leader
-SLOW_RESPONSE_LIMIT_S = 60.0  # for a registry, and for the first connection, which may prompt
+SLOW_RESPONSE_LIMIT_S = 60.0  # for registry lookups, and the first connection, which may prompt
 REGISTRY_ROUTE = "/distribution/"
 RESPONSE_BYTES_MAX = 256 * 1024 * 1024
 REQUEST_CONNECTIONS_MAX = 4  # opened only for concurrent requests
@@ -83,7 +83,7 @@ class DockerSwarm:
         self._dialer = Dialer(context)
         self._verified_dials = 0
         self._network_names: dict[str, str] = {}  # Docker cannot rename a network
-        # Streams have their own pool, so that they never take the connection for which the user typed a password.
+        # Streams have their own pool, so that they never occupy the first connection, which may have needed a password.
         self._requests = httpcore.AsyncConnectionPool(
             network_backend=self._dialer, max_connections=REQUEST_CONNECTIONS_MAX
         )
@@ -93,7 +93,7 @@ class DockerSwarm:
 
     @property
     def cluster_id(self) -> str:
-        """The ID of the first swarm seen at this context. It is empty until that swarm has had a leader."""
+        """The ID of the first swarm seen at this context, or "" until that swarm has had a leader."""
         return self.cluster.id
 
     async def open(self, allow_no_leader: bool = False) -> None:
@@ -133,7 +133,7 @@ class DockerSwarm:
 
     @property
     def is_verified(self) -> bool:
-        """Whether no new connection was made since `verify`. A new one may lead to a different engine."""
+        """Whether `verify` has run since the last new connection, which might lead to a different engine."""
         return self._verified_dials == self._dialer.dials
 
     # -------------------------------------------------------------------------------------------------------- reading
@@ -152,7 +152,7 @@ class DockerSwarm:
         return builder.build(self.cluster).nodes
 
     async def network_names(self, targets: Collection[str]) -> Mapping[str, str]:
-        """Map each network ID or name to its name. One that Docker does not know maps to itself."""
+        """Map each network ID or name to its name. An unknown network maps to itself."""
         names = self._network_names
         if any(target not in names for target in targets):
             with suppress(Refused):
@@ -165,7 +165,7 @@ class DockerSwarm:
         return names
 
     async def snapshot(self, tasks: bool | Collection[str] = True) -> Snapshot:
-        """Read all nodes and services, with all tasks, none, or those of the given service IDs."""
+        """Read all nodes and services. `tasks` is True (all tasks), False (none) or a list of service IDs."""
         builder = SnapshotBuilder()
         await self.read_nodes(builder)
         await self.read_services(builder, with_counts=False)

@@ -25,7 +25,7 @@ _NOTATIONS = (
     re.compile(rf"\b(?:redis|valkey)-cli\b[^;&|]*? -a +{_VALUE}"),
     re.compile(rf"\bcurl\b[^;&|]*? (?:-u|--user) +[\"']?[^\s:]*:{_VALUE}"),
 )
-# Values that are not credentials: a path or a shell variable only locates one, and a boolean only enables one.
+# These values are not credentials: paths, shell variables and booleans.
 _REFERENCE = re.compile(r"/[a-z0-9_./-]*|\$\(.*|\$\{?[A-Z_][A-Z0-9_]*\}?|(?i:true|false|yes|no)|<hidden.*")
 _SEPARATOR = re.compile(r"[=:@]| -|^-")  # a quick test: every notation contains one of these
 _NEXT_OPTION = re.compile(r",(?=[\w.-]+=)")
@@ -57,7 +57,8 @@ def in_options(options: Mapping[str, Any]) -> Iterator[str]:
     for key, value in options.items():
         for option in _NEXT_OPTION.split(f"{key}={value}"):
             name, _, text = option.partition("=")
-            if name == key and not is_credential_option(name, "") and "=" in text:  # the first of the mount options
+            # Mount options, as in `o=password=…`.
+            if name == key and not is_credential_option(name, "") and "=" in text:
                 name, _, text = text.partition("=")
             yield from (text, *text.split(",")) if is_credential_option(name, "") else _values(text)
 

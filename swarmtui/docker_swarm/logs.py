@@ -191,7 +191,7 @@ async def follow_logs(
 class _Follower:
     def __init__(self, swarm: DockerSwarm, kind: Kind, id: str, report: Report) -> None:
         self._swarm, self._kind, self._id, self._report = swarm, kind, id, report
-        # By task and stream: the newest time and its lines.
+        # The newest timestamp and the lines that have it, by task and stream.
         self._newest: dict[tuple[str, int], tuple[float, set[str]]] = {}
         self._attempt = trio.CancelScope()
         self._last_gap: LogGap | None = None
@@ -219,7 +219,7 @@ class _Follower:
             pause_s = min(2 * pause_s, RETRY_MAX_S)
 
     async def supervise(self) -> None:
-        """Poll for what silences a stream without ending it: a dead node, a new leader or the service's removal."""
+        """Poll for failures that leave a stream open but silent: a dead node, a new leader or a removed service."""
         known_down: set[str] = set()
         known_leader = None
         while True:

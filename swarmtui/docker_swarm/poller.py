@@ -59,7 +59,7 @@ class PollTiming:
     all_tasks_factor: float = 20.0  # the pause after listing all tasks, as a multiple of the time it took
     overdue_s: float = 0.5  # a request is overdue after this plus twice its previous duration
     probe_s: float = 1.0
-    slow_s: float = 5.0  # after this, an overdue request makes the snapshot stale even if the probes succeed
+    slow_s: float = 5.0  # a request this slow marks the snapshot as stale, even if probes succeed
 
 
 class Poller:
@@ -160,7 +160,7 @@ class Poller:
         self._report(self._last)
 
     async def _follow_events(self) -> None:
-        """Poll early on each Docker event. The retry pause is unbounded: a server may ban repeated failed logins."""
+        """Poll early on each Docker event. Retries back off without limit, since a server may ban failed logins."""
         query = filters(type=["node", "service", "container"], event=["create", "update", "remove", "start", "die"])
         pause_s = self._timing.interval_s
         while True:
@@ -175,7 +175,7 @@ class Poller:
 
 
 async def _act_if_late(request: Awaitable[T], limit_s: float, action: Callable[[], Awaitable[None]]) -> T:
-    """Await the request, and run `action` concurrently if it is late. Cancelling it would close its connection."""
+    """Await the request, and run `action` if it is late. The request is not cancelled, to keep its connection."""
 
     async def wait_and_act() -> None:
         await trio.sleep(limit_s)

@@ -56,7 +56,7 @@ def read_cluster(cluster: Fields, context: str) -> Cluster:
 def read_node(node: Fields) -> Node:
     description, status = node["Description"], node["Status"]
     address = status.text("Addr")
-    if address == "0.0.0.0":  # as Docker reports a manager that is connected to itself
+    if address == "0.0.0.0":  # Docker reports this for a manager connected to itself
         address = node["ManagerStatus"].text("Addr").rpartition(":")[0] or address
     return Node(
         id=node.text("ID"),
@@ -128,8 +128,8 @@ def read_task(task: Fields, service: Service) -> Task:
     created_at = task.time("CreatedAt")
     status, desired = _task_status(task["Status"], created_at), _task_state(task.text("DesiredState"))
     if desired is TaskState.COMPLETE and not status.state.is_terminal:
-        desired = TaskState.RUNNING  # a job's task; in our model, any higher state means that it should stop
-    # Docker numbers the slots of a replicated job from 0, which for us means a global service.
+        desired = TaskState.RUNNING  # a job's task; for us, a higher desired state would mean "stop"
+    # Docker numbers a replicated job's slots from 0, but for us slot 0 means a global service.
     first_slot = int(isinstance(service.mode, ReplicatedJobMode))
     return Task(
         id=task.text("ID"),

@@ -23,7 +23,7 @@ import msgspec
 from swarmtui.docker_swarm import credentials
 
 TAG_DIGITS = 8
-SEARCHED_LENGTH_MIN = 6  # a shorter credential is hidden only beside its name, because it may be part of any word
+SEARCHED_LENGTH_MIN = 6  # shorter credentials could be part of any word, so they are not searched for
 TEMPLATES_CACHED_MAX = 2048
 COMMANDS = ("Command", "Args", "Test")
 OPTIONS = ("Options", "DriverOpts")
@@ -78,10 +78,9 @@ def credentials_in(value: Any) -> set[str]:
 
 
 def replaced_credentials(old: Any, new: Any) -> Iterator[str]:
-    """Yield the values in `old` at the places where `new` hides one. Both are a redacted text or command.
+    """Yield the credentials in `old` at the positions that are hidden in `new`. Both are redacted texts or commands.
 
-    A bare argument is known to be a credential only from its variable, and the file no longer has that variable's old
-    value.
+    This finds an old password in a bare argument, which nothing else identifies once its variable has changed.
     """
     before, after = _words(old), _words(new)
     for _, start, end, new_start, new_end in SequenceMatcher(None, before, after, autojunk=False).get_opcodes():
@@ -165,7 +164,7 @@ def _redact_label(key: str, value: Any, known: Collection[str]) -> Any:
 
 
 def _hide_credentials(text: str, known: Collection[str]) -> str:
-    """Hide the credentials that are recognisable by their notation, and those of `known` that are long enough."""
+    """Hide credentials that have a known notation, and any value in `known` that is long enough to search for."""
     values = [value for value in known if len(value) >= SEARCHED_LENGTH_MIN]
     spellings = {one: value for value in values for one in _spellings(value) if one in text}
     if spellings:
@@ -179,7 +178,7 @@ def _hide_credentials(text: str, known: Collection[str]) -> str:
 
 
 def _hide_variable(error: str, entry: str) -> str:
-    """Hide a variable in an error. Docker quotes an invalid one whole, then the template part that it cannot expand."""
+    """Hide a variable in a Docker error, which quotes both the whole variable and its invalid template."""
     name, _, value = entry.partition("=")
     if not value or f"{name}=" not in error:
         return error

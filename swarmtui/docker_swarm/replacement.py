@@ -25,7 +25,7 @@ class Replacement(enum.StrEnum):
 
 @attrs.frozen
 class CurrentTask:
-    """A task that an update considers, with the parts of the spec that it was created from, in their stored form."""
+    """A task that an update may replace, with the relevant parts of its spec in Docker's stored form."""
 
     template: Mapping[str, Any] = attrs.field(repr=False)
     endpoint: Mapping[str, Any] | None
@@ -33,7 +33,7 @@ class CurrentTask:
 
 
 def replacement_by(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -> Replacement:
-    """Predict which of the tasks the new `spec`, in its stored form, replaces."""
+    """Predict which tasks an update to `spec` replaces. `spec` must be in Docker's stored form."""
     if any(mode.endswith("Job") for mode in spec["Mode"]):
         return Replacement.JOB
     replaced = sum(_is_dirty(task, spec) for task in tasks)

@@ -23,7 +23,7 @@ _ITEM_KEYS: dict[str, Callable[[Any], str]] = {
     "Ports": lambda port: f"[{port.get('TargetPort')}/{port.get('Protocol')}]",
     "Ulimits": lambda limit: f"[{limit.get('Name')}]",
 }
-"""The lists whose items are compared one by one, and how an item is named."""
+"""The lists that are compared item by item, each with a way to name its items."""
 
 
 @attrs.frozen

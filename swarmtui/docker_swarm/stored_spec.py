@@ -38,7 +38,7 @@ DEFAULTS: dict[str, dict[str, Any]] = {
 }
 IMPLIED_VALUES = {("TaskTemplate", "Runtime"): "container", ("ContainerSpec", "Isolation"): "default"}
 LOWER_CASE = ("Mode", "Protocol", "PublishMode", "Type", "Propagation", "Condition", "Isolation")
-# A secret or config that is in use cannot be replaced, so its name identifies it. Docker never stores `Consistency`.
+# A secret or config in use cannot be replaced, so its name identifies it. Docker never stores `Consistency`.
 LEFT_OUT = ("SecretID", "ConfigID", "Consistency")
 FIRST_API_VERSIONS = {
     ("BindOptions", "CreateMountpoint"): (1, 42),
@@ -54,7 +54,7 @@ FIRST_API_VERSIONS = {
     ("Resources", "MemorySwappiness"): (1, 52),
     ("Resources", "SwapBytes"): (1, 52),
 }
-PARSES_ADDRESSES = (1, 52)  # the first API version whose engine stores a name server as an address, not as text
+PARSES_ADDRESSES = (1, 52)  # first API version that normalizes name server addresses
 
 
 class StoredForm:
@@ -72,7 +72,7 @@ class StoredForm:
         return self._object("TaskTemplate", spec)
 
     def dropped(self, value: Any, field: Field = ()) -> Iterator[Field]:
-        """Yield the fields of a posted spec that the engine is too old for."""
+        """Yield the fields of a posted spec that this engine version does not support."""
         if field[-2:] in self._unknown and value:
             yield field
         for item in value if isinstance(value, list) else ():

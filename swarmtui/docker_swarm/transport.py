@@ -36,7 +36,7 @@ def docker_invocation(context: str, *words: str) -> tuple[list[str], dict[str, s
     """Return the arguments and environment of a docker command that can only reach this context."""
     if not _CONTEXT_NAME.fullmatch(context):  # for an empty name, docker would use the current context
         raise Unreachable(f"invalid Docker context name {context!r}; see: docker context ls")
-    # These variables are the definition of the default context, as `docker context ls` shows.
+    # These variables define the default context, as `docker context ls` shows.
     kept = DEFAULT_CONTEXT_VARIABLES if context == DEFAULT_CONTEXT else ()
     return ["docker", "--context", context, *words], docker_environment(kept)
 
@@ -115,7 +115,7 @@ class _Connection(httpcore.AsyncNetworkStream):
             raise Unreachable(f"the Docker context {self._context} does not exist; see: docker context ls")
         if "Host key verification failed" in text:
             raise httpcore.ReadError("its ssh host key is unknown or has changed; connect with ssh to check it")
-        # Docker puts the message of ssh after a long one of its own.
+        # Docker appends the error from ssh to a long message of its own.
         if lines := text.rpartition("stderr=")[2].strip().splitlines():
             raise httpcore.ReadError(one_line(lines[-1]).removeprefix("failed to open the raw stream connection: "))
 
@@ -131,5 +131,5 @@ class _Connection(httpcore.AsyncNetworkStream):
         self._stderr.close()
 
     def get_extra_info(self, info: str) -> Any:
-        """Report readability, from which httpcore detects that the other side has closed an idle connection."""
+        """Report whether the stream is readable. httpcore uses this to detect a closed idle connection."""
         return self._stream.socket.is_readable() if info == "is_readable" else None

@@ -19,7 +19,7 @@ _SHELL_OPERATORS = frozenset(("&&", "||", "|", ";", "&", ">", ">>", "<", "2>", "
 _ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=")
 _QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*["]""", re.DOTALL)
 _TEMPLATE = re.compile(r'\{\{[\w -]*\.(?:Volume|Service|Task|Node)\b[\w ."/-]*\}\}')
-# Splitting must not touch the spaces and quotes inside a template, so they are swapped for lone surrogates meanwhile.
+# Spaces and quotes inside a template are temporarily replaced by lone surrogates, so that splitting skips them.
 _HIDE = str.maketrans(' "', "\ud800\ud801")
 _RESTORE = str.maketrans("\ud800\ud801", ' "')
 

@@ -38,7 +38,7 @@ def interpolate(text: str, environment: Mapping[str, str], missing: set[str], de
         return text
     if depth > NESTING_MAX:
         raise InvalidInterpolation(f"variables are nested more than {NESTING_MAX} deep")
-    # A variable with a stray `{` in its default ends at the first `}` that closes no other variable.
+    # If a default contains an unmatched `{`, the variable ends at the first `}` that closes no nested variable.
     closing = _closing_braces(text, _VARIABLE_BRACES) | _closing_braces(text, _ALL_BRACES)
     parts: list[str] = []
     position = expanded = 0

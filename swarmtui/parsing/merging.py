@@ -54,7 +54,7 @@ def without_overridden(base: Located, later: Located) -> Located:
 
 
 def without_tags(one: Located) -> Located:
-    """Drop all tags, and the values tagged `!reset`. Tags in `x-swarmtui` stay until it is merged into its service."""
+    """Drop all merge tags and the values tagged `!reset`. Tags under `x-swarmtui` stay for its later merge."""
     value = one.value
     if isinstance(value, dict):
         value = {
@@ -205,7 +205,7 @@ _RULES: Mapping[str, Rule] = {
     "services.*.gpus": _long_syntax_rule(_as_gpu_list),
     "services.*.logging": _merge_logging,
     f"services.*.{OWN_KEY}": lambda base, later, _: merged(base, later, SERVICE),
-    "*.*.labels": _merge_pairs,  # of networks, volumes, secrets, configs and nodes
+    "*.*.labels": _merge_pairs,  # labels of networks, volumes, secrets, configs and nodes
     "networks": _long_syntax_rule(partial(as_table, key="networks")),
     "networks.*.ipam.config": _merge_address_pools,
     "volumes.*": _exclusive_keys_rule("external", "driver_opts"),

@@ -14,7 +14,7 @@ def did_you_mean(word: str, names: Iterable[str], show: Callable[[str], str] = s
     import difflib  # only needed for errors
 
     names = list(names)
-    # Names with the same letters are tried first, because difflib ranks a swap below a missing letter.
+    # Try anagrams first, because difflib ranks two swapped letters below a missing letter.
     swapped = [name for name in names if sorted(name) == sorted(word)]
     closest = partial(difflib.get_close_matches, word, n=1, cutoff=cutoff)
     close = closest(swapped) or closest(names)

@@ -204,7 +204,7 @@ def as_text(value: Any) -> str:
 
 
 def as_integer(value: Any, low: int, high: int) -> int:
-    """Convert a value to an integer within the bounds. `3.0` is accepted, and so is a string, as left by `"${N}"`."""
+    """Convert a value to an integer within the bounds. Floats such as `3.0` and numeric strings are accepted."""
     number = value
     if (isinstance(value, str) and len(value) <= DIGITS_MAX and _INTEGER.fullmatch(value.strip())) or (
         isinstance(value, float) and value.is_integer()

@@ -9,7 +9,7 @@ from __future__ import annotations
 import codecs
 import re
 
-_BYTE_ORDER_MARKS = (  # UTF-32 comes first, because one of its marks begins with UTF-16's
+_BYTE_ORDER_MARKS = (  # UTF-32 comes first, because its little-endian mark starts like UTF-16's
     (codecs.BOM_UTF32_LE, "utf-32"),
     (codecs.BOM_UTF32_BE, "utf-32"),
     (codecs.BOM_UTF8, "utf-8-sig"),

@@ -99,7 +99,7 @@ def _syntax_error(why: str, text: str) -> InvalidClusterFile:
 
 
 def _mark_prefixed_integers(value: Any, quoted: Any) -> Any:
-    """Mark the integers that are strings in `quoted`, unless their digits are the same in decimal, as in `0x1`."""
+    """Mark integers written in another base, such as `0o755`. `quoted` is the same data with those as strings."""
     if isinstance(value, dict):
         return {key: _mark_prefixed_integers(item, quoted[key]) for key, item in value.items()}
     if isinstance(value, list):

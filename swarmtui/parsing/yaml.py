@@ -19,7 +19,7 @@ VALUES_MAX = 100_000  # after expanding aliases, which can grow exponentially
 
 _TAG = "tag:yaml.org,2002:"
 _AFTER_INDENTATION = re.compile(r"\S.*")
-_NUMBER_LIKE = re.compile(r"[-+.\d][-+.\w]*", re.ASCII)  # parsers disagree on some, such as 0X1F
+_NUMBER_LIKE = re.compile(r"[-+.\d][-+.\w]*", re.ASCII)  # YAML parsers disagree on some of these, such as 0X1F
 _MERGES = {"!reset": Merge.REMOVE, "!override": Merge.REPLACE}
 
 

@@ -71,20 +71,20 @@ class ClusterFile:
     agent_heartbeat_s: float
     node_timeout_s: float
     restart_delay_s: float
-    restart_delay_max_s: float = 0.0  # limit of the backoff for the default delay; 0 disables backoff
+    restart_delay_max_s: float = 0.0  # limit of the restart backoff; 0 disables it
     restart_delay_after_death_s: float
     task_history_limit: int
     task_ports: tuple[int, int]
     nodes: tuple[NodeDefinition, ...]
     services: Mapping[str, ServiceSpec]
     sources: tuple[ValueSource, ...] = ()  # sources of the secrets and configs
-    nodes_named: bool = True  # false if the nodes are only the default ones
+    nodes_named: bool = True  # false if the file sets no nodes and the defaults apply
     others: tuple[str, ...] = ()  # services that are defined but not selected, such as those of an inactive profile
     builds: Mapping[str, Build] = {}  # images to build, by service
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
     tables: Mapping[str, Any] = attrs.field(default={}, eq=False, repr=False)  # the normalized input
     notes: tuple[str, ...] = ()
-    compose_project: str = ""  # for this field and the next two, see `Manifest`
+    compose_project: str = ""  # `Manifest` documents this field and the next two
     uses_compose_volumes: bool = False
     base_directory: str = ".."
 
@@ -162,7 +162,7 @@ def parse_project(
 
 
 def _with_variable_value(source: ValueSource, root: Located) -> ValueSource:
-    """Read a source's variable from the environment of the file that declares it, which differs for includes."""
+    """Read a secret's or config's variable. An included file has its own environment, which is used here."""
     if not source.variable:
         return source
     known = root.lookup(f"{source.kind}s.{source.key}.environment").source.environment

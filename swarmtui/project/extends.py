@@ -16,14 +16,14 @@ CHAIN_TOO_LONG = f"forms a chain of more than {EXTENDS_MAX} services"
 
 @attrs.frozen
 class Scope:
-    """The services that a file can extend by name. `tagged` holds the file's own, with `!reset` and `!override`."""
+    """The services that a file can extend. `tagged` holds the file's own services, with their merge tags."""
 
     services: Mapping[str, Located]
     tagged: Mapping[str, Located]
 
 
 OpenScope = Callable[[Located, str], Scope]
-"""Loads the scope of the file named by a value, given the key for errors. Raises InvalidClusterFile."""
+"""Loads the scope of the file that `extends` names. The key is used in errors. Raises InvalidClusterFile."""
 
 
 def with_base(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[tuple[str, str], ...] = ()) -> Located:

@@ -271,7 +271,7 @@ def _include_entries(document: Located) -> list[Located]:
 
 
 def _is_same_definition(first: Located, second: Located) -> bool:
-    """Whether both come from one file included twice, in which case merging would duplicate lists such as hooks."""
+    """Whether both definitions come from one file included twice. Merging them would duplicate their lists."""
     return first.source.name == second.source.name and first.plain() == second.plain()
 
 

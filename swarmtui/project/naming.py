@@ -26,12 +26,12 @@ _MAY_HAVE_NAME = re.compile(r"\bname\W*:")
 @attrs.frozen
 class Naming:
     override: str = ""  # a cluster name that overrides the one in the files
-    compose_project: str = ""  # see `Manifest`
+    compose_project: str = ""  # the Compose project name; "" without a Compose file
     notes: tuple[str, ...] = ()
 
     @property
     def variables(self) -> dict[str, str]:
-        """The variables that the name adds for interpolation."""
+        """The variables that make the project's name available for interpolation."""
         return {NAME_VARIABLE: self.compose_project} if self.compose_project else {}
 
 
@@ -56,7 +56,7 @@ def name_project(
         return Naming(wanted if overrides else "", project)
     if wanted in ("", existing.name, existing.compose_project):
         return Naming(wanted and existing.name, existing.compose_project)
-    # swarmtui 0.5.0 ignored the variable, so its clusters must still start with it.
+    # swarmtui 0.5.0 ignored COMPOSE_PROJECT_NAME, so its clusters must still start when it is set.
     if option or (asked and existing.compose_project):
         problem = f"{source} is {asked}, but this directory's cluster is named {existing.name}"
         raise ValueError(f"{problem}; a second project needs its own directory")
@@ -70,7 +70,7 @@ def compose_name(text: str) -> str:
 
 
 def _valid_name(written: str, directory: str) -> str:
-    """Return a valid cluster name. Compose accepts any `name`, and uses the directory's if nothing is left of it."""
+    """Convert a Compose `name` to a valid cluster name, falling back to the directory's name."""
     try:
         return check_name(written, "name")
     except ValueError:

@@ -17,8 +17,8 @@ from swarmtui.raft.timers import ElectionTimer
 class Candidate:
     """A candidate or, if `pre` is set, a pre-candidate that has not yet incremented its term.
 
-    `votes` holds the replies by voter id; a granted vote is final. `rivals` started an early pre-vote at the same time,
-    and must all grant this one before it succeeds.
+    `votes` holds the replies by voter id; a granted vote is final. `rivals` are the nodes that started an early
+    pre-vote at the same time. This pre-vote succeeds only if they all grant it.
     """
 
     leader = ""

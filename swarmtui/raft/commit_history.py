@@ -19,9 +19,9 @@ class CommitHistory:
         self._commits.append((after, index, tuple([id for id, last in held.items() if last >= index])))
 
     def commit_of(self, index: int) -> tuple[int, tuple[str, ...]]:
-        """Return the index whose replicas were counted to commit entry `index`, and the members that had it.
+        """Return the commitIndex that first covered entry `index`, and the members that had reached it.
 
-        Return (0, ()) if another leader committed it or the record has been dropped.
+        Return (0, ()) if another leader committed the entry or the record has been dropped.
         """
         position = bisect_left(self._commits, index, key=itemgetter(1))
         if position == len(self._commits):

@@ -86,7 +86,7 @@ class RaftCore(RaftState):
 
     @property
     def has_effects(self) -> bool:
-        """Whether effects are already queued. Even if none are, `drain` may produce messages or a write."""
+        """Whether effects are already queued. `drain` may still produce messages or a write if this is false."""
         return bool(self._effects)
 
     def status(self, now: float) -> Status:

@@ -212,7 +212,7 @@ _OPERAND_TEXTS = {
     "target": "to {}",
     "who": "({})",
 }
-"""How an operand of `Narrate` reads in its text. Others are shown as name and value: `to n2`."""
+"""Text templates for the operands of `Narrate`. Other operands are shown as name and value: `to n2`."""
 
 
 @attrs.define

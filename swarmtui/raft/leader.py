@@ -92,7 +92,7 @@ class Leader:
                 self._plan_notice()
 
     def quorum_heard_at(self) -> float:
-        """Return the latest time since which a quorum has replied. The leader itself always counts as current."""
+        """Return the time of the last contact with a quorum. The leader counts as always in contact with itself."""
         heard: dict[str, float] = {self.core.node_id: self.core.now}
         for peer, progress in self.progress.items():
             heard_at = progress.heard_at
@@ -115,7 +115,7 @@ class Leader:
         return False
 
     def _report_contact(self, heard_at: float) -> None:
-        """Report lost or regained contact with a majority, ahead of any step-down, and schedule the next check."""
+        """Report when contact with a majority is lost or regained, and schedule the next check."""
         core, options = self.core, self.core.options
         is_unheard = core.now >= heard_at + options.silence_s
         if is_unheard and not self.is_unheard:

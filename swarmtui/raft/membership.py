@@ -51,8 +51,8 @@ class CatchUp:
 class LeaderMembership:
     """The leader's state for membership changes.
 
-    `due_at` is the commitIndex at which both the current configuration and an entry from this term are committed, which
-    allows the next change. It is `NEVER` once reached.
+    The next change is allowed once commitIndex reaches `due_at`: both the current configuration and an entry from this
+    term are then committed. After that, `due_at` is `NEVER`.
     """
 
     def __init__(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import attrs
 
-SILENCE_LEAST_S = 0.5  # a busy machine may reply this late
+SILENCE_LEAST_S = 0.5  # lower bound of `silence_s`, since a busy machine may reply this late
 CANDIDACY_PATIENCE_MAX_S = 0.1
 
 

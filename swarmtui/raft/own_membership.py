@@ -17,8 +17,8 @@ FOLLOWING = (Role.FOLLOWER, Role.LEARNER)
 def may_campaign(core: RaftState, asked_by_leader: bool) -> bool:
     """Return whether this node may start an election.
 
-    Voters may. So may a former voter on its own timeout, while the change is uncommitted: if it alone has that entry,
-    it may be the only node that can win (dissertation 4.2.2).
+    Any voter may. A former voter may campaign on its own timeout while its removal is uncommitted: if it alone has that
+    entry, it may be the only node that can win (dissertation 4.2.2).
     """
     if core.own_membership.expelled:
         return False

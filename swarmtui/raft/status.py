@@ -60,9 +60,9 @@ class Status:
     snapshot: int
     configuration: Configuration
     heard: tuple[str, ...]
-    holds_quorum: bool  # is the leader, and `heard` is a quorum
+    holds_quorum: bool  # whether this node leads and `heard` is a quorum
     timer_left_s: float | None
     timer_total_s: float | None
-    leader_since: float | None  # monotonic
+    leader_since: float | None  # on the monotonic clock
     peers: Mapping[str, PeerStatus]
     expelled: str = ""  # why this node was removed, if it was

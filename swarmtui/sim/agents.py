@@ -213,7 +213,7 @@ class SimulatedAgent:
         self.unreported[process.task.id] = None
 
     def _varied_step(self, process: Process) -> TaskState | None:
-        """Return the next state if it is one that only varied runs produce, else None."""
+        """Return a next state that occurs only with `Parameters.varied`, or None."""
         state = process.status.state
         if self.scheduling.in_fault_phase and self.rng.random() < EARLY_END_SHARE:
             has_started = state >= TaskState.STARTING
@@ -258,7 +258,7 @@ class SimulatedAgent:
             self.unreported[process.task.id] = None
 
     def _handle_failure(self, process: Process, program: Program) -> None:
-        """Fail a task whose program crashed or turned unhealthy. An unhealthy one stays if nothing would replace it."""
+        """Fail a task whose program crashed, or that turned unhealthy and would be replaced."""
         restarts = process.task.spec.restart_policy.condition is not RestartCondition.NONE
         is_replaced = self.session is not None and restarts
         if program is Program.CRASHES or is_replaced:

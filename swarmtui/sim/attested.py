@@ -19,8 +19,8 @@ from swarmtui.raft.quorum import majority
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
-DELAYS_S = (0.0005, 0.0005, 0.02)  # mean one-way delays; the long one lets much happen between two replies
-TIMEOUT_SHARE = (0.02, 0.3)  # range of the timeout, as a share of the client's, leaving time for the fallback
+DELAYS_S = (0.0005, 0.0005, 0.02)  # mean one-way delays; the long one spreads the replies out
+TIMEOUT_SHARE = (0.02, 0.3)  # range of the timeout, as a share of the client's timeout
 
 
 @attrs.define(eq=False)

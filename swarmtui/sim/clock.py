@@ -9,7 +9,7 @@ OFFSET_MAX_S = 1000.0  # largest offset between two clocks
 
 
 class NodeClock:
-    """A node's clock. `time` is the node's reading, and "true" time is that of the simulation."""
+    """A node's clock. `time` is the node's local time, and "true" time is the simulation's time."""
 
     def __init__(self, true_now: Callable[[], float]) -> None:
         self._true_now = true_now
@@ -24,7 +24,7 @@ class NodeClock:
         self._floor = 0.0
 
     def remove_drift(self) -> None:
-        """Remove the drift, keeping the current reading."""
+        """Remove the drift without changing the current time."""
         self._offset, self._rate = self.time - self._true_now(), 1.0
 
     @property
@@ -46,5 +46,5 @@ class NodeClock:
         return (time - self._offset) / self._rate
 
     def seconds_until(self, time: float) -> float:
-        """Return the true seconds until this clock reads `time`, which are negative if it has passed."""
+        """Return the true seconds until this clock reaches `time`; negative if it already has."""
         return (time - self.time) / self._rate

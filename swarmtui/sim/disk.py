@@ -177,7 +177,7 @@ class SimulatedDisk:
             self.snapshots = {old: kept for old, kept in self.snapshots.items() if old == self.newest}
             self.snapshots[mark] = data
             self.newest = mark
-        else:  # a later leader sent an older snapshot than one that was received but not installed
+        else:  # a new leader sent a snapshot older than the one waiting to be installed
             self.snapshots[mark] = data
 
     def _read_chunk(self, read: ReadChunk) -> Input:

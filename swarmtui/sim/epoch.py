@@ -159,7 +159,7 @@ class NewEpoch:
 
     @staticmethod
     def _form_a_quorum(others: list[SimulatedNode], ids: set[str]) -> bool:
-        """Whether `ids` are a quorum of any configuration that one of `others` knows."""
+        """Whether `ids` form a quorum of any configuration known to a node in `others`."""
         for node in others:
             for known in node.disk.configurations():
                 if Quorum(ids_of(known.voters), ids_of(known.outgoing)).reached(ids):

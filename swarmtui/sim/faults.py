@@ -85,7 +85,7 @@ class Faults:
         self._any_node().requests.read(_ignore)
 
     def _read_if_active(self, node: SimulatedNode) -> None:
-        """Start a read, unless the fault phase has ended: its messages would fail the check for a quiet cluster."""
+        """Start a read during the fault phase only; later, its messages would fail `Healing.check_stable`."""
         if self.is_active:
             node.requests.read(_ignore)
 

@@ -37,7 +37,7 @@ NOTED_AT_LAST_SHARE = 0.5  # chance that a progress note is written just before 
 NOTED_SHARE = 0.2  # chance that a progress note is written after a batch
 CUT_START_SHARE = 0.2  # chance that the power fails while a start is being recorded
 START_STEPS = 20
-EPOCH_STEPS = 60  # the power fails after at most this many file operations of starting an epoch
+EPOCH_STEPS = 60  # most file operations before the power fails during a new epoch
 STEPS_OF_A_WRITE = 2
 GIVEN_UP_SHARE = 0.3  # chance that the process exits instead of retrying a refused operation
 PIECE_BYTES = 100  # size of the chunks in which a snapshot is saved
@@ -74,7 +74,7 @@ class StoredDisk(SimulatedDisk):
         RaftStorage.create(PATH, node_id, first, file_ops=self.files, segment_bytes=segment_bytes)
         self.storage = self._open()
         self.counts_starts = counts_starts
-        self.seen = self.started = Seen(member=node_id)  # the progress that is certain to be on record
+        self.seen = self.started = Seen(member=node_id)  # the node's progress that is known to be durable
         self.copy: tuple[Seen, int, simulated.SimulatedDisk] | None = None
         self.is_older = False
 
@@ -181,10 +181,9 @@ class StoredDisk(SimulatedDisk):
         return found
 
     def _sync_model_from_storage(self, marks: list[SnapshotMark]) -> None:
-        """Update the model from the real storage where the model cannot predict it.
+        """Copy the compaction point and the surviving snapshot chunks from the real storage into the model.
 
-        That is how much of the log was compacted and which snapshot chunks survived. A torn chunk is caught later by
-        the snapshot's checksum.
+        The model cannot predict either. A torn chunk is caught later by the snapshot's checksum.
         """
         restored = self.storage.restored
         if restored.entries:

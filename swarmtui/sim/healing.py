@@ -98,7 +98,7 @@ class Healing:
         current = core.members.current
         lost = [member.id for member in current.members if self.cluster.nodes[member.id].lost]
         coming = {promotion.id for promotion in current.promotions}
-        lost.sort(key=lambda id: id not in coming)  # pending promotions first: they would never finish
+        lost.sort(key=lambda id: id not in coming)  # lost learners first, or their promotions would never finish
         if not lost or core.members.index > core.log.commit or current.is_joint:
             return bool(lost)
         leaving: tuple[Change, ...] = (Remove(lost[0]),)
@@ -136,8 +136,8 @@ class Healing:
         """Check that the cluster is stable: it keeps its leader and sends little but heartbeats.
 
         The check begins after pending requests, leadership transfers and replayed messages have had time to finish. A
-        removed voter that can reach a member must know by then that it was removed. One that knows only other removed
-        nodes requests their votes forever, which no member notices.
+        removed voter that can reach a member must know by then that it was removed. Removed nodes may keep requesting
+        each other's votes, which does not affect the members.
         """
         cluster, options = self.cluster, self.cluster.parameters.options
         seconds = STEADY_TIMEOUTS * options.election_timeout_s

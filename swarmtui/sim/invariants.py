@@ -59,11 +59,11 @@ class Observer:
         self.leaders: dict[int, str] = {}
         self.chain: dict[tuple[int, int], tuple[int, bytes]] = {}  # (index, term) -> (previous term, data)
         self.committed: dict[int, Committed] = {}
-        self.truncating: dict[str, int] = {}  # by node, the term that caused a truncation not yet on disk
+        self.truncating: dict[str, int] = {}  # by node: the term of a truncation that is not yet on disk
         self.states: dict[int, str] = {}  # state machine checksums, by snapshot index
         self.on_quorum = 1  # every entry up to this index was once on a quorum of disks
         self.acknowledged = 0
-        self.configuration: Configuration | None = None  # the latest committed one after the first
+        self.configuration: Configuration | None = None  # the latest committed configuration change
         self.removed: set[str] = set()  # nodes whose removal is committed
 
     @property
@@ -258,7 +258,7 @@ class Observer:
         self.truncating.setdefault(node.id, term)
 
     def check_disk_truncation(self, node: ObservedNode, dropped: list[Entry]) -> None:
-        """Check that a truncation drops no entry that was committed in or before the term that caused it.
+        """Check that a truncation in term T drops no entry that was committed in term T or earlier.
 
         An entry committed in a later term may be dropped, because that commit did not count this disk.
         """
@@ -274,7 +274,7 @@ class Observer:
     # ---- clients ----
 
     def check_acknowledged_write(self, node: ObservedNode, index: int, term: int) -> None:
-        """Check that an acknowledged write is committed, and that no quorum of disks lacks it."""
+        """Check that an acknowledged write is committed, and is not missing from a quorum of disks."""
         core = node.core
         assert core is not None
         without = {id for id, other in self.nodes.items() if not other.lost and not other.disk.holds(index, term)}

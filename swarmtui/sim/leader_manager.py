@@ -158,7 +158,7 @@ class LeaderManager:
             self.step_soon()
 
     def _probe(self, node_id: str) -> None:
-        """Simulate dialing a node: the dial is refused if the node is down, and times out across a cut."""
+        """Simulate dialing a node: the dial is refused if the node is down, and times out if the link is cut."""
         target = self.agents[node_id].node
         path, back = (self.node.id, target.id), (target.id, self.node.id)
         hangs = path in self.cluster.network.cuts or back in self.cluster.network.cuts

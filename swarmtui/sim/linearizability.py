@@ -185,7 +185,7 @@ class _Search:
         return _Frame(placed_closed, placed_open, low, register, depth, choices)
 
     def _candidates(self, placed: int, low: int) -> tuple[list[int], float]:
-        """Return the unplaced operations that began before the earliest unplaced end, and the time of that end."""
+        """Return the operations that could come next by their timing, and the earliest end of any unplaced one."""
         limit = float("inf")
         found: list[int] = []
         for at in range(low, len(self.closed)):
@@ -219,7 +219,7 @@ class _Search:
     def _useful_open_writes(
         self, candidates: list[int], limit: float, placed_open: int, register: Register
     ) -> Iterator[int]:
-        """Yield the open writes that enable a next operation, or that compete for a version not yet attributed."""
+        """Yield the open writes that a next operation needs, or that could have produced an unexplained version."""
         began = [(at, one) for at, one in enumerate(self.open) if not placed_open >> at & 1 and one.began <= limit]
         tells = register.version is None
         blocked = [self.closed[at] for at in candidates if tells or step(register, self.closed[at]) is None]

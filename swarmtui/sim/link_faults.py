@@ -9,7 +9,7 @@ from swarmtui.raft.inputs import Reachable, Unreachable
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
-NOTICED_SHARE = 0.3  # chance that the transport notices a cut and reports Unreachable
+NOTICED_SHARE = 0.3  # chance that the transport notices a network cut and reports Unreachable
 REDIAL_S = 0.01  # mean time to reconnect
 
 Paths = set[tuple[str, str]]

@@ -23,7 +23,7 @@ KEYS = ("color", "shape", "size")
 
 
 class StateMachine:
-    """The substitute, whose only state is the last applied `index` and the running checksum `digest`."""
+    """A minimal state machine that keeps only the last applied `index` and the running checksum `digest`."""
 
     def __init__(self) -> None:
         self.index = 0
@@ -62,7 +62,7 @@ class StoreMachine(StateMachine):
     def __init__(self) -> None:
         super().__init__()
         self.store = Store()
-        self._cached_snapshot: bytes | None = None  # cached snapshot of the current state
+        self._cached_snapshot: bytes | None = None
 
     def apply(self, entry: Entry) -> Sequence[Result]:
         super().apply(entry)

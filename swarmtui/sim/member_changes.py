@@ -26,8 +26,8 @@ from swarmtui.sim.link_faults import LinkFaults
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
-NODES_MAX = 12  # total created in one run
-SCENARIO_NODES_MAX = 20  # the same, in scenarios that focus on membership
+NODES_MAX = 12  # most nodes created in one run
+SCENARIO_NODES_MAX = 20  # the limit in scenarios that focus on membership
 VOTERS_MAX = 7
 START_LATE_SHARE = 0.3  # chance that a new node is added before it starts
 
@@ -129,7 +129,7 @@ class MemberChanges:
         return self._has_intact_quorum(wanted, set(), 0)
 
     def may_lose(self, node: SimulatedNode) -> bool:
-        """Whether every configuration that any node may act on keeps a quorum if this node's disk is lost.
+        """Whether losing this node's disk leaves a quorum in every configuration that may still be in effect.
 
         Runs with membership changes need one spare voter, since members may change before the loss is noticed.
         """

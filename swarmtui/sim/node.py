@@ -77,8 +77,8 @@ class SimulatedNode:
         self.incarnation = 0  # incremented on each start and crash, to invalidate stale callbacks
         self.paused_until: float | None = None
         self.hung = False  # the disk completes nothing until the next crash
-        self.suspect = False  # its disk is damaged, but the damage is not yet detected
-        self.lost = False  # its disk is unusable, so it never starts again
+        self.suspect = False  # the disk has damage that is not yet detected
+        self.lost = False  # the disk is unusable, so the node never starts again
         self.effects_left = 0  # effects to carry out before a planned crash; 0 if none is planned
         self.to_apply: deque[Entry] = deque()
         self.held_back: list[Callable[[], None]] = []
@@ -187,7 +187,7 @@ class SimulatedNode:
     # ---- inputs and effects ----
 
     def feed(self, event: Input) -> None:
-        """Feed an input to the core and drain its effects, sometimes only after further inputs, as a busy node does."""
+        """Feed an input to the core and drain its effects. Sometimes delay the drain, as a busy node does."""
         if self.core is None:
             return
         if self.paused_until is not None:

@@ -1,4 +1,4 @@
-"""The operator of a scheduling run, who scales, updates, rolls back and drains at random."""
+"""Simulates an operator who scales, updates and rolls back services and drains nodes at random."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ class Operator:
         self.overlapping: set[str] = set()  # services that have ever had a start-first update
 
     def submit_command(self) -> None:
-        """Submit a command to the leader and schedule the next: a random change, or in the recovery phase a repair."""
+        """Submit a random command to the leader, or a repair during recovery, and schedule the next command."""
         if not self.scheduling.is_active:
             return
         every_s = VARIED_INTERVAL_S if self.is_varied or self.updates else COMMAND_INTERVAL_S

@@ -16,7 +16,7 @@ from swarmtui.raft.options import RaftOptions
 
 DURATION_MIN_S = 1.0  # length of the fault phase
 DURATION_MAX_S = 8.0
-DURATION_SKEW = 2.0  # favors short runs, so that more seeds are tried; a tenth exceed 6.7 s
+DURATION_SKEW = 2.0  # favors short runs, so that more seeds are tried; 10 % exceed 6.7 s
 
 
 @attrs.frozen(kw_only=True)
@@ -80,8 +80,8 @@ class Parameters:
     client_patience_s: float = 1.0
     keys: int = 2
     attested: float = 0.0  # share of client reads that are quorum reads
-    services: int = 0  # scheduled by the manager's loops, with simulated agents
-    varied: bool = False  # services of all modes are created and removed, labels change, tasks end in every way
+    services: int = 0  # number of services; the real manager schedules them on simulated agents
+    varied: bool = False  # also create and remove services of all modes, relabel nodes, and vary task endings
     updates: bool = False  # deploy good and bad versions, and check each update's verdict
     roles_rate: float = 0.0  # promotions and demotions; needs services
     sessions: float = 0.0  # share of clients that use a session

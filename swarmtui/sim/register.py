@@ -62,7 +62,7 @@ def _write(register: Register, operation: Operation) -> Register | None:
 
 
 def _at_version(register: Register, version: int | None) -> Register | None:
-    """Return the register fixed at `version`, or None if it cannot have that version. None matches any version."""
+    """Return the register with its version set, or None if that version is impossible. A None `version` fits any."""
     if version is None or version == register.version:
         return register
     if register.version is None and version >= register.floor > 0 and version != 0:

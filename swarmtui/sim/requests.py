@@ -111,7 +111,7 @@ class Requests:
             self.proposals.refused(effect)
 
     def applied(self, entry: Entry, results: Sequence[Result]) -> None:
-        """Resolve an applied entry's proposals. The leader that appended it acknowledges it, unless it has crashed."""
+        """Resolve an applied entry's proposals. If this node appended the entry, check it as an acknowledged write."""
         if entry.kind is EntryKind.TRANSACTIONS and entry.term in self.terms_led:
             self.sim.observer.check_acknowledged_write(self.node, entry.index, entry.term)
             self.sim.counts["writes"] += 1

@@ -28,12 +28,12 @@ from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.store import Store
 
 HOST_LATE_S = 0.1  # mean delay before the host applies a recorded role
-MEMBERS_MAX = 24  # total created in one run
+MEMBERS_MAX = 24  # most members created in one run
 DEMOTIONS_SHARE = 0.6  # chance that a request is a demotion, if another manager would remain
 
 
 class Roles:
-    """Plays the operator and the host in role changes. Does nothing if `roles_rate` is 0."""
+    """Simulates the operator and the host process in role changes. Does nothing if `roles_rate` is 0."""
 
     def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: NodeFaults) -> None:
         self.scheduling = scheduling
@@ -140,10 +140,9 @@ class Roles:
         return ""
 
     def _correct_if_needed(self, nodes: Sequence[Node], memberships: Memberships) -> bool:
-        """Request a correction that only an operator can make, and return whether one was needed.
+        """Request a role correction that only an operator can make, and return whether one was needed.
 
-        That is demoting a node whose member was removed although it is wanted as a manager again, as the manager
-        advises, or keeping the last manager.
+        A manager whose Raft member was removed is demoted. If every node is to become a worker, one stays a manager.
         """
         for node in nodes:
             if NodeRole.MANAGER is node.spec.role is node.role and node.member_id in memberships.removed:

@@ -151,7 +151,7 @@ class Scheduling:
         self.state.is_active = False
 
     def _why_not_converged(self) -> str:
-        """Describe what the services still lack to have converged, or return ""."""
+        """Return why the services have not converged yet, or ""."""
         leader = self.cluster.leader
         if leader is None or leader.core is None or not isinstance(leader.machine, StoreMachine):
             return "a leader"
@@ -185,7 +185,7 @@ class Scheduling:
 def _outdated_tasks(store: Store, service: Service, since: int) -> list[str]:
     """Return the IDs of the service's outdated tasks that are meant to run.
 
-    A global service does not update tasks on paused nodes, so those are skipped. So are nodes changed after index
+    A global service does not update tasks on paused nodes. Such nodes are skipped, as are nodes changed after index
     `since`, which may have been paused.
     """
     paused = {

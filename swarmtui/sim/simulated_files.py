@@ -36,7 +36,7 @@ class Content:
         self.unsynced.clear()
 
     def fail_to_sync(self, draw: Callable[[], float]) -> None:
-        """Persist a random subset of the unsynced sectors. The rest stays visible, but no later sync retries it."""
+        """Persist a random subset of the unsynced sectors. The others stay visible but never become durable."""
         for offset, data in self.unsynced:
             for start, piece in _sectors(offset, data):
                 if draw() < 0.5:
@@ -66,7 +66,7 @@ def _sectors(offset: int, data: bytes) -> list[tuple[int, bytes]]:
 
 
 NameChange = tuple[Path, Content | None]
-"""A path that was linked to a content, or unlinked (None)."""
+"""A directory change: a path and its new content, or None if it was unlinked."""
 
 
 class SimulatedFile:

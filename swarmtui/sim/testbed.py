@@ -1,4 +1,4 @@
-"""The nodes of a run and the messages between them, on which the faults, clients and scheduler act."""
+"""The simulated nodes and their message delivery. Faults, clients and scheduling are built on this."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class Testbed(Simulation):
         return max(leading, key=lambda node: node.core.term if node.core else 0, default=None)
 
     def add_node(self, introduction: Configuration) -> SimulatedNode:
-        """Create a stopped node with an empty log that is not yet a member."""
+        """Create a stopped node that has an empty log and is not yet a member."""
         id = f"n{len(self.nodes) + 1}"
         node = self.nodes[id] = SimulatedNode(self, self.hooks, id, introduction, None)
         self.counts["nodes added"] += 1

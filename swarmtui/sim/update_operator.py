@@ -35,7 +35,7 @@ from swarmtui.store import Store
 MONITOR_S = 1.5
 REPLICAS_MAX = 3
 DOWN_TAKES_S = 0.2
-FORCED_LABEL = "forced"  # holds the last forced update's counter, so that the checks can tell it from a restart
+FORCED_LABEL = "forced"  # label with the last forced update's counter, to tell it from a restart
 MODES: tuple[ServiceMode, ...] = (GlobalMode(), ReplicatedMode(1), ReplicatedMode(REPLICAS_MAX))
 POLICIES = (
     RestartPolicy(RestartCondition.ANY),

@@ -95,7 +95,7 @@ class UpdateVerdicts:
         )
 
     def why_not_converged(self, store: Store) -> str:
-        """Describe what the services still lack after recovery, or return ""."""
+        """Return why the services have not converged after recovery, or ""."""
         for service in store.all(Service):
             status = service.update_status
             if service.wants_none:

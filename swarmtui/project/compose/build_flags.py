@@ -1,4 +1,4 @@
-"""The table of `build` keys that become flags of `docker build`. A new key is one row."""
+"""Maps `build` keys to flags of `docker build`. To support a new key, add a row to the table."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def _value_if_true(word: str) -> Callable[[Any], list[str]]:
 
 
 def _one_platform(value: Any) -> list[str]:
-    """Return the platform if there is exactly one. With several, Compose's `up` builds for the engine's own."""
+    """Return the platform if there is exactly one. With several, Compose builds for the engine's platform."""
     platforms = list_of(platform)(value)
     return platforms if len(platforms) == 1 else []
 
@@ -67,7 +67,7 @@ class BuildFlag:
 
 @attrs.define
 class References:
-    """Resolves the names in a build, and collects the `variables` and `services` that the build needs."""
+    """Resolves the secrets and services that a build refers to, and collects what the build depends on."""
 
     root: Located
     default_image: Callable[[str], str]

@@ -66,7 +66,7 @@ def skip_container_options(table: Table) -> None:
 
 
 def shared_services(spec: ContainerSpec) -> dict[str, str]:
-    """Map each service whose namespaces or volumes this container shares to the key that refers to it."""
+    """Return the services whose namespaces or volumes this container shares, each with the key that names it."""
     namespaces = shared_namespaces(spec.engine_options)
     owners = {name: "volumes_from" for is_service, name, _ in volume_owners(spec.engine_options) if is_service}
     return owners | {namespaces[row.field]: row.key for row in ENGINE_KEYS if row.field in namespaces}

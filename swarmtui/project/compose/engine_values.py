@@ -1,4 +1,4 @@
-"""Converts Compose values to the Engine API's form. These are the types of the table in `engine_keys`.
+"""Readers that convert Compose values to the Engine API's form, for the table in `engine_keys`.
 
 Each reader takes a plain value and returns JSON, or raises ValueError with the cause.
 """

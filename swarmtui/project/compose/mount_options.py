@@ -40,12 +40,12 @@ MOUNT_KEYS = (
     Row("volume.nocopy", as_flag, "VolumeOptions.NoCopy"),
     Row("volume.subpath", text, "VolumeOptions.Subpath"),
 )
-"""Fields in lower case are those of `Mount`; the others belong to an entry of the engine's `HostConfig.Mounts`."""
+"""Lower-case fields belong to `Mount`, and the others to an entry of the engine's `HostConfig.Mounts`."""
 OPTION_KEYS = keys_below(MOUNT_KEYS)
 
 
 def long_options(options: str, kind: MountType) -> dict[str, Any]:
-    """Translate options such as `ro,z` to the long syntax. Those that do not apply are listed under `options`."""
+    """Translate options such as `ro,z` to the long syntax. Unsupported ones are listed under `options`."""
     keys: dict[str, Any] = {}
     for word in options.split(","):
         if word == "ro":

@@ -118,13 +118,14 @@ def _mode_or_attachments(
             table.refuse("network_mode", "cannot be combined with networks")
         return mode, ()
     attachments = _read_attachments(table, declared)
-    if len(attachments) == 1 and attachments[0].network.name in BUILT_IN_NETWORKS:  # stack files select a mode this way
+    # Stack files select a network mode this way.
+    if len(attachments) == 1 and attachments[0].network.name in BUILT_IN_NETWORKS:
         return attachments[0].network.name, ()
     return "", attachments
 
 
 def _read_attachments(table: Table, declared: Mapping[str, NetworkSpec]) -> tuple[NetworkAttachment, ...]:
-    """Return a service's networks in Compose's order, by priority and then name, or () for the plain default."""
+    """Return a service's networks by priority and then name, or () if it just uses the default network."""
     ranked = {}
     for key, value in (table.read("networks", _as_table_by_name, None) or {DEFAULT_NETWORK: {}}).items():
         one = Table(value, table.at(f"networks.{key}"), _ATTACHMENT_KEYS, table.problems)

@@ -195,7 +195,7 @@ def normalize_ports(ports: Located, key: str, is_container: bool, reader: Projec
                 continue
         expanded = _expand_range(text)
         if completed != written and not _is_port(expanded[-1].partition("/")[0].rpartition(":")[2]):
-            expanded = [written]  # so that the error quotes what the user wrote
+            expanded = [written]  # keep the original, so that the error quotes it
         elif completed != written and is_container:
             expanded = [_without_published_port(one) for one in expanded]
         found += [port.with_value(one) for one in expanded]

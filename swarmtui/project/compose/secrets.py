@@ -127,7 +127,7 @@ def sources_used_by(services: Iterable[ServiceSpec], sources: Iterable[ValueSour
 def in_namespace(
     services: Mapping[str, ServiceSpec], sources: Iterable[ValueSource], prefix: str, labels: Mapping[str, str]
 ) -> tuple[dict[str, ServiceSpec], tuple[ValueSource, ...]]:
-    """Apply a stack's labels to the secrets and configs, and its prefix to those not external or explicitly named.
+    """Add a stack's labels and name prefix to the secrets and configs. External or named ones get no prefix.
 
     The services' references are renamed to match, and the files keep their paths inside the tasks.
     """

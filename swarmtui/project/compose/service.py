@@ -233,7 +233,7 @@ def read_env_files(table: Table, surroundings: ServiceInputs) -> dict[str, str]:
                 table.refuse("env_file", f"{name!r} cannot be read: {error.strerror or error}")
         except ValueError as error:
             table.refuse("env_file", str(error))
-    secret = secret_variables(surroundings.sources)  # specs are stored unencrypted
+    secret = secret_variables(surroundings.sources)  # kept out of specs, which are stored unencrypted
     return {key: text for key, text in variables.items() if key not in secret}
 
 
@@ -258,6 +258,6 @@ def _load_env_file(
 
 
 def without_own_variables(variables: dict[str, str]) -> dict[str, str]:
-    """Drop the variables that swarmtui sets for each task, which `environment` may override but an env file may not."""
+    """Drop the variables that swarmtui sets for each task, because an env file may not override them."""
     own = {key for key in variables if key in OWN_VARIABLES or key.startswith(OWN_VARIABLE_PREFIX)}
     return {key: value for key, value in variables.items() if key not in own}

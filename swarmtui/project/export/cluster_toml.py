@@ -19,7 +19,7 @@ DECLARED_KEYS = ("name", "driver", "driver_opts", "labels")
 
 
 def effective_tables(file: ClusterFile) -> dict[str, Any]:
-    """Return the project's effective tables, with variables filled in and differing defaults made explicit."""
+    """Return the project's tables, with variables filled in and Compose's defaults made explicit."""
     cluster = {"name": file.name, **file.tables.get("cluster", {})}
     if not file.nodes_named:
         cluster["managers"] = len(file.managers)
@@ -89,7 +89,7 @@ def _replace_in_strings(value: Any, old: str, new: str) -> Any:
 
 
 def with_declared_volumes(services: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Move volume settings from the mounts to top-level volumes, unless the mounts disagree, and return both."""
+    """Move settings that all mounts of a volume share to a top-level volume. Return (services, volumes)."""
     found = defaultdict(list)
     for service in services.values():
         for mount in _mounts(service):

@@ -38,7 +38,7 @@ def variable_conversions(
 
 
 def with_dockers_merge(tables: dict[str, Any], root: Located, how: Translation) -> dict[str, Any]:
-    """Return `tables` with lists in the order of Docker's merge, and record a conversion for each other difference."""
+    """Return `tables` with lists ordered as Docker merges them. Record any other difference as a conversion."""
     documents = how.reader.documents
     if len(documents) < 2 or not all(map(_docker_can_load, documents)):
         return tables

@@ -26,7 +26,7 @@ class Reason(enum.StrEnum):
 
 @attrs.frozen
 class Conversion:
-    """One value that differs. `service` is empty for a top-level key; `docker` and `ours` are empty if maybe secret."""
+    """A value that differs from Docker's. Secret values are left empty, as is `service` for a top-level key."""
 
     service: str
     key: str

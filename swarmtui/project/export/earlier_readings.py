@@ -20,7 +20,7 @@ Spec = Mapping[str, Any]
 
 @attrs.frozen
 class EarlierReading:
-    """The value that 0.6 gave to `path` in the stack file. None stands for a variable that it omitted.
+    """The value that swarmtui 0.6 read at `path` in the stack file, or None for a variable that it omitted.
 
     For a bind mount, the path ends with the target and the value is the source.
     """
@@ -32,9 +32,9 @@ class EarlierReading:
 def keep_earlier_readings(
     tables: dict[str, Any], readings: tuple[EarlierReading, ...], deployed: Mapping[str, Spec]
 ) -> list[Conversion]:
-    """Put the earlier values that are still deployed into the unescaped `tables`, and return them as conversions.
+    """Restore in `tables` the values from swarmtui 0.6 that are still deployed, and return them as conversions.
 
-    `deployed` holds the unredacted specs, by the service's key in the file.
+    `tables` must be unescaped. `deployed` holds the unredacted specs, by the service's key in the file.
     """
     for key in deployed.keys() & tables["services"].keys():
         _keep_order_of_mounts(tables["services"][key], deployed[key])
@@ -103,7 +103,7 @@ def published_number(port: Any) -> str:
 
 
 def _has_port(spec: Spec, port: Any) -> bool:
-    """Whether the spec publishes the target port under its own number, and not also under one that Docker chooses."""
+    """Whether the spec publishes the port under its target number, and not also on a port that Docker picks."""
     protocol = (port.get("protocol") if isinstance(port, dict) else port.partition("/")[2]) or "tcp"
     first = published_number(port).partition("-")[0]
     ports = spec.get("EndpointSpec", {}).get("Ports", ())

@@ -41,10 +41,10 @@ _PLAIN = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z/][\w./:-]*"
 
 @attrs.frozen
 class SwarmFile:
-    """A stack file, and what its translation found. In `tables`, `$` is escaped.
+    """A stack file, with the warnings from its translation. In `tables`, `$` is escaped.
 
-    `notes` describe everything that was omitted or has another meaning in Docker. `left_out` are the omitted services,
-    and `built` those whose image the project builds. `ignored_restrictions` are (service, key) pairs: see
+    `notes` describe everything that was omitted or has another meaning in Docker. `left_out` names the omitted
+    services, and `built` the services with a `build`. `ignored_restrictions` are (service, key) pairs: see
     `wider_access`.
     """
 

@@ -74,7 +74,7 @@ def _variables(table: Any) -> Any:
 
 
 def _table_value(value: Any) -> str:
-    """Read a table value. Integers are marked too, because Docker rewrites one that does not fit into 64 bits."""
+    """Read a table value as text. Numbers are marked `Unquoted`, because Docker may rewrite them."""
     is_number = isinstance(value, Unquoted) or type(value) is int
     return Unquoted(value) if is_number else text(value)
 

@@ -36,7 +36,7 @@ _COMMAND_ADVICE = "Docker drops comments and backslashes from a command; write i
 
 
 def translate_service(name: str, service: Located, how: Translation) -> Located:
-    """Translate a service. Unsupported keys remain, for `supported` to remove. Raises InvalidClusterFile."""
+    """Translate a service. `keep_supported` removes unsupported keys later. Raises InvalidClusterFile."""
     key, notes = f"services.{name}", list[str]()
     service = with_variables(service, key, how.reader, has_port=False)
     table = Table(service.plain(), key, _KEYS, how.problems, MISPLACED_KEYS, IGNORED_KEYS)
@@ -148,7 +148,7 @@ def _with_ports(name: str, service: Located, how: Translation) -> Located:
 
 
 def _split_port(item: Located) -> tuple[str, Located, Any]:
-    """Return a port's address, the port without it, and the port with `published` defaulting to the target."""
+    """Return (address, port without the address, same port with `published` defaulting to the target)."""
     if isinstance(item.value, dict):
         port = item.without("host_ip")
         numbered = port.with_keys(published=item.get("published") or item.get("target"))

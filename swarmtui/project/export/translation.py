@@ -83,9 +83,9 @@ class Translation:
             self.earlier.append(EarlierReading(path, earlier))
 
     def choose(self, path: Path, dockers: Any, as_written: Any, advice: str) -> Any:
-        """Choose between Docker's reading of a value and the value as written.
+        """Return the value as written for an export, or as Docker parses it for a deploy.
 
-        An export keeps it as written. A deploy uses Docker's, and records the other for services that already have it.
+        A deploy also records the value as written, so that services that already have it can keep it.
         """
         if not self.to_deploy or dockers == as_written:
             return as_written

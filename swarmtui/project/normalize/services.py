@@ -38,7 +38,7 @@ _COMMANDS = ("command", "entrypoint")
 
 @attrs.frozen
 class ProjectServices:
-    """The active services (`table`), the names of those in `inactive` profiles, and the images to build first."""
+    """The active services (`table`), the names of the `inactive` ones, and the images to build first."""
 
     table: Located | None = None
     inactive: tuple[str, ...] = ()
@@ -219,7 +219,7 @@ def _interpolate_command(command: Located, key: str, has_port: bool, reader: Pro
 
 
 def _fill_bare_names(environment: Located, shell: Mapping[str, str], *, has_file: bool) -> Located:
-    """Fill in bare names from the variables of their source file, which for an included file go beyond `shell`."""
+    """Fill in variables that have no value from the environment of the file that declares them."""
     if isinstance(environment.value, list):
         return environment.with_value([_with_included_value(entry, shell) for entry in environment.value])
     if not isinstance(environment.value, dict):
@@ -252,7 +252,7 @@ def _relative_to_project(path: Located) -> Located:
 
 
 def with_compose_rules(service: Located) -> Located:
-    """Add the label that enables the rules in `objects.compose_containers`, unless the service sets it itself."""
+    """Add the label that enables `objects.compose_containers`, unless the service already has it."""
     labels = as_table(service.get("labels") or service.with_value({}), "labels")
     if not service.get("image") or not isinstance(labels.value, dict | None):  # invalid labels are rejected later
         return service
