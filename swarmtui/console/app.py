@@ -55,7 +55,7 @@ PAINT_INTERVAL_S = 0.1
 FIRST_FRAME_S = 0.5  # the first frame is assumed to be on screen this long after mounting
 MODAL_TICKS = 10  # ticks between repaints while a dialog is open
 OUTPUT_UPDATE_TICKS = 5  # ticks between checks for new tasks whose output should be followed
-FLOOD = 50  # observations per tick above which only every FLOOD_TICKS-th tick is painted
+FLOOD = 50  # with more observations per tick, only one tick in FLOOD_TICKS is painted
 FLOOD_TICKS = 5
 LOG_END_TICKS = 3
 TOAST_TITLE_LETTERS_MAX, TOAST_LETTERS_MAX = 70, 400
@@ -192,7 +192,7 @@ class ConsoleApp(ShareableApp):
     def _paint_unless_flooded(self) -> None:
         if len(self.state.buffer) > FLOOD:
             self._flooded_ticks += 1
-        else:  # a single quiet tick, as after a key press, is painted but does not end a flood
+        else:  # paint a quiet tick, but keep throttling if the flood continues
             self._flooded_ticks = FLOOD_TICKS if self._flooded_ticks > FLOOD_TICKS else 0
         if self._flooded_ticks > FLOOD_TICKS and self._flooded_ticks % FLOOD_TICKS:  # a short burst is not throttled
             self.state.drain()
@@ -211,7 +211,7 @@ class ConsoleApp(ShareableApp):
         except RecordingError as error:
             self.notify(str(error), severity="error", title="Recording stopped")
         if self._tick % LOG_END_TICKS == 0:
-            # Deferred so that it replaces the request below: only the latest per node is sent.
+            # Only the latest request per node is sent, so defer this one until after the request below.
             self.call_later(self._fetch_log_tails)
         self.choose_output()
         if self._tick % OUTPUT_UPDATE_TICKS == 0 and self.state.output_follower.target is not None:
@@ -266,7 +266,7 @@ class ConsoleApp(ShareableApp):
         return await super().run_action(action, *args, **options)
 
     def action_order(self, action: str) -> None:
-        """Run the command that a change key, such as K or R, stands for."""
+        """Run the command for a key that changes the cluster, such as K or R."""
         if self.dispatcher.refuse_if_read_only(action):
             return
         target = self.main_screen.target
@@ -409,7 +409,7 @@ class ConsoleApp(ShareableApp):
         self.notify("press q to quit; the cluster keeps running")
 
     def action_step_back(self) -> None:
-        """Handle Esc: clear the notification and the first of: selection, search, filter, full screen, banner."""
+        """Handle Esc: clear the notification, and one of the selection, search, filter, full screen or banner."""
         pane = self.main_screen.active_pane
         if pane.selection_start is not None:
             pane.selection_start = None

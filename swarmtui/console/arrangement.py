@@ -68,7 +68,7 @@ def stacked(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regions, 
 
 
 def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
-    """Place the nodes, one pane and the story. To save space, drop the graph, the cards' tasks, then the cards."""
+    """Place the nodes, one pane and the story. If space is short, drop the graph, then tasks on cards, then cards."""
     is_figure = needs.active == RAFT and not needs.lists_entries
     pane = needs.managers + TABLE_EDGES if is_figure else LIST_ROWS_MIN
     nodes = min(needs.nodes[-1], area.height - pane - STORY_ROWS_MIN)

@@ -62,7 +62,7 @@ class ClusterScreen(Screen[None]):
 
     AUTO_FOCUS: ClassVar[str | None] = ""
     BINDINGS: ClassVar[list[BindingType]] = [
-        # Like the change keys, these need priority, so that K typed right after an arrow acts on the new row.
+        # These bindings need priority, so that K typed right after an arrow key acts on the new row.
         *(Binding(key, action, show=False, priority=True) for key, action in MOVE_KEYS)
     ]
 
@@ -71,7 +71,7 @@ class ClusterScreen(Screen[None]):
         self.pane_layout = layout
         self.is_swarm = layout is Layout.SWARM
         self.is_full = False  # whether the active pane fills the screen
-        self.hides_services = False  # in the Raft layout, until the user opens the Services pane
+        self.hides_services = False  # the Raft layout hides the Services pane until the user opens it
         self._place_panes: Callable[[Needs], Regions] = arrange
         self._offers_panes = True
         self.active = RAFT
@@ -271,13 +271,13 @@ class ClusterScreen(Screen[None]):
 
     @property
     def active_pane(self) -> ListPane:
-        """The list pane that keys act on or, if they act on the nodes, the one selected last."""
+        """The list pane that keys act on. While the nodes have the focus, this is the last selected list pane."""
         current_pane = self.current_pane
         return current_pane if isinstance(current_pane, ListPane) else self.panes[self.active]
 
     @property
     def target(self) -> Target | None:
-        """The object that a change key acts on: the current pane's selection, or the source of the output."""
+        """The object that keys such as K act on: the selected row, or the source of the output."""
         current_pane = self.current_pane
         if current_pane is self.nodes:
             return Target("node", self.nodes.chosen) if self.nodes.chosen else None

@@ -43,7 +43,7 @@ def subjects(screen: ClusterScreen, view: View) -> list[Subject]:
 
 
 def explanation_of(subject: Subject, view: View) -> Explanation:
-    # The events from before the console opened arrive node by node.
+    # Earlier events arrive grouped by node, so sort them by time.
     events = sorted(view.events, key=lambda event: event.time)
     facts = attrs.evolve(view.picture.facts, events=events, utc=view.utc)
     if subject is None:

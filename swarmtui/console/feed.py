@@ -1,7 +1,7 @@
 """Buffers observations from the network until the next repaint.
 
-When the buffer is full, it first drops marks that a newer mark from the same node supersedes, then the oldest
-observations. The header shows how many were dropped.
+A full buffer first drops superseded marks (node status updates), then the oldest observations. The header shows how
+many were dropped.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class Buffer:
         self.dropped += before - len(self._waiting)
 
     def drain(self, model: Model, *others: Callable[[Observation, float], None]) -> int:
-        """Fold up to FOLDED_MAX observations into the model, pass them to the `others` too, and return their number."""
+        """Apply up to FOLDED_MAX observations to the model and the `others` callbacks. Return their number."""
         count = min(len(self._waiting), FOLDED_MAX)
         for _ in range(count):
             now, observation = self._waiting.popleft()

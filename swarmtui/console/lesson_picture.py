@@ -43,7 +43,7 @@ def arrange_lesson(needs: Needs, *, shows_story: bool) -> Regions:
 
 
 def without_alarms(picture: Picture) -> Picture:
-    """Return the picture with each manager in the role that it reports and the cluster's health unknown."""
+    """Return the picture without warnings: managers show their self-reported roles, and the health is unknown."""
     nodes = tuple(
         attrs.evolve(node, condition=NodeCondition.LEADER) if node.condition is NodeCondition.DOUBTED else node
         for node in picture.nodes

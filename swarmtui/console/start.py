@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from swarmtui.console.backend import Backend
     from swarmtui.console.share.presenter import Share
 
-# These thresholds halve the time spent collecting. With a higher first one, a single collection delays a key press.
+# These thresholds halve garbage collection time. A higher first threshold would delay key presses.
 COLLECT_AFTER = (5_000, 1, 50)
 
 

@@ -48,7 +48,7 @@ class ConsoleState:
         self.travel = Travel(self.model, self.now, utc=utc)
         self.recorder = Recorder(self.model)
         self.pending_commands: set[Invocation] = set()  # commands that are running or awaiting confirmation
-        self._echo = ("", "echo", 0.0)  # (line, ink, time)
+        self._echo = ("", "echo", 0.0)  # (command line, style, time)
 
     @property
     def held(self) -> HeldView | None:

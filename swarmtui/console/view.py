@@ -19,8 +19,8 @@ from swarmtui.wire.node_calls import LogLines
 class TimeView:
     """The position of a held view on the timeline from `begins` to `ends`.
 
-    `place` is a fraction from 0 to 1, and each landmark is a (fraction, event kind). Only a replay has a `speed`, and
-    it `has_more` until its file is fully read.
+    `place` is a fraction from 0 to 1, and each landmark is a (fraction, event kind). In a replay, `speed` is set, and
+    `has_more` is true until the file is fully read.
     """
 
     begins: float
@@ -76,7 +76,9 @@ class HeldView:
         self.log: LogBook = model.log.copy()
 
     def add_log_entries(self, node: str, answer: LogLines) -> None:
-        """Add log entries fetched after the hold. A past view accepts only those committed by its time."""
+        """Add log entries that arrived after the view was held. A view of the past accepts only those committed by
+        then.
+        """
         if (log := self.log.nodes.get(node)) is not None:
             certain = tuple(line for line in answer.lines if line.index <= log.commit or not self.is_past)
             self.log.add_entries(node, attrs.evolve(answer, lines=certain))

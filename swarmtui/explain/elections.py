@@ -101,7 +101,7 @@ def describe_win(events: Sequence[Event], term: int) -> str:
 
 
 def _was_first(win: Event, events: Sequence[Event]) -> bool:
-    """Return whether no other timer expired while the winner's was running."""
+    """Return whether the winner's election timer was the first to expire."""
     by_timer = (event for event in events if event.time <= win.time and event.data.get("rule") == "timer")
     timeouts = [event for event in by_timer if role_of(event) in ("", "pre-candidate")]
     ended = max((event.time for event in timeouts if event.node == win.node), default=win.time)

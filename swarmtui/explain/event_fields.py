@@ -1,4 +1,4 @@
-"""Reads event fields that 0.6.0 did not send, falling back to the event's text for its clusters and recordings.
+"""Reads event fields. For 0.6.0 clusters and recordings, which lack the fields, it parses the event's text instead.
 
 This is the only module that matches such text.
 """

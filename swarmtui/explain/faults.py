@@ -12,7 +12,7 @@ POWER_STATES = {"kill": "killed", "stop": "stopped", "pause": "paused"}
 
 
 def fault_between(node: str, peer: str, moment: float, events: Sequence[Event]) -> Event | None:
-    """Return the fault that kept `node` from answering `peer` at `moment`, preferring process to network faults."""
+    """Return the fault that kept `node` from answering `peer` at `moment`. Process faults take precedence."""
     in_force: dict[int, Event] = {}
     for event in events:
         if event.kind != "fault" or "id" not in event.data:

@@ -1,4 +1,4 @@
-"""Explains a service: a failing update, and its placement, by running the scheduler's checks on every node."""
+"""Explains a service's failing update and its placement, by running the scheduler's checks on every node."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ from swarmtui.placement.node_usage import NodeUsage, cluster_usage, is_active, v
 from swarmtui.placement.rebalance import plan_moves, sample_of, why_no_rebalance
 
 HEADINGS = ("NODE", "OWN", "ALL", "WHY")
-TASKS_NAMED = 2  # most tasks named in one node's row
+TASKS_NAMED = 2  # how many tasks a node's row names at most
 MIB = 1024 * 1024
 
 PlacementCounts = Mapping[str, tuple[int, int]]
 
 
 def placement_counts(facts: Facts, service_id: str) -> PlacementCounts:
-    """Map each task ID to its node's task counts (this service, total) at the time the scheduler chose the node."""
+    """Map each task ID to the number of tasks (same service, total) that its node had when it was scheduled."""
     found: dict[str, tuple[int, int]] = {}
     for event in facts.events:
         if event.object == service_id and (had := event.data.get("had")):

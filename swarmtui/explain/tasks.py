@@ -18,7 +18,7 @@ from swarmtui.placement.node_usage import has_failed
 
 
 def tasks_in_slot(task: Task, facts: Facts) -> list[Task]:
-    """Return the tasks in this task's slot, oldest first, with those that should still run last."""
+    """Return the tasks in this task's slot: first those that should stop, then the others, each oldest first."""
     in_slot = (
         other for other in facts.tasks.values() if (other.service_id, other.slot) == (task.service_id, task.slot)
     )
@@ -59,8 +59,8 @@ def _describe_node_timeout(name: str, facts: Facts) -> str:
     fault = fault_between(name, facts.leader, facts.now, facts.events)
     if fault is not None and fault.data["kind"] in ("kill", "stop") and facts.settings.death_is_down:
         return f"{name} is marked down once the leader finds its port closed"
-    # A new leader gives longer to a node that has not reported yet. Without a known fault, only a recent election
-    # suggests that case.
+    # A new leader waits longer for a node that has not reported yet. If no fault is known, assume that case only after
+    # a recent election.
     missing_since = facts.now - NEW_LEADER_PATIENCE * timeout_s if fault is None else fault.time
     if win is not None and missing_since < win.time:
         return f"a new leader gives {name} {NEW_LEADER_PATIENCE * timeout_s:g} s to report"

@@ -29,7 +29,7 @@ def print_completions(words: Sequence[str]) -> int:
     if shell == "bash":
         words = split_line(words[0])
         behind = max((words[-1].rfind(mark) + 1 for mark in BASH_WORD_BREAKS), default=0) if words else 0
-    # Keys may contain newlines.
+    # Skip unprintable completions, such as kv keys that contain newlines.
     for found in filter(lambda found: found.word.isprintable(), completions(words, complete_names)):
         sys.stdout.write(f"{found.word[behind:]}\t{found.text}\n")
     return 0

@@ -44,7 +44,7 @@ def _docker_contexts() -> list[str]:
 
 
 def cluster_seems_running() -> bool:
-    """Whether the cluster of this directory or a parent, or the built-in default cluster, seems to be running."""
+    """Whether a cluster seems to be running in this directory, a parent directory or the default location."""
     place = _working_directory()
     while not os.path.exists(os.path.join(place, HOST_FILE)):
         if place == os.path.dirname(place):

@@ -18,7 +18,7 @@ ARGUMENTS: Mapping[str, str] = {
     "down": "to stop one service: swarmtui stop SERVICE; to remove it: swarmtui rm --stop SERVICE",
     "kill": "to kill all services: swarmtui stop --timeout 0",
 }
-"""Advice for commands that take no service names where Compose does, or require one where Compose does not."""
+"""Advice for commands whose service name arguments differ from Compose's."""
 
 _ORPHANS = "use: swarmtui up -d --remove-orphans"
 _REPLICA = "name the replica, as in web.2"

@@ -26,7 +26,7 @@ def reads_project(command: Command) -> bool:
 
 
 def with_global_options(parsed: Parsed, place: Place) -> tuple[Place, Arguments]:
-    """Merge the project and cluster options from before and after the command name into the place and the arguments."""
+    """Merge the project and cluster options given before and after the command name."""
     values, arguments = dict(parsed.project), parsed.arguments
     if parsed.command is not None and reads_project(parsed.command):
         for option in FILE_OPTIONS:

@@ -39,7 +39,7 @@ CHOICES = {"ansi": ("auto", "never"), "progress": ("auto", "plain")}
 
 
 def split_global_options(words: list[str]) -> tuple[dict[str, Any], list[str]]:
-    """Return the global options, and the arguments from the command or first unknown option on. Raises ValueError."""
+    """Split the arguments into the global options and the rest. Raises ValueError."""
     values: dict[str, Any] = {}
     rest = list(words)
     while rest:

@@ -36,7 +36,7 @@ _SIGNS: Mapping[SlotMark, str] = {SlotMark.RUNNING: "✔", SlotMark.FAILED: "✘
 _ASCII_SIGNS: Mapping[SlotMark, str] = {SlotMark.RUNNING: "+", SlotMark.FAILED: "x"}
 _BY_URGENCY = (SlotMark.FAILED, SlotMark.MOVING, SlotMark.WAITING, SlotMark.RUNNING)
 
-_Row = tuple[str, SlotMark | None]  # a line of text and the mark that determines its colour
+_Row = tuple[str, SlotMark | None]  # a line of text and the status that determines its colour
 
 
 class PlainProgress:

@@ -32,7 +32,7 @@ async def run_without_cluster(context: Context, command: Command, arguments: Arg
         await _HANDLERS[command.words](attrs.evolve(context, swarm_reader=run), arguments, run)
         return True
     manifest = context.machine.manifest(directory)
-    may_have_containers = bool(node_engines(directory))  # after a crash
+    may_have_containers = bool(node_engines(directory))  # a crash can leave containers behind
     if not manifest.compose_project or may_have_containers:
         return False
     in_project = attrs.evolve(context, place=attrs.evolve(context.place, selector=str(directory)))

@@ -64,7 +64,7 @@ class Client:
         self._appended.setdefault((write.node, index), []).append(write)
 
     def take_writes_at(self, node: str, index: int) -> list[Request]:
-        """Return the pending writes that are decided when this node applies this index."""
+        """Remove and return the pending writes whose outcome is known once this node applies this index."""
         return [write for write in self._appended.pop((node, index), ()) if write.outcome is Outcome.PENDING]
 
     def with_outcome(self, outcome: Outcome) -> list[Request]:

@@ -27,7 +27,7 @@ from swarmtui.raft.messages import AnyMessage
 
 
 class Cluster:
-    """The nodes and network. `in_flight` holds messages by number, oldest first; `separated` is one side of a cut."""
+    """The nodes and network. `in_flight` maps numbers to messages, oldest first. `separated` is one partition side."""
 
     def __init__(self, size: int, without: str = "") -> None:
         ids = [f"n{number}" for number in range(1, size + 1)]
@@ -91,7 +91,7 @@ class Cluster:
                 for effect in effects:
                     self._carry_out(node, effect)
                 done += effects
-        except InvariantViolation as error:  # the core's own checks stop a real node too
+        except InvariantViolation as error:  # a real node would crash on this error too
             self.judge.record(error, node)
             self.crash(node, f"stops, because its check '{error.rule}' failed")
         return done

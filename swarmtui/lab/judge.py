@@ -56,7 +56,7 @@ class Judge:
                 read.harm = "stale"
 
     def check_copies(self) -> None:
-        """Record a loss as soon as no node has an acknowledged write, without waiting for a leader that lacks it.
+        """Record a violation as soon as an acknowledged write exists on no node.
 
         A log with the last such write also has the earlier ones, unless an earlier violation has made the logs differ.
         """
@@ -70,7 +70,7 @@ class Judge:
         violation = self._describe(error, node)
         if violation.harm is Harm.ENTRY_LOST and Harm.WRITE_LOST in self.violations:
             return  # a lost write is already a lost entry
-        if violation.harm is not Harm.OTHER or not self.violations:  # else it follows from an earlier one
+        if violation.harm is not Harm.OTHER or not self.violations:  # ignore mere consequences of earlier violations
             self.violations.setdefault(violation.harm, violation)
 
     def _describe(self, error: InvariantViolation, node: Node) -> Violation:

@@ -16,7 +16,7 @@ from swarmtui.raft.inputs import Proposed, ReadAsked
 from swarmtui.raft.leader import Leader
 
 SETTLE_MESSAGES_MAX = 1000
-SETTLE_RESULTS_MAX = 3  # most results named in the sentence of a `settle`
+SETTLE_RESULTS_MAX = 3  # how many results a `settle` move reports at most
 VALUE_LETTERS_MAX = 4
 
 

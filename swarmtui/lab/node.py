@@ -85,7 +85,8 @@ class Node:
         if self.is_leader:
             core.feed(Tick(), core.now + OPTIONS.heartbeat_s)
         else:
-            # A transfer's election matches Figure 2: it has no pre-vote, and even followers of a live leader vote.
+            # Use a leadership transfer's election: as in the paper's Figure 2, it has no pre-vote and no leader
+            # stickiness.
             core.begin_election(Why("timer", timer_ms=0), transfer=True)
 
     def sync(self) -> bool:

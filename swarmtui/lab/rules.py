@@ -16,7 +16,7 @@ from swarmtui.raft.reasons import Why
 
 
 class LabCore(RaftCore):
-    """The core with all rules on. As in Figure 2, and unlike in a real node, a refused candidate stays a candidate."""
+    """The Raft core with all rules on. A refused candidate stays a candidate, as in the paper but not in production."""
 
     def become_follower(self, term: int, leader: str, why: Why) -> None:
         if why.rule != "election-lost":

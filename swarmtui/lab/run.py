@@ -44,7 +44,7 @@ class Run:
     def _reset(self) -> None:
         self.cluster = Cluster(self.script.nodes, self.script.without)
         self.played: list[Played] = []
-        # Checkpoints are pickled clusters by position: much faster than deepcopy, and they never leave this process.
+        # Pickled clusters by position. Pickling is much faster than deepcopy, and the bytes never leave this process.
         self._checkpoints = {0: pickle.dumps(self.cluster)}
 
     @property
@@ -111,7 +111,7 @@ class Run:
         with suppress(InvalidMove):
             for step, played in zip(self.steps, earlier, strict=False):
                 self._play(step.move, len(earlier))
-                # A different sentence alone does not count.
+                # Ignore differences that are only in the move's description.
                 if attrs.evolve(self.played[-1], sentence=played.sentence) != played:
                     return played
         return None

@@ -25,7 +25,7 @@ class Autoplay:
     loops: bool = False
     is_playing: bool = True
     _page: Page | None = None
-    _since: float = 0.0  # when the page appeared or, after a takeover, the time of the last input
+    _since: float = 0.0  # when the page appeared, or the time of the last user input
 
     def take_over(self, now: float) -> None:
         self.is_playing, self._since = False, now

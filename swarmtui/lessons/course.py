@@ -30,7 +30,7 @@ class Page:
     is_last: bool = False
     leads_to: Step | None = None
     filter: str = ""
-    commands: str = ""  # the commands of `plays`, with figures filled in
+    commands: str = ""  # the commands of `plays`, with placeholders filled in
 
     @property
     def is_off_course(self) -> bool:
@@ -47,7 +47,7 @@ class Page:
 
 @attrs.frozen
 class Turn:
-    """The result of turning a page: the student's input, any failure, and the figures afterwards."""
+    """The result of turning a page: the student's input, any failure, and the cluster's values afterwards."""
 
     figures: Figures
     typed: str = ""

@@ -31,7 +31,7 @@ Figures = Mapping[str, str]
 
 
 def figure_names(cluster: ClusterFile) -> list[str]:
-    """Return the names of all figures except those under `kv.`."""
+    """Return the names of all variables that a lesson can use, except those under `kv.`."""
     return [
         *CLUSTER_FIGURES,
         *(f"{node.name}.{what}" for node in cluster.nodes for what in NODE_FIGURES),

@@ -15,12 +15,12 @@ WITHIN_S = 30.0
 class Step:
     """One step: show `text`, save `remember`, execute `run`, wait for `until`, then show `then`.
 
-    With `read`, the student is asked for that figure instead. The lesson ends if `requires` does not hold.
+    With `read`, the student is asked to enter that value instead. The lesson ends if `requires` does not hold.
     """
 
     text: str = ""
     requires: tuple[Condition, ...] = ()
-    remember: tuple[tuple[str, str], ...] = ()  # (name, figure)
+    remember: tuple[tuple[str, str], ...] = ()  # (new name, variable whose value is saved)
     run: tuple[str, ...] = ()
     until: tuple[Condition, ...] = ()
     within_s: float = WITHIN_S

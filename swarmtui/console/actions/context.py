@@ -15,7 +15,7 @@ from swarmtui.console.view import View
 
 @attrs.frozen
 class KeyContext:
-    """The application's parts. `view`, `paint` and `echo` are the `ConsoleApp` methods of those names."""
+    """The parts of the application that key handlers use. `view`, `paint` and `echo` are `ConsoleApp` methods."""
 
     app: ShareableApp
     screen: ClusterScreen

@@ -38,7 +38,7 @@ def target_variables(target: Target | None, picture: Picture) -> dict[str, str]:
 
 
 class DeveloperKeys:
-    """`handlers` has the method for each `work('NAME')` action in the key table."""
+    """The developer keys. `handlers` maps each `work('NAME')` action in the key table to its method."""
 
     def __init__(
         self,

@@ -15,11 +15,11 @@ from swarmtui.interpreter.answer import Answer
 from swarmtui.util.durations import clock_text
 
 ON_TERMINAL = ("exec", "run", "attach")
-# These commands finish seconds later. Their output must not open a page, which would steal the focus by then.
+# These commands take seconds. Their output opens no page, because a late page would steal the focus.
 DEPLOYMENTS = tuple(("service", verb) for verb in ("create", "update", "rollback", "scale"))
 # Commands that start with one of these words need a leader, unless they are read-only.
 THROUGH_LEADER = ("kv", "service", "secret", "config", "stack", "node", "swarm", "drain", "activate")
-WAITING_SECONDS = 3600.0  # the result replaces the notification earlier
+WAITING_SECONDS = 3600.0  # in effect, until the result replaces the notification
 ERROR_SECONDS = 10.0
 NOTIFICATION_PADDING = 3  # cells of border and padding around a notification
 LAST_LINES = 3  # output lines shown for a command that failed without an error message
@@ -108,7 +108,7 @@ class CommandDispatcher:
         return await self._state.backend.run(invocation.words)
 
     def refuse_if_read_only(self, what: str) -> bool:
-        """Whether the console is read-only. If so, notify the user that `what` is refused."""
+        """Return whether the console is read-only and, if so, notify the user that `what` is refused."""
         if self._state.read_only:
             self._app.notify(f"read-only: {what} changes the cluster; open the console without --read-only")
         return self._state.read_only
@@ -168,7 +168,7 @@ class CommandDispatcher:
                 self._notify(invocation, " · ".join(lines), "information")
 
     def _notify(self, invocation: Invocation, text: str, severity: SeverityLevel) -> None:
-        """Show a result in a two-row notification. A long text also takes the row of the title."""
+        """Show a result in a two-row notification. A long text replaces the title."""
         title = invocation.line if len(text) + NOTIFICATION_PADDING <= self._app.size.width else ""
         timeout = None if severity == "information" else ERROR_SECONDS
         self._app.notify(text, severity=severity, title=title, timeout=timeout)

@@ -20,7 +20,7 @@ RECORDING_SUFFIX = ".rec"
 
 
 class HistoryKeys:
-    """Reads the journals only when the view is first held, because most users never go back in time.
+    """The history keys. Journals are read only when the view is first held, because few users go back in time.
 
     `prompt(sign, hint)` opens the command line; what the user enters there is passed to `handle_input`.
     """
@@ -47,7 +47,7 @@ class HistoryKeys:
         self._prompt(GO_TO, f"14:02:11, -30s, +2m, or text to find in events{again}")
 
     def marker(self) -> None:
-        # The time of the key press, not of the enter.
+        # Place the marker at the time of this key press, not when its title is entered.
         self._marked_at = self._state.travel.ends if self._state.held is None else self._state.held.moment
         self._prompt(MARK, "marker title")
 

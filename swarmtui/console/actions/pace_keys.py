@@ -8,7 +8,7 @@ from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.faults import pace_of
 from swarmtui.objects.slow_motion import step_pace
 
-REPORT_DELAY_S = 2.0  # from the command's completion until the host's report shows the new pace
+REPORT_DELAY_S = 2.0  # how long after the command the host may still report the old pace
 
 
 class PaceKeys:

@@ -19,7 +19,7 @@ PATTERN_HINT = "words or patterns such as error|warn; !word excludes"
 
 
 class TextKeys:
-    """`handlers` has the method for each `text('NAME')` action. `handle_input` receives the typed search."""
+    """The search and copy keys. `handlers` maps each `text('NAME')` action in the key table to its method."""
 
     def __init__(self, context: KeyContext, prompt: Callable[[str, str], None]) -> None:
         self._app, self._screen, self._view, self._prompt = context.app, context.screen, context.view, prompt
@@ -39,7 +39,7 @@ class TextKeys:
     def handle_input(self, text: str) -> None:
         pane = self._screen.panes[self._screen.active]
         pane.search = text or pane.search
-        # A stream is searched from its newest row.
+        # Search a stream backwards, starting at its newest row.
         self._jump(pane, -1 if isinstance(pane, StreamPane) else 1, may_stay=True)
 
     def next(self) -> None:

@@ -18,7 +18,7 @@ KeyHint = tuple[str, str]
 
 
 def header_row(start: Sequence[Span], clauses: Sequence[Clause], corner: Sequence[Span], width: int) -> Line:
-    """Return the start, as many clauses as fit, and the corner at the right edge."""
+    """Draw the header: `start` on the left, as many `clauses` as fit, and `corner` on the right."""
     pen = Pen(width).spans(start)
     for position, forms in enumerate(clauses):
         gap = (" · " if position else "  "), "quiet"
@@ -51,7 +51,7 @@ def key_row(hints: Sequence[KeyHint], last: Sequence[KeyHint], width: int, advis
 
 
 def clicked_key(line_to_click: Line) -> str:
-    """Return the key that was clicked in a `key_row`, given its spans up to the click, or ""."""
+    """Return the clicked key of a `key_row`, or "". `line_to_click` is the part of the row up to the click."""
     return next((text.strip() for text, ink in line_to_click[-2:] if ink in ("key", "key-fill")), "")
 
 

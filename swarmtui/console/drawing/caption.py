@@ -14,7 +14,7 @@ LABEL_WIDTH = 6
 
 
 def paragraph(text: str, width: int, ink: str = PLAIN, lead: Span = ("", PLAIN)) -> list[Line]:
-    """Wrap text for a caption of this width. `lead` is a prefix with its own ink."""
+    """Wrap text for a caption of this width. `lead` is a prefix with its own style."""
     lines, left, room = [], len(lead[0]), max(1, min(width - FRAME_CELLS - 2, TEXT_WIDTH_MAX))
     for row in textwrap.wrap(one_line(" ".join(f"{lead[0]} {text}".split())), room, break_on_hyphens=False):
         lines.append(Pen(width).skip().write(row[:left], lead[1]).write(row[left:], ink).line())

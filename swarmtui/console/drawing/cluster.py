@@ -34,7 +34,7 @@ def card_places(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
 
 
 def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequence[str] = ()) -> list[Line]:
-    """Draw the cards and, below them, one row with each side's links or, if it has none, its caption."""
+    """Draw the cards and one row below them, which shows each side's links or else its caption."""
     card_width, columns = card_places([len(side) for side in sides], width)
     pens = [Pen(width) for _ in range(CARD_ROWS + task_rows + 1)]
     first = 0

@@ -25,7 +25,7 @@ LITERAL_INK = "style:"  # prefix for a literal Rich style, such as a colour in t
 
 
 def term_ink(term: int, *, fill: bool = False, cell: bool = False) -> str:
-    """Return the ink of a term. `fill` is a solid background, and `cell` a paler one for use in a grid."""
+    """Return the style name for a Raft term. `fill` gives a solid background, and `cell` a paler one."""
     return f"term-{term % TERM_INKS}{'-fill' if fill else '-cell' if cell else ''}"
 
 
@@ -39,7 +39,7 @@ def length_of(spans: Iterable[Span]) -> int:
 
 
 def merged(cells: Iterable[Span]) -> Line:
-    """Join adjacent spans that have the same ink."""
+    """Join adjacent spans that have the same style."""
     return tuple(("".join(text for text, _ in run), ink) for ink, run in groupby(cells, itemgetter(1)))
 
 

@@ -22,12 +22,12 @@ NEW_ROW: Span = ("\n", "")  # a line break in a list of words; ignored if no row
 
 
 class Standing(enum.Enum):
-    """The style of a card: the strokes and ink of its border, and the ink of its role."""
+    """The style of a card: its border's characters and colour, and the colour of its role."""
 
     LEADER = HEAVY, "leader", "leader-fill"
     FOLLOWER = ROUND, "frame", ""
-    CANDIDATE = DOUBLE, "candidate", "warn-fill"  # also a leader without a majority
-    UNKNOWN = DASHED, "unsure", "unsure"  # silent or paused
+    CANDIDATE = DOUBLE, "candidate", "warn-fill"  # also used for a leader without a majority
+    UNKNOWN = DASHED, "unsure", "unsure"  # the node is unresponsive or paused
     DEAD = DASHED, "down", "bad-fill"
 
 

@@ -1,4 +1,4 @@
-"""Gives each ink its style, from the variables of a theme.
+"""Turns each ink (a style name) into a Rich style, using the theme's variables.
 
 Every ink is derived from variables that all themes have, so a theme needs no change when an ink is added.
 """

@@ -51,7 +51,7 @@ def prepend_journals(
 
 def _observations(node: str, journal: Journal) -> Iterator[TimedObservation]:
     not_kept_at = 0.0 if node else max((moment for moment, item in journal if item == RECORDS_NOT_KEPT), default=0.0)
-    has_records = False  # changes before the first full set would look like the whole state
+    has_records = False  # changes are skipped until the first full set of records
     for moment, item in journal:
         match item:
             case Event():
@@ -63,7 +63,7 @@ def _observations(node: str, journal: Journal) -> Iterator[TimedObservation]:
             case LogLines():
                 yield moment, LogSeen(node, item)
             case HostReport():
-                # Yield it twice: the first is backdated to its fault, so a killed node's last marks would revive it.
+                # The first copy is backdated to its fault. The second overrides a killed node's last status marks.
                 yield from [(moment, HostSeen(item))] * 2
             case Manifest():
                 yield moment, NodesSeen(item.nodes)

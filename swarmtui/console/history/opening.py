@@ -17,7 +17,7 @@ from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
 from swarmtui.wire.node_calls import LogLine, LogLines, Mark, NodeReport, RecordsChanged
 
 OPENING_ROWS = 200  # earlier events, and earlier entries of each log, that are included
-UNSETTLED_BANNER_S = 1.0  # an unsettled banner is shown only briefly, because a replay cannot update its figures
+UNSETTLED_BANNER_S = 1.0  # an unfinished banner is shown only briefly, because a replay cannot update it
 MARK_FIELDS = attrs.fields_dict(Mark).keys() & attrs.fields_dict(NodeReport).keys()
 
 Latest = Mapping[tuple[type, str], TimedObservation]
@@ -52,7 +52,7 @@ def _node_and_host_observations(model: Model, latest: Latest) -> Iterator[TimedO
         if not isinstance(seen, observations.NodeLinked):
             yield 0.0 if isinstance(seen, observations.NodesSeen) else moment, seen
         elif (node := model.nodes.get(seen.node)) is not None and node.mark is not None:
-            # The report dates from when the connection opened, so update it from the latest mark.
+            # The report dates from when the connection opened, so update it from the latest status mark.
             news = {field: getattr(node.mark, field) for field in MARK_FIELDS}
             report = attrs.evolve(seen.report, leader_since=node.leader_since, **news)
             yield node.mark_at, observations.NodeLinked(node.name, report)

@@ -35,7 +35,7 @@ LINE_RECORDS_MAX = 500  # records per line, because the reader limits the line l
 
 
 class Recorder:
-    """Writes a recording. It needs every observation even while idle, to open with the current state.
+    """Writes a recording. It must receive observations even while idle, so that it knows the state to start from.
 
     `start`, `flush` and `stop` raise RecordingError, which ends the recording.
     """

@@ -40,7 +40,7 @@ class ReorderBuffer:
                 happened, self._faults = self._fault_at, report.faults  # the fault event triggered this report
             case OpeningSeen():
                 self._opened_at = now
-        # It must follow a recording's opening, which would overwrite it.
+        # Keep the observation after the recording's initial state, which would otherwise overwrite it.
         was_on_its_way = happened <= self._opened_at <= now
         if was_on_its_way or not 0 <= now - happened <= LATE_MAX_S:
             happened = now

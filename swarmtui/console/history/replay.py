@@ -21,7 +21,7 @@ from swarmtui.console.model.fold import Model
 from swarmtui.console.view import TimeView
 
 SPEEDS = (0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 64.0)
-READ_AT_ONCE = 100  # observations
+READ_AT_ONCE = 100  # observations per step
 READ_S = 0.05  # the time spent reading in each tick
 
 

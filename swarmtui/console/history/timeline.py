@@ -24,7 +24,7 @@ from swarmtui.objects.manifest import Manifest
 
 TIMELINE_BYTES_MAX = 12_000_000  # the process grows by two to three times as much
 CHUNK_WEIGHT = 2_000
-CHUNK_FOLD_S = 0.03  # a chunk that takes this long to fold is sealed early, so that a jump takes under 0.1 s
+CHUNK_FOLD_S = 0.03  # a chunk is sealed once it takes this long to apply, so that a jump takes under 0.1 s
 COMPLETE_AFTER_S = 5.0  # the picture counts as complete after this long, even if some nodes have not responded
 LANDMARKS_MAX = 5_000
 MARKER = "marker"  # the event kind of the user's markers
@@ -42,7 +42,7 @@ class Landmark:
 
 @attrs.define
 class _Cursor:
-    """The state after the last jump. Moving forward from it folds only the observations in between."""
+    """The state after the last jump. A jump forward continues from here instead of from a checkpoint."""
 
     chunk: Chunk
     items: list[TimedObservation]
@@ -144,7 +144,7 @@ class Timeline:
         return sum(chunk.size for chunk in self._chunks) > TIMELINE_BYTES_MAX
 
     def forget(self, *, before: float = 0.0, keep_from: float = math.inf) -> None:
-        """Drop the chunks older than `before`, and more while the timeline is full, but nothing from `keep_from` on."""
+        """Drop chunks older than `before`, and more if the timeline is full. Keep everything from `keep_from` on."""
         while len(self._chunks) > 1 and (start := self._chunks[1].start) <= keep_from:
             if start > before and not self.is_full:
                 return
@@ -200,7 +200,7 @@ class Timeline:
 
 
 def _is_complete(model: Model, now: float) -> bool:
-    """Whether the model has the host's report, the records, every node, every log's end and a current leader's mark."""
+    """Whether every source has reported: the host, the records, each node, each log and a current leader."""
     if model.swarm is not None:
         return bool(model.records.index or model.swarm.failure)
     if model.host is None or not model.records.index:

@@ -60,7 +60,7 @@ class Travel:
         return self.show(self.ends, is_past=False)
 
     def show(self, moment: float, *, is_past: bool = True) -> HeldView:
-        with gc_suspended():  # freeing the old model offsets allocating the new one, so no collection is due afterwards
+        with gc_suspended():  # the old model is freed as the new one is allocated, so no collection is needed
             model, event = self.timeline.at(moment)
             model.reuse_rows_of(self.held.model if self.held else self._live)
             self.held = HeldView(
@@ -91,7 +91,7 @@ class Travel:
             raise NoSuchMoment(str(error)) from error
         if seconds is None:
             self._search(text, held.moment)
-        # The bar shows both ends in whole seconds.
+        # Allow a second of slack, because the time bar shows whole seconds.
         elif self.timeline.begins - 1 <= held.moment + seconds <= self.ends + 1:
             self.show(min(max(held.moment + seconds, self.timeline.begins), self.ends))
         else:

@@ -70,7 +70,7 @@ def expand_short_form(words: Sequence[str]) -> tuple[str, ...]:
 
 
 def invocation_for(action: str, target: Target | None, picture: Picture) -> Invocation | NotApplicable:
-    """Return the command that a change key stands for, given the target's current state."""
+    """Return the command that a key such as K or R runs, given the target's current state."""
     if action in ("undo", "heal"):
         if not picture.faults and picture.host_answers:
             return NotApplicable("no faults to heal")
@@ -83,7 +83,7 @@ def invocation_for(action: str, target: Target | None, picture: Picture) -> Invo
     if not picture.can.injects_faults:
         if action == "restart" and target.kind != "service":
             return NotApplicable("on a Docker swarm, only a service can be restarted")
-        word = target.name  # Docker commands take one kind of target each, so need no prefix
+        word = target.name  # a Docker command takes only one kind of target, so no prefix is needed
     if target.kind == "node" and (node := picture.node(target.name)) is not None:
         return _node_invocation(action, node, word)
     if action == "drain":

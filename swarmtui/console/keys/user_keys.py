@@ -47,12 +47,12 @@ class CustomKey:
 
     @property
     def variables(self) -> list[str]:
-        """The names from VARIABLES that its command or shell line uses."""
+        """The names from VARIABLES that this binding uses."""
         return [name for name in Template(self.shell or " ".join(self.command)).get_identifiers() if name in VARIABLES]
 
 
 def shown_key(key: Key, custom_keys: Iterable[CustomKey]) -> str:
-    """Return the key to display for a built-in action, or "" if the user has rebound that key and assigned no other."""
+    """Return the key to display for a built-in action, or "" if the user's bindings leave it without one."""
     shown = key.shown
     for custom in custom_keys:
         if custom.built_in == key:

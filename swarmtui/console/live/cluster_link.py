@@ -87,7 +87,7 @@ class ClusterLink:
         self._log_requests: LogRequests | None = None
         self._outputs: OutputStreams | None = None
         self._host_changed = trio.Event()
-        self._mark_received = trio.Event()  # set by any node's mark, which may provide a source of records
+        self._mark_received = trio.Event()  # set by every status mark, since its node may be a source of records
 
     # ---------------------------------------------------------------------------------------------- from the screen
 
@@ -269,7 +269,7 @@ class ClusterLink:
                 return
 
     def _fresh_marks(self) -> dict[str, Mark]:
-        """Return the latest mark of each node that sent one recently."""
+        """Return the latest status mark of each node that sent one recently."""
         now = time.monotonic()
         return {node: mark for node, (mark, heard) in self._marks.items() if now - heard < SOURCE_SILENT_S}
 
@@ -324,7 +324,7 @@ def _describe_error(error: BaseException) -> str:
 
 
 def best_source(marks: Mapping[str, Mark]) -> str:
-    """Return the manager to read records from, given each responding node's latest mark, or "" if there is none."""
+    """Choose the manager to read records from, based on the nodes' status marks. Return "" if there is none."""
     managers = {node: mark for node, mark in marks.items() if mark.last}
     return max(managers, key=lambda node: (managers[node].holds_quorum, managers[node].applied, node), default="")
 

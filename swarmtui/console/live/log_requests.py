@@ -23,7 +23,7 @@ class LogRequests:
         self._sink = sink
         self._requests: dict[str, tuple[int, int]] = {}
         self._wakeups: dict[str, trio.Event] = {}
-        self._new = trio.Event()  # set when a node needs its first task
+        self._new = trio.Event()  # set when a node is requested for the first time
         nursery.start_soon(self._run)
 
     def request(self, node: str, first: int, last: int) -> None:

@@ -49,7 +49,7 @@ class SwarmLink:
             self._output.follow({id for _, id in tasks}, self._last.snapshot, restart=restart)
 
     async def run(self, words: Sequence[str], agreed: str = "") -> Answer:
-        """Run a command. A change first returns a question, and is made once that is passed back as `agreed`."""
+        """Run a command. One that changes the swarm returns a question, and runs once that is passed as `agreed`."""
         if self._last.state is not Link.LIVE and not {"help", "--help"}.intersection(words):
             return Answer(4, error=self._last.reason)  # Docker would take 20 s to fail
         try:
@@ -95,7 +95,7 @@ def _observations(before: Update, update: Update, context: str) -> Iterator[Obse
     if update.changed or update.removed:
         yield RecordsSeen("", RecordsChanged(update.number, False, update.changed, update.removed))
     yield from map(EventSeen, update.events[:EVENTS_MAX])
-    is_first = before.snapshot is None and update.snapshot is not None  # gets an event, so that `[` can step back to it
+    is_first = before.snapshot is None and update.snapshot is not None
     if is_first or update.state is not before.state:
         text = update.reason or ("connected to the swarm" if is_first else "the swarm responds again")
         yield EventSeen(Event(time.time(), context, 0, "gap", text, data={"derived": True}))

@@ -19,7 +19,7 @@ from swarmtui.objects.records import Service
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 
 DELIVER_S = 0.1
-TAIL_MIN = 20  # the minimum of earlier lines per task, however many tasks the service has
+TAIL_MIN = 20  # earlier lines to fetch per task, even for a service with many tasks
 GAP_LABEL = "docker"
 
 
@@ -48,7 +48,7 @@ class SwarmOutput:
         if restart:
             while self._streams:
                 self._streams.popitem()[1].cancel()
-        elif wanted:  # between two tasks of a service, its stream stays open so that no line is repeated
+        elif wanted:  # while no task is followed, streams stay open so that no line is repeated
             for id in self._streams.keys() - wanted:
                 self._streams.pop(id).cancel()
         sizes = Counter(task.service_id for task in snapshot.tasks)

@@ -31,7 +31,7 @@ NOTE = "Drawn from the nodes' events. Unanswered requests are not shown, and a r
 
 
 class ElectionPage(TextPage):
-    """Shows the election for `term`; `[` and `]` open the other `elections`."""
+    """Shows the election for `term`. The keys `[` and `]` step through the other elections."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("left_square_bracket", "turn(-1)", "previous", show=False, priority=True),

@@ -19,7 +19,7 @@ TARGETS_NAMED = 4
 
 @attrs.define
 class Drain:
-    """A drain's progress. `slots` and `bound` are as in `Incident`; `moved` maps a slot to (node, seconds)."""
+    """A drain's progress. `moved` maps a slot to its new node and the seconds taken. See also `Incident`."""
 
     began: float
     nodes: tuple[str, ...]
@@ -35,7 +35,7 @@ class Drain:
         """Do nothing: a drain causes no election."""
 
     def record_tasks(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
-        """Record the slots that now run on another node and have no current task on the drained ones."""
+        """Record the slots whose task has left the drained nodes and now runs elsewhere."""
         staying = {task.name for task in tasks if task.node in self.nodes and not task.past}
         for task in tasks:
             if task.name in self.slots and task.name not in staying and task.is_running and task.node not in self.nodes:

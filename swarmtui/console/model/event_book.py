@@ -90,6 +90,6 @@ def _merge_key(event: Event) -> tuple[object, ...]:
     """Return the key by which events are merged into one row."""
     if _is_task_step(event):
         return (event.object,)
-    if event.kind == "election" and "what" in event.data:  # ignore the text, whose millisecond figures vary
+    if event.kind == "election" and "what" in event.data:  # ignore the text, which contains varying durations
         return event.node, event.data["what"], event.data.get("to"), event.term
     return event.node, event.text

@@ -13,7 +13,7 @@ _GLYPHS = {"kill": "✗", "pause": "‖", "stop": "■", "partition": "╳", "cu
 
 
 def fault_rows(faults: Iterable[FaultReport]) -> tuple[FaultRow, ...]:
-    """Return a row for each fault, starting with the newest, which is the one that `u` undoes."""
+    """Return a row for each fault, newest first. The `u` key undoes the first."""
     return tuple(
         FaultRow(
             fault.id,

@@ -38,7 +38,7 @@ from swarmtui.objects.states import Availability
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Mark, RecordsChanged
 
-QUIET_S = 1.5  # a mark after a gap this long may end a node's silence
+QUIET_S = 1.5  # a longer gap between status marks may mean that the node was shown as silent
 SETTLE_S = 0.1  # how often to record changes that no observation announces, such as a node going silent
 PATHS_MAX = 5000  # tasks whose sequence of states is remembered
 
@@ -135,7 +135,7 @@ class Model:
                             known.name, term=report.term, first=report.first, last=report.last, commit=report.commit
                         )
                     self._record_lane(known, now)
-                    if not known.is_manager:  # a manager's past comes from its election events
+                    if not known.is_manager:  # a manager's history is rebuilt from its election events instead
                         known.lane.backfill(report.started_at, NodeCondition.WORKER, 0)
                     self._after_mark(known, now)
             case observations.NodeLost(node, reason, refused):
@@ -144,7 +144,7 @@ class Model:
                     known.apply_disconnect(reason, refused, now)
                     self._record_lane(known, now)
                     if refused and not was_known_dead and self.host is None and known.heard_at is not None:
-                        # No host is there to report the cause.
+                        # Without a host, nothing else would report this death.
                         self.incidents.open(now, "ended", (known.name,), True, self.state(now))
             case observations.SwarmSeen():
                 self.swarm = observation
@@ -350,7 +350,7 @@ class Model:
         )
 
     def _prefer_recorded_banner(self, banner: Banner | None, now: float) -> Banner | None:
-        """Return the banner from a recording's opening until it expires or something new happens, else `banner`."""
+        """Return the recording's initial banner while it is still current, otherwise `banner`."""
         old = self._recorded_banner
         if old is None or now > old.until or self.incidents.current or (banner and banner.since > old.recorded_at):
             return banner
@@ -358,5 +358,5 @@ class Model:
 
 
 def _condition_may_differ(before: Mark, after: Mark) -> bool:
-    """Whether the node's condition may have changed. Most marks only report a longer log."""
+    """Whether the node's condition may have changed. Most status marks only report a longer log."""
     return before.raft_role != after.raft_role or before.term != after.term or before.holds_quorum != after.holds_quorum

@@ -54,7 +54,7 @@ class Incident:
         return self.verb == later.verb and (is_one_command or abs(later.began - self.last_fault_at) < SAME_STEP_S)
 
     def followed_by(self, later: Incident) -> Incident:
-        """Merge a later incident into this one. The figures still count from the start of this one."""
+        """Merge a later incident into this one. Durations are still measured from the start of this one."""
         is_alike = later.verb == self.verb
         return attrs.evolve(
             later,

@@ -165,7 +165,7 @@ class Incidents:
             self.current = Drain(began, (node,), slots, bound)
 
     def update(self, situation: Situation) -> None:
-        """Record the outages and the current incident's figures, and close the incident once it is over."""
+        """Update the outages and the current incident's measurements, and close the incident once it is over."""
         current, now = self.current, situation.now
         if situation.quorum.held:
             self._outage = None
@@ -192,7 +192,7 @@ class Incidents:
 
     def _record_banner(self, current: Incident | Recovery | Drain, banner: Banner) -> None:
         previous = self._banners.get(current.began)
-        # Keep a settled banner, or reactions to the next fault, which precede its report, would be blamed on this one.
+        # Never replace a final banner with an unfinished one, which may show effects of the next fault.
         if previous is None or not previous.settled or banner.settled:
             self._banners[current.began] = banner
         if isinstance(current, Recovery) and current.outage_began is not None and current.outage_s is not None:

@@ -17,7 +17,7 @@ LANE_CHANGES_MAX = 500  # per node; the oldest changes are dropped first
 
 @attrs.frozen
 class LaneCell:
-    """One bucket of a lane. `condition` is None if unknown, and `begins` means that it started in this bucket."""
+    """One time bucket of a lane. `condition` is None if unknown; `begins` is true if the condition is new."""
 
     condition: NodeCondition | None
     term: int = 0
@@ -53,7 +53,7 @@ class Lane:
         if not self.changes or moment >= self._first_seen_at:
             return
         if (moment, condition, term) in self.changes:
-            return  # every host report repeats it
+            return  # every host report repeats the same change
         later = next(
             position for position, change in enumerate(self.changes) if change[0] >= min(moment, self._first_seen_at)
         )

@@ -15,7 +15,7 @@ LEADERSHIPS_MAX = 50
 class LeadershipSpan:
     """One term's leader, and the `votes` known to have elected it.
 
-    `base` is the highest commit index known when the term began, and `wrote_at` is when the leader first passed it.
+    `base` is the highest known commit index at the start of the term. `wrote_at` is when the leader first committed.
     """
 
     name: str

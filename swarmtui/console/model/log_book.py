@@ -19,7 +19,7 @@ from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLines
 KEPT_LINES_MAX = 4000  # per node
 READABLE_LAG_MAX = 2000  # how many entries the displayed end of the log may lag behind the real end
 KEPT_MARGIN = 1000  # extra lines allowed before trimming, so that trimming is rare
-OLDER_RUN = 4  # entries that are fetched along with a single older entry
+OLDER_RUN = 4  # extra entries to fetch when a single old entry is needed
 TERM_STARTS_MAX = 20
 DELETED_MAX = 200  # overwritten entries that are remembered
 
@@ -43,7 +43,7 @@ class NodeLog:
     uncommitted: set[int] = attrs.field(factory=set)
     last_fetched: int = 0  # the highest index fetched
     commits: dict[int, Commit] = attrs.field(factory=dict)  # for the entries that this node committed as leader
-    follows: bool = True  # whether another node leads, and may overwrite its entries
+    follows: bool = True  # whether another node leads, and so may overwrite this log
 
     def copy(self) -> NodeLog:
         return attrs.evolve(self, lines=dict(self.lines), uncommitted=set(self.uncommitted), commits=dict(self.commits))
@@ -134,7 +134,7 @@ class LogBook:
         if cut <= log.last or truncated_from:
             log.forget([index for index in log.lines if index >= cut])
         if term == log.term + 1 and commit == log.commit and not follows:
-            # An election: no leader of the new term has written to this log, so the last leader's entries are intact.
+            # No leader of the new term has written to this log yet, so the previous leader's entries are intact.
             log.forget([index for index in log.uncommitted if index > commit and log.lines[index][0] != log.term])
         elif term != log.term or (follows and not log.follows):
             log.forget([index for index in log.uncommitted if index > log.commit])
@@ -165,7 +165,7 @@ class LogBook:
                 self.term_starts[line.term] = line.index
         if len(self.term_starts) > TERM_STARTS_MAX:
             self.term_starts = dict(sorted(self.term_starts.items())[-TERM_STARTS_MAX:])
-        if not log.term:  # once marks arrive, only they set the extent, because a response has no term
+        if not log.term:  # a response has no term, so it sets the extent only until a status mark arrives
             log.first, log.last = max(log.first, answer.first), max(log.last, answer.last)
             log.commit = max(log.commit, answer.commit)
         if len(log.lines) > KEPT_LINES_MAX + KEPT_MARGIN:
@@ -179,7 +179,7 @@ class LogBook:
         return max((log.last for log in self.nodes.values()), default=0)
 
     def displayed_end(self, nodes: Sequence[str]) -> int:
-        """Return the highest index fetched from all these nodes, where the display of a fast-growing log ends.
+        """Return the last index to display: the highest one that has been fetched from all these nodes.
 
         Nodes that lag by more than READABLE_LAG_MAX are ignored.
         """
@@ -258,7 +258,7 @@ class LogBook:
         return max((log.commit for log in self.nodes.values()), default=0)
 
     def conflicts(self, nodes: Sequence[str], leader: str) -> list[LogRow]:
-        """Return a row for each current or deleted entry that conflicts with the one in `rows`, in ascending order."""
+        """Return a row for each conflicting entry, including overwritten ones, in ascending order."""
         texts = {key: text for key, (text, _) in self._deleted.items()}
         for log in (self.nodes[name] for name in nodes if name in self.nodes):
             texts |= {
@@ -315,7 +315,7 @@ class LogBook:
         )
 
     def _entry(self, index: int, order: Sequence[str], *, committed: bool) -> tuple[int, str, str] | None:
-        """Return the entry to show: a verified copy if the index is committed, else the first copy in `order`."""
+        """Return the entry to show: the committed one if there is one, else the first found on the nodes in `order`."""
         logs = [self.nodes[name] for name in order if name in self.nodes]
         if committed:
             return next((entry for log in logs if (entry := log.committed_entry(index)) is not None), None)

@@ -18,7 +18,7 @@ from swarmtui.objects.states import Availability, NodeRole, NodeState
 from swarmtui.wire.host_calls import NodePower, Power
 from swarmtui.wire.node_calls import Mark, NodeReport
 
-SILENT_AFTER_S = 2.5  # a connected node counts as silent after this long without a mark or report
+SILENT_AFTER_S = 2.5  # a connected node counts as silent after this long without a message
 CONDITION_OF_POWER = {
     Power.PAUSED: NodeCondition.PAUSED,
     Power.KILLED: NodeCondition.KILLED,
@@ -139,7 +139,8 @@ class NodeKnowledge:
             started = (
                 self.power is not None and self.power.power is Power.RUNNING and self.power.since > self.link_since
             )
-            return NodeCondition.ASKING if started else NodeCondition.DOWN  # it may have been started since the refusal
+            # The node may have started since it refused the connection.
+            return NodeCondition.ASKING if started else NodeCondition.DOWN
         if self.link is LinkState.NEVER:
             return NodeCondition.ASKING
         if self.link is LinkState.LOST or self.heard_at is None or now - self.heard_at > SILENT_AFTER_S:
@@ -170,7 +171,7 @@ class NodeKnowledge:
         return None
 
     def became_at(self, condition: NodeCondition, now: float) -> float:
-        """Return when a condition detected at `now` began. That is earlier than `now` only for a silence."""
+        """Return when a condition detected at `now` began. Only a silence begins before it is detected."""
         if condition is NodeCondition.SILENT and self.link is LinkState.LINKED and self.heard_at is not None:
             return min(now, max(self.heard_at + SILENT_AFTER_S, self.power.since if self.power else 0.0))
         return now

@@ -9,7 +9,7 @@ import attrs
 
 
 class NodeCondition(enum.Enum):
-    """The state that is displayed for a node. The conditions before ASKING are those of nodes that respond."""
+    """The state that is displayed for a node. The members listed before ASKING apply to responding nodes."""
 
     LEADER = enum.auto()
     DOUBTED = enum.auto()  # claims to lead, but has no quorum or an outdated term
@@ -68,7 +68,7 @@ CONDITION_OF_RAFT_ROLE: Mapping[str, NodeCondition] = {
 
 @attrs.frozen
 class Look:
-    """The appearance of a state: a one-cell glyph, a label and the name of an ink (see `drawing.ink`)."""
+    """The appearance of a state: a one-cell glyph, a label and a style name."""
 
     glyph: str
     word: str

@@ -97,7 +97,7 @@ class UsageSeen:
 
 @attrs.frozen
 class NodePast:
-    """A node's history in a recording's opening. `lane` has a (start time, condition name, term) for each change."""
+    """A node's history at the start of a recording. `lane` has a (time, condition name, term) per change."""
 
     node: str
     lane: tuple[tuple[float, str, int], ...]
@@ -132,8 +132,11 @@ class OpeningSeen:
 
 @attrs.frozen
 class SwarmSeen:
-    """The result of polling a Docker swarm. `managers` are as of `read_at`, the last poll that succeeded. If this one
-    failed, `failure` says why, and `is_leaderless` is true if the engine itself responded."""
+    """The result of polling a Docker swarm.
+
+    `managers` come from the last successful poll, at `read_at`. After a failed poll, `failure` says why, and
+    `is_leaderless` is true if the engine itself responded.
+    """
 
     managers: tuple[Manager, ...] = ()
     read_at: float | None = None

@@ -67,7 +67,7 @@ class FaultRow:
     nodes: tuple[str, ...]  # empty for a fault between services
     stops_timers: bool = False
     held: int = 0  # the number of connections between tasks that it blocks
-    warnings: tuple[str, ...] = ()  # traffic that it does not affect, with the remedy
+    warnings: tuple[str, ...] = ()  # kinds of traffic that the fault misses, each with a remedy
 
 
 @attrs.frozen
@@ -92,7 +92,7 @@ class Connection(enum.Enum):
 
 @attrs.frozen
 class Banner:
-    """A fault and its consequences. `settled` means that its figures are final. `ink` is `good`, `warn` or `bad`."""
+    """A fault and its consequences. `settled` means that its numbers are final. `ink` names its style."""
 
     parts: tuple[str, ...]
     settled: bool
@@ -102,7 +102,7 @@ class Banner:
 
     @property
     def cause(self) -> str:
-        """The text before the arrow in the first part. Recordings store that part as `cause → first step`."""
+        """The fault that the banner reports, taken from its first part: `cause → first step`."""
         return self.parts[0].partition(" → ")[0]
 
     @property

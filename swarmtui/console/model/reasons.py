@@ -34,7 +34,7 @@ def facts_of(situation: Situation, records: tuple[Record, ...], pace: float) -> 
 
 
 class Reasons:
-    """Keeps its own list of the few relevant events, so that building a picture need not scan all events."""
+    """Adds reasons to banners. It keeps the few relevant events, to avoid scanning all events for each frame."""
 
     def __init__(self) -> None:
         self._events: deque[Event] = deque(maxlen=EVENTS_KEPT)

@@ -41,7 +41,7 @@ class RecordBook:
         return self._sorted[EVERYTHING]
 
     def apply(self, change: RecordsChanged) -> None:
-        """Apply one change. The last part of a reset deletes the records that no part of it listed."""
+        """Apply one change. When a multi-part reset ends, delete the records that it did not list."""
         if change.reset:
             self._named = set() if change.index >= self.index else None
         if change.index < self.index:

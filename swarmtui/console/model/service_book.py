@@ -8,17 +8,17 @@ from collections.abc import Mapping, Sequence
 from swarmtui.objects.records import Service
 
 SERVICE_INKS = 8
-SERVICES_MAX = 1000  # services whose inks are remembered
+SERVICES_MAX = 1000  # services whose colours are remembered
 
 
 class ServiceBook:
-    """Remembers inks by service name, so that a recreated service keeps its colour."""
+    """Remembers colours by service name, so that a recreated service keeps its colour."""
 
     def __init__(self) -> None:
         self._inks: dict[str, int] = {}
 
     def inks(self, services: Sequence[Service]) -> Mapping[str, int]:
-        """Return each service's ink number by service ID. A new service gets the least used ink."""
+        """Return each service's colour number by service ID. A new service gets the least used colour."""
         names = [service.name for service in services]
         used = Counter(self._inks[name] for name in names if name in self._inks)
         for name in names:

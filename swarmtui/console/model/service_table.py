@@ -77,7 +77,7 @@ class _Entry:
         (service, own, convergence), nodes, outages = self._standing, self.context.nodes, self.context.outages
         down = down_nodes(nodes)
         halted = down | {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
-        # The managers notice a dead node later than the console.
+        # Exclude tasks on nodes that the console knows to be dead, because the managers notice later.
         running, _wanted = replica_counts(service, own, halted)
         _running, wanted = replica_counts(service, own, down)
         completed = 0 if service.is_job else completed_count(own)
@@ -138,7 +138,7 @@ class ServiceTable:
 
     @cached_property
     def tasks_by_node(self) -> Mapping[str, tuple[TaskRow, ...]]:
-        """The tasks that are or may still be on each node, and those that died with it."""
+        """The tasks of each node: those that may still be running, and those that died with the node."""
         found = defaultdict(list)
         for task in self.tasks:
             if not task.past or task.is_unknown or task.lost:

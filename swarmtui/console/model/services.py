@@ -52,7 +52,7 @@ class ServiceState(enum.Enum):
 
 @attrs.frozen
 class ServiceRow:
-    """One service as the panes show it. `ink` is the colour of its name everywhere."""
+    """One service as the panes show it. `ink` is the number of the colour used for its name."""
 
     id: str
     name: str
@@ -69,7 +69,7 @@ class ServiceRow:
     created_at: float = 0.0
     version: str = ""
     version_before: str = ""  # the version that a rollback restores
-    address: str = ""  # with its first published port, or else its `PORT` from a Procfile
+    address: str = ""  # the address of the first published port, or else of a Procfile's `PORT`
     is_job: bool = False
     trouble: Trouble | None = None  # the most serious problem
     stack: str = ""
@@ -221,7 +221,7 @@ def task_rows(
     versions: dict[tuple[str, int], str] = {}
     for key in sorted(slots, key=lambda key: (key[0], key[1], node_names.get(key[2], key[2]))):
         attempts = sorted(slots[key], key=lambda task: (_is_past(task), -task.spec_version, -task.created_at, task.id))
-        past_shown = 0  # `spec_version` gives the order even if the clock was changed
+        past_shown = 0
         for task in attempts:
             past = _is_past(task)
             past_shown += past
@@ -285,7 +285,7 @@ def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink:
         ports=" ".join(f":{port}" for port in ports),
         completed=replicas.completed,
         is_job=replicas.is_job,
-        # The newest task of each slot counts.
+        # Count only the newest task of each slot.
         restarts=sum({task.name: task.restarts for task in reversed(tasks)}.values()),
         created_at=service.created_at,
         stack=stack_of(spec.labels),
@@ -329,7 +329,7 @@ def _why_below_desired(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tup
     if paused:
         return ServiceState.STARTING, f"paused with {' '.join(sorted({task.node for task in paused}))}"
     waiting = {task.name for task in wanted_tasks if not task.is_running}
-    # The newest per slot.
+    # Keep the newest exited task of each slot.
     replaced = {task.name: task for task in reversed(tasks) if task.past and task.name in waiting}
     ended = [task for task in replaced.values() if task.state in (TaskState.FAILED, TaskState.REJECTED)]
     if ended:

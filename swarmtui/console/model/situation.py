@@ -92,7 +92,7 @@ class Situation:
 
     @cached_property
     def conditions(self) -> Mapping[str, NodeCondition]:
-        """Each node's condition in context: any node but `leader` that claims to lead is DOUBTED."""
+        """Each node's displayed condition. A node that claims to lead but is not `leader` is DOUBTED."""
         return {name: self._condition_in_context(name, alone) for name, alone in self.own_conditions.items()}
 
     def lane_condition(self, name: str) -> NodeCondition:
@@ -169,14 +169,14 @@ class Situation:
 
     @cached_property
     def leader(self) -> NodeKnowledge | None:
-        """The claimant with the highest term among those that reach a quorum."""
+        """The node with the highest term among those that claim to lead and reach a quorum."""
         with_quorum = (node for node in self.claimants if node.mark is not None and node.mark.holds_quorum)
         leaders = [node for node in with_quorum if len(self.reached_by(node)) >= majority(len(self.voters))]
         return max(leaders, key=lambda node: node.term, default=None)
 
     @cached_property
     def reachable(self) -> frozenset[str]:
-        """The voters that the leader reaches, itself included; with no leader all that answer."""
+        """The voters that the leader reaches, including itself. Without a leader, all voters that respond."""
         return self.answering.intersection(self.voters) if self.leader is None else self.reached_by(self.leader)
 
     @cached_property
@@ -263,7 +263,7 @@ class Situation:
 
     @property
     def smaller_side(self) -> tuple[str, ...]:
-        """The smallest group that any node can reach, which is the side that a partition cut off."""
+        """The smaller side of a partition."""
         return min((self._reachable_from(name) for name in self.nodes), key=len, default=())
 
     def _reachable_from(self, name: str) -> tuple[str, ...]:

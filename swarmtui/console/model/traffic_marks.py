@@ -22,7 +22,7 @@ class TrafficMark:
 
 
 def traffic_marks(faults: Iterable[FaultReport], tasks: Sequence[TaskRow]) -> Mapping[str, TrafficMark]:
-    """Return the marks by task ID. As in the proxy, a cut overrides any delay, and the latest delay wins."""
+    """Return the labels by task ID. As in the proxy, a network cut overrides any delay, and the latest delay wins."""
     marks = {}
     for fault in sorted(faults, key=lambda fault: (fault.kind != "link", fault.id)):
         if (rule := fault.traffic) is not None and (word := _rule_label(rule)):

@@ -21,7 +21,7 @@ SERVICE_NAME_MAX = 16  # in characters
 
 
 def badge(picture: Picture, *, answers: bool = True) -> Span:
-    """Return the health badge. If no node `answers` now, the health is unknown even in a held view."""
+    """Return the health badge. If no node responds now, the health is unknown, even in a view of the past."""
     if picture.connection is Connection.DOWN:
         return " ■ STOPPED ", "quiet-fill"
     if picture.swarm and picture.swarm.failure:

@@ -54,7 +54,7 @@ def _request_line(request: Request, earlier: Sequence[Request]) -> Line:
 
 
 def _is_stale(read: Request, earlier: Sequence[Request]) -> bool:
-    """Whether the read returned an acknowledged value that a later acknowledged write had already replaced."""
+    """Whether the read returned an old value, although a newer write had already been acknowledged."""
     writes = [one for one in earlier if one.key == read.key and one.value_written]
     sources = [at for at, write in enumerate(writes) if write.value_written == read.value_read]
     if not sources or any(writes[at].state is not RequestState.ACKNOWLEDGED for at in sources):

@@ -25,7 +25,7 @@ class CommandLine(Horizontal):
     ]
 
     class Entered(Message):
-        """Enter was pressed at any prompt but `/`."""
+        """Enter was pressed at a prompt other than the filter's `/`."""
 
         def __init__(self, text: str, sign: str = ":") -> None:
             super().__init__()

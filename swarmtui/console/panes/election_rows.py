@@ -52,9 +52,9 @@ def participants(events: Sequence[Event]) -> list[str]:
 
 def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
     """Yield the rows of one election, each with the time of the event that it is drawn from."""
-    # Both ends report a refusal. The candidate's report is drawn only if the voter's is missing.
+    # Both voter and candidate report a refusal. Draw the candidate's report only if the voter's is missing.
     by_voters = Counter((one.node, one.data.get("to"), _election_step(one)) for one in events)
-    # A voter reports its new term just before its answer, but the request caused both and is drawn first.
+    # Draw the request before the voter's change of term, because the request caused that change.
     answers = {(one.node, one.seq, one.data.get("to")) for one in events if _election_step(one) in ANSWERS}
     in_new_term: set[tuple[str, int]] = set()
     for event in _leader_first(events):
@@ -72,7 +72,7 @@ def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
 
 
 def _leader_first(events: Sequence[Event]) -> list[Event]:
-    """A leader sends its first heartbeat before it reports its win, so a follower's report can be older."""
+    """Put the leader's win before its followers' reports, which can have earlier timestamps."""
     heard = min((one.time for one in events if one.data.get("rule") == "leader-heard"), default=math.inf)
     moved = [attrs.evolve(one, time=min(one.time, heard)) if _election_step(one) == "leader" else one for one in events]
     return sorted(moved, key=lambda one: (one.time, one.data.get("rule") == "leader-heard"))

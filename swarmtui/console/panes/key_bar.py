@@ -72,7 +72,7 @@ class KeyBar(LineWidget):
         return [key_row(entries, last, width, self._suggested_key(entries, view))]
 
     def _suggested_key(self, entries: Sequence[KeyHint], view: View) -> KeyHint | None:
-        """Return the key to highlight as the fix: heal after a fault, or restart on a service that has failed."""
+        """Return the key to highlight: heal after a fault, or restart for a failed service."""
         service = view.picture.service(self.target.name) if self.target and self.target.kind == "service" else None
         has_failed = service is not None and service.trouble is not None and service.trouble.kind is Kind.FAILED
         key = HEAL if view.picture.faults else KEY_BY_ID["target.restart"] if has_failed else None

@@ -29,7 +29,7 @@ class LineWidget(Widget):
         super().__init__(id=id)
         self.view: View | None = None
         self.ascii = False
-        self.is_current_pane = False  # whether keys act here; unlike focus, it survives the terminal losing focus
+        self.is_current_pane = False  # whether keys act on this pane, even while the terminal has lost focus
         self._lines: list[Line] = []
         self._strips: dict[tuple[Line, bool], Strip] = {}
         self._inks: dict[str, Style] = {}
@@ -101,7 +101,7 @@ class LineWidget(Widget):
         if strip is None:
             line_style = self._line_style(cursor, style)
             strip = self._make_strip(self._lines[y], cursor, style).adjust_cell_length(width, line_style)
-            # Room for two screens, so that scrolled lines stay cached.
+            # Cache two screens of lines, so that scrolling can reuse them.
             if len(self._strips) > 2 * self._drawn_size.height:
                 self._strips.clear()
             if not cursor:

@@ -49,7 +49,7 @@ class ListPane(FramedPane, can_focus=True):
         self.is_gone = False  # whether the selected object has disappeared
         self.filter = ""
         self.search = ""
-        self.hit_text = ""  # such as `2 of 5`, as of the last jump
+        self.hit_text = ""  # the position among the search hits, such as `2 of 5`
         self.hit_key: object = None  # the `key` of the row that the last jump found
         self.selection_start: object = None  # the `key` of the first row; the selection ends at the cursor
         self._pressed_key: object = None
@@ -110,7 +110,7 @@ class ListPane(FramedPane, can_focus=True):
         return "nothing here yet"
 
     def detail(self) -> list[Span]:
-        """Return the right end of the top edge: the state of the selection, search, filter, scrolling and sorting."""
+        """Return the text for the frame's top right: the selection, search, filter, scrolling and sorting."""
         spans: list[Span] = []
         if self.filter:
             spans.append((f" /{self.filter} · {self.line_count:,} ", "warn"))

@@ -14,7 +14,7 @@ from swarmtui.console.model.services import Override, TaskRow
 from swarmtui.objects.states import Availability
 from swarmtui.util.durations import elapsed
 
-VOTES_SHOWN_S = 60.0  # votes stay on the links this long, because an election takes less than a frame
+VOTES_SHOWN_S = 60.0  # votes stay visible this long, because an election is too fast to watch
 
 STANDINGS = {
     NodeCondition.LEADER: Standing.LEADER,
@@ -106,7 +106,7 @@ def _role(node: NodeRow, standing: Standing, picture: Picture, width: int) -> st
 
 
 def _card_words(node: NodeRow, picture: Picture, width: int, rows: int) -> tuple[Span, ...]:
-    """Lay out a card's tasks, starting every row with its heading if there is room. `runs` is dropped first."""
+    """Lay out a card's tasks in rows with headings. If space is short, omit the heading `runs` first."""
     groups, before = _task_groups(node, picture), [[word] for word in availability_words(node)]
     lines = before + [row for heading, names in groups for row in _headed_rows(heading, names, width)]
     if len(lines) > rows or any(_width(line) > width for line in lines):
@@ -169,7 +169,7 @@ def _task_groups(node: NodeRow, picture: Picture) -> list[tuple[Span, list[Span]
 
 
 def _task_look(task: TaskRow, node: NodeRow, picture: Picture) -> tuple[Span, str]:
-    """Return the heading to list the task under, and the ink of its name."""
+    """Return the heading to list the task under, and the style of its name."""
     if task.lost:
         return ("lost", "error"), "quiet"
     if task.is_unknown and node.condition is NodeCondition.PAUSED:

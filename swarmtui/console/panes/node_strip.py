@@ -165,7 +165,7 @@ def _nodes_with_cards(picture: Picture, width: int) -> list[list[NodeRow]]:
     """Return the nodes that get a card, grouped by partition side: all nodes, only the managers, or none."""
     if picture.can.shows_raft and 0 < len(picture.managers) <= CARDS_MAX:
         for nodes, least in ((picture.nodes, WORKER_CARD_WIDTH_MIN), (picture.managers, CARD_WIDTH_MIN)):
-            if card_places([len(nodes)], width)[0] >= least:  # ignore walls, so a partition keeps the form
+            if card_places([len(nodes)], width)[0] >= least:  # ignore partitions, so that the layout stays the same
                 return [found for side in picture.sides if (found := [node for node in nodes if node.name in side])]
     return []
 

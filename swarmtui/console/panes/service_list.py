@@ -33,7 +33,7 @@ STATE_LOOKS = {
 
 
 def look_of(service: ServiceRow) -> tuple[str, str]:
-    """Return a service's glyph and ink: red if it needs attention, amber if tasks are missing for now."""
+    """Return a service's glyph and colour: red if it needs attention, amber if tasks are temporarily missing."""
     glyph, ink = STATE_LOOKS[service.state]
     return glyph, "warn" if service.is_short and ink != "bad" else ink
 

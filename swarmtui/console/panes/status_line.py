@@ -22,7 +22,7 @@ CONTEXT_SHARE = 4  # a Docker context gets more, because its name distinguishes 
 
 
 class StatusLine(LineWidget):
-    """The header. Without `shows_raft` it counts services, and without `shows_health` it only names the leader."""
+    """The header. `shows_raft=False` shows service counts instead; `shows_health=False` shows only the leader."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)

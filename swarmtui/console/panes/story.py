@@ -60,7 +60,7 @@ class Story(FramedPane):
         return [*standing, *trouble, *banner_rows] if is_news else [*banner_rows, *trouble, *standing]
 
     def notice_height(self, view: View, width: int) -> int:
-        """Return the height needed as a notice above other panes. Long warnings and volume waits get a frame."""
+        """Return the height needed when shown as a notice above the other panes, including any frame."""
         if view.picture.has_warnings or any(task.waits_for_volume for task in view.picture.tasks):
             return max(FRAMED_ROWS_MIN, len(self.rows(view, width - FRAME_CELLS, WARNING_ROWS_MAX)) + FRAME_CELLS)
         return len(self.rows(view, width, NOTICE_ROWS_MAX))
@@ -88,7 +88,7 @@ class Story(FramedPane):
 
 
 def _connection_notice(view: View) -> tuple[str, str, list[str]]:
-    """Return the glyph, ink and phrases that explain why the screen is not live."""
+    """Return the glyph, style and phrases that explain why the screen is not live."""
     picture = view.picture
     since = "" if picture.connection_since is None else clock_text(picture.connection_since, utc=view.utc)
     if picture.swarm is not None:
@@ -162,7 +162,7 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
 
 
 def _fit_steps(steps: Sequence[Span], width: int, room: int) -> list[tuple[list[str], str]]:
-    """Wrap the steps and return the rows and ink of those that fit. If rows are scarce, adjacent steps share one."""
+    """Wrap the steps and return the rows and style of each that fits. Steps share a row if space is short."""
     listed = [(textwrap.wrap(text, max(width, 9)), ink) for text, ink in steps]
     position = 0
     while sum(len(rows) for rows, _ in listed) > room and position + 1 < len(listed):

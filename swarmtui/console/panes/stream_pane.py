@@ -15,7 +15,7 @@ class StreamPane(ListPane):
     While it follows, nothing is selected and `load` only needs the visible rows.
     """
 
-    CHOOSES: ClassVar[bool] = True  # if False, the arrows scroll, except in a filter, search or selection
+    CHOOSES: ClassVar[bool] = True  # if False, the arrow keys scroll unless a filter, search or selection is active
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
@@ -86,7 +86,7 @@ class StreamPane(ListPane):
         self.action_move(-self.count)
 
     def select_row(self, position: int) -> None:
-        # Otherwise a click only focuses the pane.
+        # A click on a pane that follows new rows and has no cursor only focuses it.
         if self._has_cursor or not self.following or self.selection_start is not None:
             self._wants_cursor, self._cursor_key = True, self.key(position)
             self.follow(False)

@@ -183,7 +183,7 @@ OVERRIDE_LOOKS = {
 
 
 def task_look(task: TaskRow) -> tuple[str, str, str]:
-    """Return the glyph, label and ink of a task's state."""
+    """Return the glyph, label and style of a task's state."""
     if task.override is not Override.NONE:
         return OVERRIDE_LOOKS[task.override]
     state = task.state
@@ -198,7 +198,7 @@ def task_look(task: TaskRow) -> tuple[str, str, str]:
     if task.past and not task.is_leaving:
         return "○", "withdrawn", "quiet"  # shut down before it was assigned to a node
     if state <= TaskState.PENDING and task.error:
-        return "◐", state.word.lower(), "bad"  # red, like its service, which is stuck
+        return "◐", state.word.lower(), "bad"  # red, to match its stuck service
     return "◐", state.word.lower(), "warn" if task.error else ""
 
 

@@ -28,7 +28,7 @@ class ShareableApp(FilteredApp):
         if self.share is not None:
             from swarmtui.console.share.presenter import ShareBar  # loads trio and h11
 
-            # Replaces a custom binding of this key, because the bar says that it hides the screen.
+            # Override any custom binding, because the share bar advertises this key.
             rebind(self, HIDE_KEY, "toggle_share")
             await self.screen_stack[0].mount(ShareBar(self.share))
 

@@ -33,7 +33,7 @@ class ScreenDiff:
         self._style = "0"
 
     def reduce(self, update: RenderableType) -> RenderableType:
-        """Strip the unchanged cells from a partial update. A full update is kept, to repair other programs' output."""
+        """Strip unchanged cells from a partial update. Keep a full update whole, so that it repairs the screen."""
         if isinstance(update, ChopsUpdate):
             return _Reduced(update, self)
         self.invalidate()

@@ -87,7 +87,7 @@ def _challenge_text(view: View, challenge: Challenge) -> str:
 
 
 def _latest_result(view: View, width: int) -> list[Line]:
-    """Return a notice, a new violation, or the last move's sentence. When paging, the caption replaces the sentence."""
+    """Return a notice, a new violation, or the last move's description unless a scene's caption replaces it."""
     run = view.run
     if view.notice:
         return paragraph(view.notice, width, "warn")

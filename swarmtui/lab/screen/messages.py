@@ -49,7 +49,7 @@ def draw_messages(view: View, width: int, height: int) -> Block:
 
 
 def _past_rows(view: View, width: int, count: int) -> list[Row]:
-    """Return rows for the newest events. A page shows only its own; otherwise those of earlier moves are dim."""
+    """Return rows for the newest events. Events of earlier moves are dim, or hidden when paging through a scene."""
     played, since = view.run.played, view.changed_since
     first = since if view.is_paging and view.other_run is None else 0
     newest = (

@@ -15,7 +15,7 @@ from swarmtui.lab.screen.view import View
 
 @attrs.frozen
 class NodeState:
-    """A node as the screen shows it. `terms` has each entry's term; `next` and `match` are a leader's view of it.
+    """A node as the screen shows it. `terms` has each entry's term; `next` and `match` are the leader's indexes for it.
 
     A node that is down is shown with the state on its disk, and `commit` is then the last index that it had applied.
     """
