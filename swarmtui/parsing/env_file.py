@@ -109,7 +109,7 @@ def _parse_statement(
 ) -> tuple[str, str | None, int]:
     """Parse one statement into its name, its value (or None) and its end offset.
 
-    The first map of `known` is the shell's. Unset variables that the value refers to are added to `missing`.
+    The first map in `known` holds the shell's variables. Unset variables in the value are added to `missing`.
     """
     match = _KEY.match(text, position)
     assert match is not None  # the pattern matches any text
