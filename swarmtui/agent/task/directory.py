@@ -71,7 +71,7 @@ class TaskDirectory:
                 for directory in (shared.parent, shared):
                     directory.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
                 return shared
-            (self.path / OUTPUT_NAME).touch(PRIVATE_FILE)  # `output` looks for this file.
+            (self.path / OUTPUT_NAME).touch(PRIVATE_FILE)  # `output` picks this directory if the file exists.
         return self.path
 
     def remove(self) -> None:
@@ -80,7 +80,7 @@ class TaskDirectory:
         shutil.rmtree(self.path, ignore_errors=True)
 
     def save_status(self, status: TaskStatus) -> None:
-        """`output` picks this directory if the file exists."""
+        """Replace the status file atomically, without a sync: after a power loss the task has failed anyway."""
         self.make()
         text = json.dumps({**attrs.asdict(status), "state": status.state.name})
         replace_file(self.path / STATUS_NAME, text.encode(), durable=False)
