@@ -63,16 +63,16 @@ def test_shell_host_and_node_each_refuse_a_pace_out_of_bounds(pace):
     with pytest.raises(ValueError, match="invalid pace"):
         parse_pace(str(pace))
     with pytest.raises(InvalidFault):
-        FaultTable(()).paced(pace, 0)
+        FaultTable(()).with_pace(pace, 0)
     with pytest.raises(ValueError, match="invalid pace"):
         Stretch(pace, pace)
 
 
 def test_slow_motion_is_a_single_fault_that_does_not_survive_a_restart():
-    table = FaultTable(("n1",)).paced(5, 0).power(FaultKind.KILL, "n1", 0).paced(20, 0, 600)
+    table = FaultTable(("n1",)).with_pace(5, 0).add_power_fault(FaultKind.KILL, "n1", 0).with_pace(20, 0, 600)
     assert [fault.text for fault in table.faults] == ["kill n1", "pace 20"]
     assert table.heal(["n1"]).pace == table.expire(599).pace == 20
-    assert table.undo().pace == table.heal().pace == table.expire(600).pace == table.powered_on().pace == 1
+    assert table.undo().pace == table.heal().pace == table.expire(600).pace == table.without_power_faults().pace == 1
 
 
 @pytest.mark.parametrize(("first", "then", "real_s"), [(1, 16, 34), (16, 1, 5.875), (1, 0.5, 4)])

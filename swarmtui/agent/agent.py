@@ -17,7 +17,7 @@ import psutil
 import trio
 
 from swarmtui.agent.assignment_fence import AssignmentFence, DamagedState
-from swarmtui.agent.launcher.cgroups import enforcement
+from swarmtui.agent.launcher.cgroups import enforcement_methods
 from swarmtui.agent.launcher.client import LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.leader_session import LeaderSession
 from swarmtui.agent.port_drain import PortDrain
@@ -58,7 +58,7 @@ def describe_node(node: NodeEntry) -> NodeDescription:
         architecture=platform.machine(),
         resources=Resources((psutil.cpu_count() or 1) * 1_000_000_000, psutil.virtual_memory().total),
         engine_version=__version__,
-        limits_by=enforcement(),
+        limits_by=enforcement_methods(),
     )
 
 
@@ -122,9 +122,9 @@ class Agent:
         """Return the PID of each running task's main process, keyed by task ID."""
         return {id: runner.status.pid for id, runner in self._runners.items() if runner.status.pid}
 
-    def gap(self) -> None:
+    def on_gap(self) -> None:
         """Restart the timeout for hearing from the leader, because the machine was suspended."""
-        self._leader_session.gap()
+        self._leader_session.on_gap()
 
     async def signal_task(self, task_id: str, action: str) -> str:
         """Apply a `TaskAction` to a running task. Return an error message, or "" on success."""
@@ -209,16 +209,16 @@ class Agent:
                 self._directory, self._cluster_id, self._node.id, lambda text: None
             )
             if is_done and self._launcher is not None:
-                await self._launcher.run_at_death([])
+                await self._launcher.set_cleanup_command([])
 
     async def _recover(self) -> None:
         """Clean up after an earlier run of this node, and report the tasks that it left unfinished as failed."""
         if not self._tasks_directory.is_dir():
             return
-        await self._sweep()
+        await self._kill_leftovers()
         await run_in_thread(remove_secrets, self._tasks_directory)
         await run_in_thread(self._claims.remove_stale)
-        await remove_left_containers(self._directory, self._cluster_id, self._node.id, self._log_sweep)
+        await remove_left_containers(self._directory, self._cluster_id, self._node.id, self._log_cleanup)
         for task_id, status in (await run_in_thread(load_statuses, self._tasks_directory)).items():
             if status is None:
                 self._never_started.add(task_id)
@@ -229,21 +229,21 @@ class Agent:
                 await self._write_status(task_id, task_id, failed)
                 self._reports.put(task_id, failed)
 
-    async def _sweep(self) -> None:
+    async def _kill_leftovers(self) -> None:
         killed = await kill_marked(self._cluster_id, self._node.id)
         if killed:
-            self._log_sweep(
+            self._log_cleanup(
                 f"killed {len(killed)} process{'' if len(killed) == 1 else 'es'} left by earlier tasks", killed
             )
 
-    def _log_sweep(self, text: str, pids: Sequence[int] = ()) -> None:
+    def _log_cleanup(self, text: str, pids: Sequence[int] = ()) -> None:
         self._narrate("task", text, object=self._node.id, data={"pids": list(pids)})
 
     async def _on_launcher_lost(self) -> None:
         self._narrate(
             "task", f"the launcher of {self._node.name} was killed; its tasks died with it", object=self._node.id
         )
-        await self._sweep()
+        await self._kill_leftovers()
 
     def _on_output_lost(self, task_id: str, reason: str) -> None:
         runner = self._runners.get(task_id)
@@ -281,11 +281,11 @@ class Agent:
         for task in assignment.tasks:
             self._apply_task(task)
         for task_id in assignment.removed:
-            self._drop(task_id)
+            self._drop_task(task_id)
         if assignment.complete:
             assigned = {task.id for task in assignment.tasks}
             for task_id in {*self._runners, *self._reports.statuses, *self._never_started} - assigned:
-                self._drop(task_id)
+                self._drop_task(task_id)
             self._never_started.clear()
         self._leader_session.wake()
 
@@ -333,9 +333,9 @@ class Agent:
         self._runner_ended.set()
         self._runner_ended = trio.Event()
         if runner.task.id in self._dropped:
-            await self._delete(runner.task.id)
+            await self._delete_task(runner.task.id)
 
-    def _drop(self, task_id: str) -> None:
+    def _drop_task(self, task_id: str) -> None:
         """Stop a task that is no longer assigned to this node, then delete its status and files."""
         runner = self._runners.get(task_id)
         if runner is not None:
@@ -343,9 +343,9 @@ class Agent:
             runner.set_desired_state(TaskState.REMOVE)
         elif self._nursery is not None:
             self._reports.forget(task_id)
-            self._nursery.start_soon(self._delete, task_id)
+            self._nursery.start_soon(self._delete_task, task_id)
 
-    async def _delete(self, task_id: str) -> None:
+    async def _delete_task(self, task_id: str) -> None:
         self._dropped.discard(task_id)
         self._reports.forget(task_id)
         await self._executor.remove(task_id)

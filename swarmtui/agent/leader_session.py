@@ -80,7 +80,7 @@ class LeaderSession:
             with suppress(SessionLost):
                 await session.send(ValueWanted(name, task_id, id))
 
-    def gap(self) -> None:
+    def on_gap(self) -> None:
         """Restart the timeout for hearing from the leader, because the machine was suspended."""
         self._received_at = NODE_CLOCK.now()
 
@@ -119,7 +119,7 @@ class LeaderSession:
                 self._reports.start_session()
                 self._woken.set()
                 self._echoes_heartbeats = False
-                self.gap()
+                self.on_gap()
                 self._current = (session, name)
                 self.is_open = True
                 text = f"{self._node.name} registered with the leader of term {registered.term}"
@@ -197,7 +197,7 @@ class LeaderSession:
                 await trio.sleep_forever()
             now = NODE_CLOCK.now()
             if now > due + GAP_S:
-                self.gap()
+                self.on_gap()
             silence_s = now - self._received_at
             if self._echoes_heartbeats and silence_s > _silence_timeout_s(registered):
                 return f"the leader has been silent for {silence_s:.1f} s"

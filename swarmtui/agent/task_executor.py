@@ -23,13 +23,13 @@ class TaskExecutor:
         self._processes = ProcessExecutor(env, launcher, self._ports)
 
     async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> Workload:
-        executor = self._containers if task.spec.is_container else self._processes
+        executor = self._container_executor if task.spec.is_container else self._processes
         return await executor.prepare(task, addresses, on_progress)
 
     async def remove(self, task_id: str) -> None:
-        await self._containers.remove(task_id)
+        await self._container_executor.remove(task_id)
         await self._processes.remove(task_id)  # This deletes the directory of either kind of task.
 
     @cached_property
-    def _containers(self) -> Executor:
+    def _container_executor(self) -> Executor:
         return ContainerExecutor(self._env, self._launcher, self._ports)

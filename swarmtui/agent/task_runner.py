@@ -180,7 +180,7 @@ class TaskRunner:
                 raise TaskRejected(f"cannot claim the task's volumes: {error.strerror or error}") from None
             if conflict is None:
                 return
-            if (failure := self._mask(str(conflict))) != self.status.error:
+            if (failure := self._mask_secrets(str(conflict))) != self.status.error:
                 self._set_state(TaskState.READY, "waits for its volume", error=failure)
             await trio.sleep(CLAIM_RETRY_S)
 
@@ -272,7 +272,7 @@ class TaskRunner:
                 self._set_state(state, CHECK_FAILED, pid=pid, error=f"{UNHEALTHY}{health.failure}")
         elif (
             time.time() - self.status.timestamp >= HEALTH_REPORT_INTERVAL_S
-            and self._mask(health.failure) not in self.status.message
+            and self._mask_secrets(health.failure) not in self.status.message
         ):
             self._set_state(state, f"not healthy yet: {health.failure}", pid=pid)
 
@@ -347,7 +347,7 @@ class TaskRunner:
             state=state,
             timestamp=time.time(),
             message=message or MESSAGES[state],
-            error=self._mask(error),
+            error=self._mask_secrets(error),
             exit_code=exit_code,
             health="",
             healthy_s=max(0.0, healthy_to - self._healthy_from),
@@ -359,7 +359,7 @@ class TaskRunner:
         self.status = ended
         self._report(self.task, ended)
 
-    def _mask(self, text: str) -> str:
+    def _mask_secrets(self, text: str) -> str:
         return self._secrets.mask(self.task, text) if self._secrets is not None else text
 
     def _set_state(
@@ -375,7 +375,7 @@ class TaskRunner:
         """Update the task's status and report it."""
         port = self.status.port if port is None else port
         ports = self.status.ports if ports is None else ports
-        message, error = self._mask(message), self._mask(error)
+        message, error = self._mask_secrets(message), self._mask_secrets(error)
         self.status = attrs.evolve(
             self.status,
             state=state,

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -> int:
     """Run a `lab` command and return the exit code. Raises CommandFailed."""
     if isinstance(request, ListLab):
-        context.out.show(_listing(request))
+        context.out.show(_scene_listing(request))
         return DONE
     script = Script() if request.word is None else find_script(request.word, context.place.start)
     for key, value in (("without", request.without), ("nodes", request.nodes)):
@@ -31,7 +31,7 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
     run = Run(script)
     run.play_all()
     if request.check:
-        context.out.show(_verdict(run))
+        context.out.show(_check_report(run))
         return FAILED if run.violations else DONE
     if not context.place.has_screen:
         raise CommandFailed("the lab needs a terminal; without one, use: swarmtui lab check SCENE")
@@ -49,7 +49,7 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
     return app.return_code or DONE
 
 
-def _listing(request: ListLab) -> Listing:
+def _scene_listing(request: ListLab) -> Listing:
     if request.challenges:
         rows = [
             Row({"name": name, "rule": one.rule, "goal": one.goal, "par": one.par}) for name, one in CHALLENGES.items()
@@ -59,7 +59,7 @@ def _listing(request: ListLab) -> Listing:
     return Listing(tuple(Column(field.upper(), field) for field in rows[0].values), rows, quiet="name")
 
 
-def _verdict(run: Run) -> Document:
+def _check_report(run: Run) -> Document:
     script = run.script
     violations = [{"name": one.name, "move": run.move_of(one), "detail": one.detail} for one in run.violations]
     value = {"name": script.name, "without": script.without, "moves": run.position, "violations": violations}

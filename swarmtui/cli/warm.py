@@ -80,7 +80,7 @@ class Server:
             if self._spare is None and not self._forks:
                 with contextlib.suppress(OSError):  # out of processes
                     self._spare = self._fork(early=True)
-            ready = self._wait(self._listener.fileno(), self._parent, limit_s=None if self._forks else idle_s)
+            ready = self._wait_readable(self._listener.fileno(), self._parent, limit_s=None if self._forks else idle_s)
             if self._parent in ready or not ready:
                 break
             if self._listener.fileno() in ready:
@@ -89,9 +89,9 @@ class Server:
         if self._spare is not None:
             os.kill(self._spare.pid, signal.SIGKILL)
         while self._forks or self._spare is not None:
-            self._wait()
+            self._wait_readable()
 
-    def _wait(self, *more: int, limit_s: float | None = None) -> set[int]:
+    def _wait_readable(self, *more: int, limit_s: float | None = None) -> set[int]:
         """Return the descriptors that become readable. Also reap exited forks, and kill those whose client has gone."""
         waiting = select.poll()
         for descriptor in (self._signals, *more):
@@ -104,7 +104,7 @@ class Server:
                 os.kill(pid, signal.SIGKILL)  # the fork is not reaped yet, so the pid is still valid
         if self._signals in ready:
             os.read(self._signals, 4096)
-            self._reap()
+            self._reap_forks()
         return ready
 
     def _dispatch(self, connection: socket.socket) -> None:
@@ -129,7 +129,7 @@ class Server:
                 become_command(theirs, self._imported, early=early)
         return Fork(pid, ours)
 
-    def _reap(self) -> None:
+    def _reap_forks(self) -> None:
         with contextlib.suppress(ChildProcessError):  # no children are left
             while (ended := os.waitpid(-1, os.WNOHANG))[0]:
                 pid, status = ended

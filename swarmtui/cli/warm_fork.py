@@ -101,7 +101,7 @@ def _reset_signals() -> None:
 def _run(connection: socket.socket, imported: str) -> int:
     """Run the caller's command and return its exit code. Raises Declined or OSError before the command begins."""
     connection.settimeout(REQUEST_TIMEOUT_S)
-    mask, encoding, errors, reads_terminal, count, *rest = _receive(connection)
+    mask, encoding, errors, reads_terminal, count, *rest = _receive_request(connection)
     argv, environment = rest[: int(count)], rest[int(count) :]
     os.umask(int(mask))
     _adopt_environment(environment)
@@ -141,7 +141,7 @@ def _prepare_command(argv: list[str], when_done: Callable[[], None], *, reads_te
     return lambda: run_parsed(parsed, when_done)
 
 
-def _receive(connection: socket.socket) -> list[str]:
+def _receive_request(connection: socket.socket) -> list[str]:
     with connection.makefile("rb") as file:
         size = int.from_bytes(file.read(4), "big")
         data = file.read(size)
@@ -187,12 +187,12 @@ def _adopt_limits(connection: socket.socket) -> None:
 
 def _open_streams(encoding: str, errors: str) -> None:
     """Reopen the standard streams in the way that the interpreter does at startup."""
-    sys.stdin = sys.__stdin__ = _stream(0, "rb", encoding, errors)  # type: ignore[misc]
-    sys.stdout = sys.__stdout__ = _stream(1, "wb", encoding, errors)  # type: ignore[misc]
-    sys.stderr = sys.__stderr__ = _stream(2, "wb", encoding, "backslashreplace")  # type: ignore[misc]
+    sys.stdin = sys.__stdin__ = _open_stream(0, "rb", encoding, errors)  # type: ignore[misc]
+    sys.stdout = sys.__stdout__ = _open_stream(1, "wb", encoding, errors)  # type: ignore[misc]
+    sys.stderr = sys.__stderr__ = _open_stream(2, "wb", encoding, "backslashreplace")  # type: ignore[misc]
 
 
-def _stream(descriptor: int, mode: str, encoding: str, errors: str) -> io.TextIOWrapper:
+def _open_stream(descriptor: int, mode: str, encoding: str, errors: str) -> io.TextIOWrapper:
     at_once = bool(os.environ.get("PYTHONUNBUFFERED")) and descriptor > 0
     by_line = not at_once and (descriptor == 2 or os.isatty(descriptor))
     binary = open(descriptor, mode, 0 if at_once else -1, closefd=False)  # noqa: SIM115  (as long as the process)

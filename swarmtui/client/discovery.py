@@ -186,7 +186,7 @@ def nearest_cluster(start: Path) -> Path | None:
 
 def check_trusted(directory: Path) -> None:
     """Raise UntrustedCluster if the directory may hold a cluster and another user could have written to it."""
-    is_exposed = os.path.isdir(directory) and not directory_identity.only_we_can_write(directory)
+    is_exposed = os.path.isdir(directory) and not directory_identity.is_writable_only_by_us(directory)
     if is_exposed and _may_hold_cluster(directory):
         raise UntrustedCluster(directory)
 
@@ -214,7 +214,7 @@ def holds_cluster(directory: Path) -> bool:
     try:
         return manifest_file.holds_manifest(directory)
     except PermissionError:
-        if directory.name == DIRECTORY_NAME and directory_identity.only_we_can_write(directory):
+        if directory.name == DIRECTORY_NAME and directory_identity.is_writable_only_by_us(directory):
             raise NoCluster(f"cannot read {directory}: Permission denied; swarmtui created it with chmod 700") from None
         return False
 

@@ -19,7 +19,7 @@ import stat
 from collections.abc import Iterator
 from pathlib import Path
 
-from swarmtui.datadir.host_info import is_same, read_info, served_directory
+from swarmtui.datadir.host_info import is_same_directory, read_info, served_directory
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.objects.manifest import Manifest
@@ -29,18 +29,22 @@ def original_of(directory: Path, manifest: Manifest, noted: Path | None = None) 
     """Return the `.swarmtui/` that this one was copied from, if any. `noted` is the path that `up` last recorded."""
     if not Layout(directory).nodes.is_dir():
         return None  # a task's connection directory has no nodes
-    is_at_home = bool(manifest.home) and is_same(Path(manifest.home), directory)
+    is_at_home = bool(manifest.home) and is_same_directory(Path(manifest.home), directory)
     for other in _last_directories(manifest, noted):
-        if not is_same(directory, other) and _holds_original(other, manifest.id, is_at_home):
+        if not is_same_directory(directory, other) and _holds_original(other, manifest.id, is_at_home):
             return other
     info = read_info(Layout(directory))
     served = served_directory(info) if info is not None else None
-    if served is not None and not is_same(directory, served) and _holds_original(served, manifest.id, is_at_home=False):
+    if (
+        served is not None
+        and not is_same_directory(directory, served)
+        and _holds_original(served, manifest.id, is_at_home=False)
+    ):
         return served
     return None
 
 
-def only_we_can_write(directory: Path) -> bool:
+def is_writable_only_by_us(directory: Path) -> bool:
     """Whether this user owns the directory and no other user can write to it."""
     found = directory.stat()
     return found.st_uid == os.getuid() and not found.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
@@ -71,5 +75,5 @@ def _holds_original(other: Path, cluster_id: str, is_at_home: bool) -> bool:
         return True  # assume a copy, which is safe: it keeps its data as a new cluster
     except UnreadableCluster:
         return False
-    is_copy = bool(theirs.home) and not is_same(Path(theirs.home), other)
+    is_copy = bool(theirs.home) and not is_same_directory(Path(theirs.home), other)
     return theirs.id == cluster_id and not (is_at_home and is_copy)

@@ -76,10 +76,10 @@ def running_host(directory: Path) -> HostInfo | None:
         return None
     if not info.lock:  # an older version did not record the lock
         return info if is_held(directory) else None
-    if info.lock == lock_number(directory):
+    if info.lock == lock_inode(directory):
         return info
     served = served_directory(info)
-    return info if served is not None and is_same(served, directory) else None
+    return info if served is not None and is_same_directory(served, directory) else None
 
 
 def directory_in_title(arguments: list[str]) -> Path | None:
@@ -105,17 +105,17 @@ def served_directory(info: HostInfo) -> Path | None:
     served = directory_in_title(arguments) or Path(arguments[-1])
     seen = Path(f"/proc/{info.pid}/root{served}")
     is_accessible = os.path.exists(seen)  # not accessible from another user namespace
-    return seen if is_accessible and not is_same(seen, served) else served
+    return seen if is_accessible and not is_same_directory(seen, served) else served
 
 
-def is_same(one: Path, other: Path) -> bool:
+def is_same_directory(one: Path, other: Path) -> bool:
     try:
         return one.samefile(other)
     except OSError:
         return False
 
 
-def lock_number(directory: Path) -> int:
+def lock_inode(directory: Path) -> int:
     """Return the inode of `host.lock`, or 0 if it is missing."""
     try:
         return (directory / LOCK_NAME).stat().st_ino

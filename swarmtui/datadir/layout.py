@@ -50,7 +50,7 @@ class Layout:
         return self.directory / "processes.json"
 
     @property
-    def for_run(self) -> Path:
+    def run_marker(self) -> Path:
         """A marker file that exists if `swarmtui run` started the cluster and `up` has not been used since."""
         return self.directory / "for-run"
 
@@ -87,7 +87,7 @@ class NodeLayout:
     directory: Path
 
     @property
-    def birth(self) -> Path:
+    def node_json(self) -> Path:
         return self.directory / "node.json"
 
     @property

@@ -36,7 +36,7 @@ def transactions_to_stop(directory: Path, services: Collection[Service]) -> list
     return [Transaction((Update(left_out(service), version=service.version),)) for service in running]
 
 
-def expect_digests(directory: Path, digests: Collection[str] | None) -> None:
+def record_expected_digests(directory: Path, digests: Collection[str] | None) -> None:
     """Record the digests of the services that `up` will apply. Others are held back, unless `digests` is None."""
     _write(directory / DIGESTS_NAME, digests)
 

@@ -22,9 +22,9 @@ import shutil
 from contextlib import suppress
 from pathlib import Path
 
-from swarmtui.datadir.directory_identity import only_we_can_write
+from swarmtui.datadir.directory_identity import is_writable_only_by_us
 from swarmtui.datadir.files import PRIVATE_DIRECTORY
-from swarmtui.datadir.host_info import is_same
+from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.user_state import state_directory
 from swarmtui.storage.files import replace_file
@@ -41,10 +41,10 @@ def find_output(directory: Path) -> Path | None:
     output = _read_path(Layout(directory).output_path)
     if output is None or (owner := _read_path(output / OWNER_NAME)) is None:
         return None
-    if not is_same(owner, directory) and _is_claimed(output):
+    if not is_same_directory(owner, directory) and _is_claimed(output):
         return None
     with suppress(OSError):
-        if only_we_can_write(output):
+        if is_writable_only_by_us(output):
             return output
     return None
 
@@ -54,8 +54,8 @@ def claim_output(directory: Path) -> None:
     with suppress(OSError):
         output = find_output(directory)
         if output is None:
-            output = _root() / secrets.token_hex(8)
-            for path in (state_directory(), _root(), output):
+            output = _output_root() / secrets.token_hex(8)
+            for path in (state_directory(), _output_root(), output):
                 path.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
             _write_path(Layout(directory).output_path, output)
         _write_path(output / OWNER_NAME, directory.absolute())
@@ -90,7 +90,7 @@ def prune_orphans(now: float) -> None:
     """Delete the output of clusters that are gone, keeping the most recent within the limits."""
     orphans: list[tuple[float, int, Path]] = []
     with suppress(OSError):
-        for output in _root().iterdir():
+        for output in _output_root().iterdir():
             with suppress(OSError):  # another cluster is pruning it
                 if not _is_claimed(output):
                     orphans.append((*_last_use_and_size(output), output))
@@ -102,7 +102,7 @@ def prune_orphans(now: float) -> None:
             shutil.rmtree(output, ignore_errors=True)
 
 
-def _root() -> Path:
+def _output_root() -> Path:
     return state_directory() / "output"
 
 
@@ -110,7 +110,7 @@ def _is_claimed(output: Path) -> bool:
     """Whether the cluster that owns this output directory still exists and still uses it."""
     owner = _read_path(output / OWNER_NAME)
     named = None if owner is None else _read_path(Layout(owner).output_path)
-    return named is not None and is_same(named, output)
+    return named is not None and is_same_directory(named, output)
 
 
 def _last_use_and_size(output: Path) -> tuple[float, int]:

@@ -32,7 +32,7 @@ from swarmtui.docker_swarm.records import read_cluster
 from swarmtui.docker_swarm.redaction import redacted, redacted_error
 from swarmtui.docker_swarm.snapshot import Listing, Snapshot, SnapshotBuilder, network_ids
 from swarmtui.docker_swarm.transport import Dialer, docker_invocation
-from swarmtui.engine.responses import as_object
+from swarmtui.engine.responses import parse_json_object
 from swarmtui.objects.records import Cluster, Node
 from swarmtui.util.screen_text import one_line
 
@@ -196,7 +196,7 @@ class DockerSwarm:
         until = min(until, Fields(await self.get("/info")).time("SystemTime") or until)
         query = {"since": f"{min(max(since, 1), until):.9f}", "until": f"{until:.9f}", **filters(scope=["swarm"])}
         async with self._exchange("GET", "/events", query) as response:
-            return [redacted(as_object(line)) for line in bytes(await self._read(response)).splitlines()]
+            return [redacted(parse_json_object(line)) for line in bytes(await self._read(response)).splitlines()]
 
     @asynccontextmanager
     async def stream(self, path: str, query: Query = None) -> AsyncIterator[AsyncIterator[bytes]]:
@@ -328,7 +328,10 @@ class DockerSwarm:
             raise Unreachable(f"cannot reach {self.context}: {error}") from None
 
     def _error(self, path: str, status: int, response: bytearray, request: Any) -> SwarmError:
-        text = Fields(as_object(bytes(response))).text("message") or f"{self.context} returned HTTP status {status}"
+        text = (
+            Fields(parse_json_object(bytes(response))).text("message")
+            or f"{self.context} returned HTTP status {status}"
+        )
         if status >= 500 and _NO_LEADER.search(text) and not path.startswith(REGISTRY_ROUTE):
             return self._no_leader()
         return Refused(status, one_line(redacted_error(_RPC_PREFIX.sub("", text), request)))

@@ -31,7 +31,7 @@ async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, st
         try:
             volumes = await _anonymous_volumes(engine, container)
             for target, name in volumes.items():
-                _record(directory, engine.address, slot_volume_key(_slot_of(container), target), name)
+                _record_volume(directory, engine.address, slot_volume_key(_slot_of(container), target), name)
             if volumes and hold:
                 await engine.create(f"swarmtui-volumes-{container['Id'][:12]}", _holder_config(container, volumes))
         except EngineRefused as error:
@@ -67,7 +67,7 @@ def _holder_config(container: Json, volumes: Mapping[str, str]) -> Json:
     }
 
 
-def _record(directory: Path, address: str, key: str, name: str) -> None:
+def _record_volume(directory: Path, address: str, key: str, name: str) -> None:
     record_volume_engine(directory, address)
     (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
     replace_file(directory / DIRECTORY_NAME / key, name.encode())

@@ -27,9 +27,9 @@ from swarmtui.engine.responses import (
     EngineAway,
     Json,
     Output,
-    as_object,
     demultiplex,
     describe_error,
+    parse_json_object,
     read_body,
     read_chunks,
     read_lines,
@@ -105,7 +105,7 @@ class Engine:
         query = {"fromImage": base, "tag": tag, **_platform_query(platform)}
         async with self._open_response("POST", "/images/create", query, headers=headers, may_block=True) as response:
             async for line in read_lines(response):
-                result = as_object(line)
+                result = parse_json_object(line)
                 if error := (result.get("errorDetail") or {}).get("message") or result.get("error"):
                     raise EngineRefused(500, str(error))
                 yield result
@@ -148,7 +148,7 @@ class Engine:
         async with self._open_response("POST", f"/containers/{id}/wait", may_block=True) as response:
 
             async def exit_code() -> int:
-                result = as_object(await read_body(response))
+                result = parse_json_object(await read_body(response))
                 if "StatusCode" not in result:
                     raise EngineAway("connection lost")
                 return int(result["StatusCode"])
@@ -177,7 +177,7 @@ class Engine:
                 aclosing(read_lines(response)) as lines,
             ):
                 async for line in lines:
-                    event = as_object(line)
+                    event = parse_json_object(line)
                     if event.get("Action") == "die":
                         break
                     if signal := ((event.get("Actor") or {}).get("Attributes") or {}).get("signal"):
@@ -209,7 +209,7 @@ class Engine:
         return [str(one["Id"]) for one in await self.list_containers(labels)]
 
     async def list_containers(self, labels: Mapping[str, str], **filters: Sequence[str]) -> list[Json]:
-        query = {"all": "1", "filters": _with_labels(labels, **filters)}
+        query = {"all": "1", "filters": _label_filter(labels, **filters)}
         return list(await self._request_json("GET", "/containers/json", query))
 
     async def output(self, id: str, *, is_terminal: bool = False) -> Output:
@@ -234,7 +234,7 @@ class Engine:
     # -------------------------------------------------------------------------------------------------------- volumes
 
     async def volumes(self, labels: Mapping[str, str]) -> list[str]:
-        result = await self._request("GET", "/volumes", {"filters": _with_labels(labels)})
+        result = await self._request("GET", "/volumes", {"filters": _label_filter(labels)})
         return sorted(str(one["Name"]) for one in result.get("Volumes") or ())
 
     async def volume(self, name: str) -> Json | None:
@@ -266,7 +266,7 @@ class Engine:
         return [str(one["Id"]) for one in await self.list_networks(labels)]
 
     async def list_networks(self, labels: Mapping[str, str]) -> list[Json]:
-        return list(await self._request_json("GET", "/networks", {"filters": _with_labels(labels)}))
+        return list(await self._request_json("GET", "/networks", {"filters": _label_filter(labels)}))
 
     async def network(self, name: str) -> Json | None:
         return await self._get_or_none(f"/networks/{name}")
@@ -399,7 +399,7 @@ class Engine:
         if response.status < 300:
             return response
         try:
-            result = as_object(await read_body(response))
+            result = parse_json_object(await read_body(response))
         finally:
             await response.aclose()
         text = str(result.get("message") or f"HTTP {response.status}")
@@ -432,7 +432,7 @@ def _platform_query(platform: str) -> dict[str, str]:
     return {"platform": platform} if platform else {}
 
 
-def _with_labels(labels: Mapping[str, str], **more: Sequence[str]) -> str:
+def _label_filter(labels: Mapping[str, str], **more: Sequence[str]) -> str:
     return json.dumps({"label": [f"{key}={value}" for key, value in labels.items()], **more})
 
 

@@ -47,7 +47,7 @@ def local_bridge(network: Mapping[str, Any]) -> str:
     return ""
 
 
-def file_of(directory: Path, name: str, stack: str) -> Path:
+def stack_file_path(directory: Path, name: str, stack: str) -> Path:
     """Return the path of a stack's `bridge` or `process-names` file. Each stack has its own networks."""
     return directory / (f"{name}.{stack}" if stack else name)
 
@@ -55,7 +55,9 @@ def file_of(directory: Path, name: str, stack: str) -> Path:
 def read_bridges(directory: Path, stack: str) -> list[ipaddress.IPv4Interface]:
     """Return the bridge addresses that the cluster's nodes have recorded for a stack."""
     try:
-        return [ipaddress.IPv4Interface(word) for word in file_of(directory, BRIDGE_NAME, stack).read_text().split()]
+        return [
+            ipaddress.IPv4Interface(word) for word in stack_file_path(directory, BRIDGE_NAME, stack).read_text().split()
+        ]
     except (OSError, ValueError):
         return []
 
@@ -76,7 +78,7 @@ def _is_ready(words: list[bytes], gateway: str) -> bool:
 
 
 def _read_names_file(directory: Path, stack: str) -> list[bytes]:
-    file = file_of(directory, NAMES_NAME, stack)
+    file = stack_file_path(directory, NAMES_NAME, stack)
     if stack and not file.exists() and (directory / NAMES_NAME).exists():
         return []  # the host is running, but does not know this stack yet
     return file.read_bytes().split()

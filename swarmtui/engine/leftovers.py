@@ -18,7 +18,7 @@ def keeps_stopped_containers(directory: Path) -> bool:
     return (directory / EXITED_NAME).exists()
 
 
-def forget_last_run(directory: Path) -> bool:
+def clear_exited_marker(directory: Path) -> bool:
     """Delete the marker that protects stopped containers from removal. Return False if there was none."""
     with suppress(OSError):
         (directory / EXITED_NAME).unlink()

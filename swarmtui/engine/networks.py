@@ -43,7 +43,9 @@ async def find_network(
     if found is None:
         return None
     labels = found.get("Labels") or {}
-    if network_labels(manifest.id, stack).items() <= labels.items() and labels.get(DEFINITION, "") != _digest(spec):
+    if network_labels(manifest.id, stack).items() <= labels.items() and labels.get(DEFINITION, "") != _settings_digest(
+        spec
+    ):
         command = f"stack rm {stack}" if stack else "down"
         raise EngineRefused(
             409, f"cannot change the settings of the existing network {spec.key}; first run: swarmtui {command}"
@@ -55,15 +57,23 @@ async def ensure_network(engine: Engine, spec: NetworkSpec, manifest: Manifest, 
     """Return a network's description like `find_network`, creating the network if it is missing."""
     if found := await find_network(engine, spec, manifest, stack):
         return found
-    labels = {**spec.labels, **network_labels(manifest.id, stack), **without_empty({DEFINITION: _digest(spec)})}
+    labels = {
+        **spec.labels,
+        **network_labels(manifest.id, stack),
+        **without_empty_values({DEFINITION: _settings_digest(spec)}),
+    }
     if not spec.enable_ipv4:
         await engine.use_version(ENABLE_IPV4_MINOR)
     try:
         if name := preferred_name(spec, manifest, stack):
             for_compose = {COMPOSE_PROJECT: manifest.compose_project, COMPOSE_NETWORK: spec.key}
-            if created := await _create_if_free(engine, name, {**_settings(spec), "Labels": labels | for_compose}):
+            if created := await _create_if_free(
+                engine, name, {**_network_settings(spec), "Labels": labels | for_compose}
+            ):
                 return created
-        return await engine.create_network(network_name(spec, manifest, stack), {**_settings(spec), "Labels": labels})
+        return await engine.create_network(
+            network_name(spec, manifest, stack), {**_network_settings(spec), "Labels": labels}
+        )
     except EngineRefused as error:
         raise EngineRefused(error.status, f"cannot create network {spec.key}: {error}") from None
 
@@ -92,7 +102,7 @@ def preferred_name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
     return compose_name(spec.key, manifest) if manifest.uses_compose_names and is_projects else ""
 
 
-def without_empty(fields: Mapping[str, Any]) -> dict[str, Any]:
+def without_empty_values(fields: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in fields.items() if value}
 
 
@@ -100,14 +110,14 @@ def network_name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
     return spec.name or own_name(prefix_of(stack) + spec.key, manifest)
 
 
-def _digest(spec: NetworkSpec) -> str:
-    settings = _settings(spec)
-    if settings == _settings(NetworkSpec()):
+def _settings_digest(spec: NetworkSpec) -> str:
+    settings = _network_settings(spec)
+    if settings == _network_settings(NetworkSpec()):
         return ""
     return hashlib.sha256(json.dumps(settings, sort_keys=True).encode()).hexdigest()
 
 
-def _settings(spec: NetworkSpec) -> dict[str, Any]:
+def _network_settings(spec: NetworkSpec) -> dict[str, Any]:
     pools = [
         {
             "Subnet": pool.subnet,
@@ -117,13 +127,17 @@ def _settings(spec: NetworkSpec) -> dict[str, Any]:
         }
         for pool in spec.pools
     ]
-    ipam = {"Driver": spec.ipam_driver, "Options": dict(spec.ipam_options), "Config": list(map(without_empty, pools))}
+    ipam = {
+        "Driver": spec.ipam_driver,
+        "Options": dict(spec.ipam_options),
+        "Config": list(map(without_empty_values, pools)),
+    }
     settings = {
         "Driver": spec.driver,
         "Options": dict(spec.driver_opts),
         "Internal": spec.internal,
         "Attachable": spec.attachable,
         "EnableIPv6": spec.enable_ipv6,
-        "IPAM": without_empty(ipam),
+        "IPAM": without_empty_values(ipam),
     }
-    return without_empty(settings) | ({} if spec.enable_ipv4 else {"EnableIPv4": False})
+    return without_empty_values(settings) | ({} if spec.enable_ipv4 else {"EnableIPv4": False})

@@ -119,7 +119,7 @@ async def demultiplex(chunks: AsyncIterator[bytes]) -> AsyncGenerator[tuple[int,
             yield stream, data
 
 
-def as_object(line: bytes) -> Json:
+def parse_json_object(line: bytes) -> Json:
     try:
         parsed = json.loads(line)
     except ValueError:

@@ -13,7 +13,7 @@ from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import why_unreachable
 from swarmtui.objects.events import Event
 from swarmtui.objects.membership import majority
-from swarmtui.util.durations import measured
+from swarmtui.util.durations import format_duration
 
 REASON_TEXTS: Mapping[str, str] = {
     "genesis": "it is the first manager of a new cluster",
@@ -55,7 +55,7 @@ def describe_reason(event: Event, other: str = "") -> str:
             name += "/pre-vote"
         elif name == "conflict" and not operands["here"]:
             name += "/missing"
-        spans = {key[:-3]: measured(_operand_seconds(event, key)) for key in operands if key.endswith("_ms")}
+        spans = {key[:-3]: format_duration(_operand_seconds(event, key)) for key in operands if key.endswith("_ms")}
         return REASON_TEXTS[name].format_map({**operands, **spans, "other": other})
     except (KeyError, TypeError):  # another version may send different operands
         return reason_text(event)

@@ -16,7 +16,7 @@ from swarmtui.explain.tasks import explain_task
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
-from swarmtui.util.durations import measured
+from swarmtui.util.durations import format_duration
 
 FOLLOWS_WITHIN_S = 60.0
 RULES_BY_KIND = {
@@ -122,7 +122,7 @@ def _consequence_rows(fault: Event, facts: Facts) -> list[tuple[str, str]]:
             continue
         role = elections.role_of(event)
         if role == "leader" or (role and event.data.get("rule") == "contact-lost"):
-            rows.append((measured(after_s), elections.describe_election_event(event, facts.events)))
+            rows.append((format_duration(after_s), elections.describe_election_event(event, facts.events)))
         elif is_truncation(event) or event.data.get("cause") == "lost":
-            rows.append((measured(after_s), describe_truncations([event]) or event.text))
+            rows.append((format_duration(after_s), describe_truncations([event]) or event.text))
     return rows

@@ -18,13 +18,13 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, file_of, read_bridges
+from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, read_bridges, stack_file_path
 from swarmtui.host.feed import View
 from swarmtui.host.network.proxy import Connection, Proxy
 from swarmtui.host.network.relay import BROKEN
 from swarmtui.host.ports import ACCEPT_RETRY_S, PublishedPorts
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.stacks import names_within, stack_of
+from swarmtui.objects.stacks import service_aliases, stack_of
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms.listeners import linux_listeners
 from swarmtui.storage.files import replace_file
@@ -43,12 +43,16 @@ def listening_ports() -> dict[int, str]:
     return found
 
 
-def _stack(service: Service) -> str:
+def _stack_of_service(service: Service) -> str:
     return stack_of(service.spec.task_template.container_spec.labels)
 
 
 def _process_services(view: View, stack: str) -> list[Service]:
-    return [one for one in view.services.values() if not one.spec.task_template.is_container and _stack(one) == stack]
+    return [
+        one
+        for one in view.services.values()
+        if not one.spec.task_template.is_container and _stack_of_service(one) == stack
+    ]
 
 
 def process_ports(view: View, stack: str = "") -> set[int]:
@@ -89,7 +93,7 @@ class BridgePorts:
     ) -> None:
         self._ports, self._proxy = ports, proxy
         self._directory, self._view, self._changed, self._save = directory, view, changed, save
-        self._free_slots = min(CONNECTIONS_MAX, descriptors.for_connections() // 8)
+        self._free_slots = min(CONNECTIONS_MAX, descriptors.connection_budget() // 8)
         self._open: dict[tuple[ipaddress.IPv4Interface, int, str], trio.CancelScope] = {}
         self._names: dict[str, str] = {}  # the last written content of each stack's names file
 
@@ -112,7 +116,7 @@ class BridgePorts:
     async def _sync_listeners(self, nursery: trio.Nursery) -> float:
         """Open and close listeners to match the services, and return the seconds until the next poll."""
         view = self._view()
-        stacks = {"", *map(_stack, view.services.values())}
+        stacks = {"", *map(_stack_of_service, view.services.values())}
         bridges = {stack: found for stack in stacks if (found := read_bridges(self._directory, stack))}
         ports = {
             (bridge, port) for stack, own in bridges.items() for bridge in own for port in process_ports(view, stack)
@@ -127,10 +131,10 @@ class BridgePorts:
                 self._open[key] = trio.CancelScope()
                 nursery.start_soon(self._serve, listener, self._open[key], nursery, key)
         for stack in stacks:
-            names = sorted(name for one in _process_services(view, stack) for name in names_within(stack, one.name))
+            names = sorted(name for one in _process_services(view, stack) for name in service_aliases(stack, one.name))
             gateways = ",".join(str(bridge.ip) for bridge in bridges.get(stack, ()))
             self._write_names(stack, " ".join((gateways, *names)) if gateways else "")
-        templates = [(_stack(one), one.spec.task_template) for one in view.services.values()]
+        templates = [(_stack_of_service(one), one.spec.task_template) for one in view.services.values()]
         needed = {stack for stack, one in templates if one.is_container and one.container_spec.attachments}
         is_awaited = needed - bridges.keys() or any(port not in listening for _, port in ports)
         # Polling never stops, because `swarmtui run` may create a bridge at any time.
@@ -139,7 +143,7 @@ class BridgePorts:
     def _write_names(self, stack: str, names: str) -> None:
         def write() -> None:
             with contextlib.suppress(OSError):  # the disk is full; the next poll retries
-                replace_file(file_of(self._directory, NAMES_NAME, stack), names.encode(), durable=False)
+                replace_file(stack_file_path(self._directory, NAMES_NAME, stack), names.encode(), durable=False)
                 self._names[stack] = names
 
         if names != self._names.get(stack):
@@ -173,7 +177,7 @@ class BridgePorts:
             self._free_slots += 1
 
     async def _forward_to_program(self, connection: Connection, address: str, port: int) -> None:
-        await self._proxy.reachable(connection, _listening_tasks(self._view(), port)[:1])
+        await self._proxy.filter_reachable(connection, _listening_tasks(self._view(), port)[:1])
         await connection.relay.wait_open()
         async with await trio.open_tcp_stream(address, port) as backend:
             await connection.relay.run(backend)

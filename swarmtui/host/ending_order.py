@@ -51,7 +51,9 @@ async def stop_dependents(
                 ready = waiting - needed
                 waiting -= ready
                 stopping |= ready
-                for node_id, task_ids in _by_node(task for name in ready for task in living.get(name, ())).items():
+                for node_id, task_ids in _task_ids_by_node(
+                    task for name in ready for task in living.get(name, ())
+                ).items():
                     nursery.start_soon(stop, node_id, task_ids)
                 if stopping and not ready:
                     await change.wait()
@@ -66,7 +68,7 @@ def _running_tasks(view: View, usable: Callable[[str], bool]) -> dict[str, list[
     return found
 
 
-def _by_node(tasks: Iterable[Task]) -> dict[str, list[str]]:
+def _task_ids_by_node(tasks: Iterable[Task]) -> dict[str, list[str]]:
     found = defaultdict(list)
     for task in tasks:
         found[task.node_id].append(task.id)

@@ -148,10 +148,12 @@ class FaultTable:
 
     # --------------------------------------------------------------------------------------------------------- commands
 
-    def power(self, kind: FaultKind, node: str, now: float, for_s: float | None = None, order: str = "") -> FaultTable:
+    def add_power_fault(
+        self, kind: FaultKind, node: str, now: float, for_s: float | None = None, order: str = ""
+    ) -> FaultTable:
         """Add a kill, pause or stop, replacing the node's previous one. A repeated fault only gets a new time limit."""
         self._check_node(node)
-        _check_limit(for_s)
+        _check_time_limit(for_s)
         same = next((fault for fault in self.faults if fault.kind is kind and node in fault.nodes), None)
         if same is not None:
             if for_s is None:
@@ -199,14 +201,14 @@ class FaultTable:
         self._check_pair(source, target)
         amounts = _check_link_settings(delay_ms, jitter_ms, loss)
 
-        def shaped(one: str, other: str) -> Wire:
+        def make_wire(one: str, other: str) -> Wire:
             return Wire(one, other, delay_ms=delay_ms, jitter_ms=jitter_ms, loss=loss)
 
-        wires = [shaped(source, target)] + ([] if one_way else [shaped(target, source)])
+        wires = [make_wire(source, target)] + ([] if one_way else [make_wire(target, source)])
         text = f"link {source} {target}" + (" --one-way " if one_way else " ") + amounts
         return self._add_fault(FaultKind.LINK, text, now, for_s, self._in_node_order({source, target}), wires)
 
-    def between_services(self, rule: TrafficRule, now: float, for_s: float | None = None) -> FaultTable:
+    def add_traffic_fault(self, rule: TrafficRule, now: float, for_s: float | None = None) -> FaultTable:
         """Add a partition, cut or delay between services or slots."""
         _check_sides(rule)
         sides = [" ".join(map(self._format_end, side)) or "other tasks" for side in rule.sides]
@@ -221,7 +223,7 @@ class FaultTable:
         table = self._add_fault(kind, " ".join([kind, *words]), now, for_s, ())
         return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], between_services=rule)))
 
-    def paced(self, pace: float, now: float, for_s: float | None = None, *, stop: bool = False) -> FaultTable:
+    def with_pace(self, pace: float, now: float, for_s: float | None = None, *, stop: bool = False) -> FaultTable:
         """Set slow motion for all nodes. It replaces any earlier pace fault, so one undo returns to full speed."""
         if not 1 <= pace <= PACE_MAX:
             raise InvalidFault(f"invalid pace '{pace:g}': must be between 1 and {PACE_MAX}")
@@ -258,7 +260,7 @@ class FaultTable:
     def at_full_speed(self) -> FaultTable:
         return attrs.evolve(self, faults=tuple(f for f in self.faults if f.kind is not FaultKind.PACE))
 
-    def powered_on(self) -> FaultTable:
+    def without_power_faults(self) -> FaultTable:
         """Remove kills, pauses, stops and slow motion, as `up` does. Link faults remain."""
         return attrs.evolve(self, faults=tuple(f for f in self.at_full_speed().faults if not f.kind.is_power))
 
@@ -294,16 +296,16 @@ class FaultTable:
     def deadline(self) -> float | None:
         return min((fault.until for fault in self.faults if fault.until is not None), default=None)
 
-    def ended(self, after: FaultTable) -> list[Fault]:
+    def ended_faults(self, after: FaultTable) -> list[Fault]:
         """Return the faults that are in this table but not in `after`."""
         kept = {fault.id for fault in after.faults}
         return [fault for fault in self.faults if fault.id not in kept]
 
-    def begun(self, after: FaultTable) -> list[Fault]:
+    def begun_faults(self, after: FaultTable) -> list[Fault]:
         """Return the faults that are in `after` but not in this table."""
-        return after.ended(self)
+        return after.ended_faults(self)
 
-    def changed(self, after: FaultTable) -> list[Fault]:
+    def changed_faults(self, after: FaultTable) -> list[Fault]:
         """Return the faults of `after` that exist in both tables but differ."""
         own = {fault.id: fault for fault in self.faults}
         return [fault for fault in after.faults if fault.id in own and fault != own[fault.id]]
@@ -335,7 +337,7 @@ class FaultTable:
         for fault in self.faults:
             for wire in fault.wires:
                 link = (wire.source, wire.target)
-                sums[link] = _combine(sums.get(link), wire, ids[wire.target], fault.until)
+                sums[link] = _merge_link_fault(sums.get(link), wire, ids[wire.target], fault.until)
         for (source, _), total in sorted(sums.items()):
             enforced[ids[source]].append(total)
         return {id: tuple(faults) for id, faults in enforced.items()}
@@ -352,7 +354,7 @@ class FaultTable:
         wires: Sequence[Wire] = (),
         groups: Sequence[tuple[str, ...]] = (),
     ) -> FaultTable:
-        _check_limit(for_s)
+        _check_time_limit(for_s)
         if len(self.faults) >= FAULTS_MAX:
             raise InvalidFault(f"too many active faults (limit {FAULTS_MAX}); heal some first")
         fault = Fault(self.next_id, kind, text, now, for_s, nodes, tuple(wires), tuple(groups))
@@ -438,7 +440,7 @@ def _cut_both_ways(one: str, other: str) -> list[Wire]:
     return [Wire(one, other, cut_out=True, cut_in=True), Wire(other, one, cut_out=True, cut_in=True)]
 
 
-def _combine(known: LinkFault | None, wire: Wire, target_id: str, until: float | None) -> LinkFault:
+def _merge_link_fault(known: LinkFault | None, wire: Wire, target_id: str, until: float | None) -> LinkFault:
     if known is None:
         known = LinkFault(target_id, until=until)
     elif known.until is not None:
@@ -449,6 +451,6 @@ def _combine(known: LinkFault | None, wire: Wire, target_id: str, until: float |
     return known
 
 
-def _check_limit(for_s: float | None) -> None:
+def _check_time_limit(for_s: float | None) -> None:
     if for_s is not None and not for_s > 0:
         raise InvalidFault(f"invalid time limit {for_s:g} s: must be more than 0")

@@ -59,11 +59,11 @@ class View:
             self.services, self.tasks, self.nodes = {}, {}, {}
         self.index = change.index
         for record in change.records:
-            self._put(record)
+            self._put_record(record)
         for table, id in change.removed:
-            self._by_table(table).pop(id, None)
+            self._records_in_table(table).pop(id, None)
 
-    def _by_table(self, table: str) -> dict[str, Any]:
+    def _records_in_table(self, table: str) -> dict[str, Any]:
         tables: dict[str, dict[str, Any]] = {
             Service.TABLE: self.services,
             Task.TABLE: self.tasks,
@@ -71,7 +71,7 @@ class View:
         }
         return tables.get(table, {})
 
-    def _put(self, record: AnyRecord) -> None:
+    def _put_record(self, record: AnyRecord) -> None:
         match record:
             case Service():
                 self.services[record.id] = record

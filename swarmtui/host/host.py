@@ -82,7 +82,7 @@ class Host:
         self.node_registry = NodeRegistry(self.layout, manifest, events)
         self._credentials = credentials_of(directory, "host")
         self._node_client = NodeClient(self._credentials)
-        self._feed = Feed(manifest.managers, self._node_client, self._records_changed)
+        self._feed = Feed(manifest.managers, self._node_client, self._on_records_changed)
         self._renewals = Renewals(self.layout, self._emit)
         self._spawn = spawn
         self._fork_server = fork_server
@@ -99,10 +99,10 @@ class Host:
             save=self._save_faults,
             grace_s=self._feed.longest_grace_s,
         )
-        self.node_registry.attach(self.power, self._feed, self._node_client, self._start_supervisor)
+        self.node_registry.set_dependencies(self.power, self._feed, self._node_client, self._start_supervisor)
         self.ports = PublishedPorts(lambda: self._feed.best, self._is_node_usable, events, self._network.proxy)
         self._bridge = BridgePorts(
-            directory, lambda: self._feed.best, lambda: self._records, self._save, self.ports, self._network.proxy
+            directory, lambda: self._feed.best, lambda: self._records, self._try_write, self.ports, self._network.proxy
         )
         self._directory = ServedDirectory(directory)
         self._presence_files = PresenceFiles(self.layout, self._emit)
@@ -231,7 +231,7 @@ class Host:
             calls=self._node_client,
             events=self.events,
             startup_faults=startup_faults,
-            changed=self._power_changed,
+            changed=self._on_power_changed,
             managers=self.node_registry.manager_addresses,
         )
 
@@ -243,7 +243,7 @@ class Host:
         if not why and node.role is NodeRole.MANAGER:
             why = why_removed(self.layout, self.manifest, node)
         if not why and node.role is NodeRole.MANAGER:
-            self._save(lambda: share_key(self.layout, self.manifest))
+            self._try_write(lambda: share_key(self.layout, self.manifest))
         if not why:
             self._renewals.renew(self.manifest, wall_time())
         return why
@@ -256,7 +256,7 @@ class Host:
             name = ProcessName.of(os.getpid())
             if name is None:
                 raise RuntimeError("cannot identify the current process")
-            self._save(partial(self._presence_files.publish, address, name, self._command_socket))
+            self._try_write(partial(self._presence_files.publish, address, name, self._command_socket))
             self.events.emit("host", f"host of {self.manifest.name} listens on {address}", data={"pid": name.pid})
 
     async def _serve(self, *, task_status: trio.TaskStatus[str] = trio.TASK_STATUS_IGNORED) -> None:
@@ -301,23 +301,25 @@ class Host:
     def _node_pids(self) -> set[int]:
         return {name.pid for supervisor in self.power.supervisors.values() if (name := supervisor.process_name)}
 
-    def _records_changed(self) -> None:
-        self._journal.changed()
+    def _on_records_changed(self) -> None:
+        self._journal.on_change()
         self._records.set()
         self._records = trio.Event()
-        self.ports.changed()
-        self._network.changed()
-        self.node_registry.roles.changed()
+        self.ports.on_change()
+        self._network.on_change()
+        self.node_registry.roles.on_change()
 
-    def _power_changed(self, supervisor: NodeSupervisor) -> None:
+    def _on_power_changed(self, supervisor: NodeSupervisor) -> None:
         if not self._is_started:
             return
-        self.power.power_changed()
-        self._journal.changed()
-        self.ports.changed()
-        self.node_registry.roles.changed()
+        self.power.wake_waiters()
+        self._journal.on_change()
+        self.ports.on_change()
+        self.node_registry.roles.on_change()
         running = {each.node.id: each.process_name for each in self.power.supervisors.values()}
-        self._save(lambda: write_processes(self.layout, {id: name for id, name in running.items() if name is not None}))
+        self._try_write(
+            lambda: write_processes(self.layout, {id: name for id, name in running.items() if name is not None})
+        )
 
     # --------------------------------------------------------------------------------------------------------- stopping
 
@@ -340,13 +342,13 @@ class Host:
             self.events.emit("host", f"cannot read {self.layout.faults}, starting without link faults: {error}")
             return FaultTable(names)
         now = wall_time()
-        return attrs.evolve(table, nodes=names).clamp_start_times(now).powered_on().expire(now)
+        return attrs.evolve(table, nodes=names).clamp_start_times(now).without_power_faults().expire(now)
 
     def _save_faults(self, table: FaultTable) -> None:
         # No fsync: a kill must not wait for the disk, and losing the faults in a machine crash only heals the links.
-        self._save(lambda: replace_file(self.layout.faults, encode_json(table).encode(), durable=False))
+        self._try_write(lambda: replace_file(self.layout.faults, encode_json(table).encode(), durable=False))
 
-    def _save(self, write: Callable[[], None]) -> None:
+    def _try_write(self, write: Callable[[], None]) -> None:
         """Run a file write, and report a failure as an event, so that `heal` still works on a full disk."""
         if not self._directory.is_in_place():
             return

@@ -39,7 +39,7 @@ class HostJournal:
         self._versions: dict[tuple[str, str], int] = {}
         self._changed = trio.Event()
 
-    def changed(self) -> None:
+    def on_change(self) -> None:
         """Schedule a write, because a record or a node's power state has changed."""
         self._changed.set()
 
@@ -56,7 +56,7 @@ class HostJournal:
 
     async def _follow_events(self) -> None:
         async for _ in self._events.read(-1):
-            self.changed()
+            self.on_change()
 
     def write(self) -> None:
         """Append everything that has changed since the last write."""

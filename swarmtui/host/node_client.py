@@ -76,10 +76,10 @@ class NodeClient:
     async def request(self, node: NodeEntry, call: Call, timeout_s: float) -> Answer:
         """Send one call and return its response. Raises NotReached."""
 
-        async def one(caller: Caller) -> Answer:
+        async def send_call(caller: Caller) -> Answer:
             return await caller.call(call, timeout_s)
 
-        return await self._with_caller(node, one)
+        return await self._with_caller(node, send_call)
 
     async def _with_caller(self, node: NodeEntry, use: Callable[[Caller], Awaitable[T]]) -> T:
         try:

@@ -92,7 +92,7 @@ class NodeControl:
             self._offset += moved
             self._table = self._table.shift_times(moved)
             self._save(self._table)
-            self.power_changed()  # sends the new deadlines to the nodes
+            self.wake_waiters()  # sends the new deadlines to the nodes
         return now
 
     def links(self) -> dict[str, tuple[LinkFault, ...]]:
@@ -124,20 +124,20 @@ class NodeControl:
             self._nursery.start_soon(self._push_links, supervisor)
         return supervisor
 
-    def drop(self, node: NodeEntry) -> None:
+    def remove_node(self, node: NodeEntry) -> None:
         """Remove a stopped node that has left the cluster, along with its faults."""
         scope = self._scopes.pop(node.name, None)
         if scope is not None:
             scope.cancel()
         del self.supervisors[node.name], self._ids[node.name], self._names[node.id], self._confirmed[node.id]
         self._set_table(self._table.with_nodes(self._ids), "the node was removed")
-        self.power_changed()
+        self.wake_waiters()
 
     # --------------------------------------------------------------------------------------------------------- commands
 
     async def set_power(self, call: host_calls.PowerNode) -> str:
         """Kill, stop, start, restart, pause or resume a node; return a message. Raises PowerRefused, InvalidFault."""
-        supervisor = self._supervisor(call.node)
+        supervisor = self._find_supervisor(call.node)
         name = supervisor.node.name
         if call.for_s is not None and call.action not in ACTIONS:
             raise InvalidFault(f"{call.action} does not accept a time limit")
@@ -150,7 +150,7 @@ class NodeControl:
                     return f"{name} is already {supervisor.power.value}"
             # The table is updated first, so that the fault's event precedes the events that it causes.
             now = self._now()
-            self._set_table(self._table.power(kind, name, now, call.for_s, call.order))
+            self._set_table(self._table.add_power_fault(kind, name, now, call.for_s, call.order))
         stop_limit_s = host_calls.CONNECTION_DRAIN_S + self._grace_s(supervisor.node.id) + STOP_MARGIN_S
         match call.action:
             case "kill":
@@ -200,16 +200,16 @@ class NodeControl:
     async def set_traffic(self, call: host_calls.SetTraffic) -> str:
         """Add a partition, cut or delay between services. Raises InvalidFault."""
         # Validates the rule before anything is applied.
-        self._table.between_services(call.rule, self._now(), call.for_s)
+        self._table.add_traffic_fault(call.rule, self._now(), call.for_s)
         await self._tasks.prepare(call.rule)
-        return await self._begin_fault(self._table.between_services(call.rule, self._now(), call.for_s))
+        return await self._begin_fault(self._table.add_traffic_fault(call.rule, self._now(), call.for_s))
 
     async def set_pace(self, call: host_calls.SetPace) -> str:
         """Start, change or end slow motion. Raises InvalidFault."""
         pace = step_pace(self._table.pace if call.factor is None else call.factor, call.steps)
         for_s = PACE_LIMIT_S if call.for_s is None and not (call.holder or call.stop) else call.for_s
         now = self._now()
-        self._set_table(self._table.paced(pace, now, for_s, stop=call.stop))
+        self._set_table(self._table.with_pace(pace, now, for_s, stop=call.stop))
         self._pacing.set_holder(call.holder if pace > 1 else "")
         await self._pacing.wait_reached()
         if pace == 1:
@@ -230,12 +230,12 @@ class NodeControl:
         themselves.
         """
         is_all = not (call.nodes or call.services)
-        names = list(self.supervisors) if is_all else [self._supervisor(name).node.name for name in call.nodes]
+        names = list(self.supervisors) if is_all else [self._find_supervisor(name).node.name for name in call.nodes]
         down = [name for name in names if self.supervisors[name].power in DOWN_WITHOUT_FAULT]
         healed = self._table.heal() if is_all else self._table.heal(names) if names else self._table
         healed = healed.heal_services(call.services, self._tasks.services())
         named = " ".join([*names, *map(str, call.services)])
-        changed = {fault.id for fault in self._table.changed(healed)}
+        changed = {fault.id for fault in self._table.changed_faults(healed)}
         partly = [f"{named} of {fault.text}" for fault in self._table.faults if fault.id in changed]
         ended, refused = await self._end_faults(healed)
         still = await self._power_on(down)
@@ -271,13 +271,13 @@ class NodeControl:
                 ended = self._set_table(self._table.expire(now), "time is up")
                 nursery.start_soon(self._undo_effects, ended)
 
-    def power_changed(self) -> None:
+    def wake_waiters(self) -> None:
         """Wake all tasks that wait for a change of the faults or of a node's power state."""
         self._changed.set()
         self._changed = trio.Event()
 
     async def _push_pace(self) -> None:
-        self.power_changed()
+        self.wake_waiters()
         await self._wait_confirmed()
 
     async def _push_links(self, supervisor: NodeSupervisor) -> None:
@@ -296,7 +296,7 @@ class NodeControl:
                     await trio.sleep(PUSH_RETRY_S)
                     continue
                 self._confirmed[node.id] = wanted
-                self.power_changed()
+                self.wake_waiters()
 
     # ------------------------------------------------------------------------------------------------------- changes
 
@@ -308,15 +308,15 @@ class NodeControl:
         self._save(table)
         self._pacing.set_target(table.pace, stop=table.stops_timers)
         self._tasks.set_faults(table.faults)
-        ended = before.ended(table)
-        for fault in before.begun(table):
+        ended = before.ended_faults(table)
+        for fault in before.begun_faults(table):
             self._emit_fault_event("begin", fault.text, fault, why)
-        for fault in before.changed(table):
+        for fault in before.changed_faults(table):
             self._emit_fault_event("change", fault.text, fault, why)
         for fault in ended:
             how = "replaced" if fault.kind is FaultKind.PACE and table.pace > 1 else "healed"
             self._emit_fault_event("end", f"{how} {fault.text}" + (f": {why}" if why else ""), fault, why)
-        self.power_changed()
+        self.wake_waiters()
         return ended
 
     def _emit_fault_event(self, action: str, text: str, fault: Fault, why: str) -> None:
@@ -381,7 +381,7 @@ class NodeControl:
                     return
                 await changed.wait()
 
-    def _supervisor(self, name: str) -> NodeSupervisor:
+    def _find_supervisor(self, name: str) -> NodeSupervisor:
         supervisor = self.supervisors.get(self._names.get(name, name))
         if supervisor is None:
             raise InvalidFault(f"no such node: {name}; the nodes are {' '.join(self.supervisors)}")

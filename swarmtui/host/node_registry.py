@@ -32,7 +32,7 @@ class NodeRegistry:
         self._start_supervisor: Callable[[NodeSupervisor], Awaitable[None]]
         self.roles: RoleKeeper
 
-    def attach(
+    def set_dependencies(
         self,
         power: NodeControl,
         feed: Feed,
@@ -55,7 +55,7 @@ class NodeRegistry:
         """Return the addresses of the local managers by node ID. Each node receives them at startup."""
         return {node.id: node.address for node in self.manifest.managers}
 
-    def entry_changed(self, manifest: Manifest, entry: NodeEntry) -> None:
+    def on_entry_changed(self, manifest: Manifest, entry: NodeEntry) -> None:
         """Adopt a new manifest in which `entry` has changed."""
         self.manifest = manifest
         supervisor = self._power.supervisors.get(entry.name)
@@ -85,7 +85,7 @@ class NodeRegistry:
             supervisor = self._power.supervisors[entry.name]
             await supervisor.remove()
             await kill_marked(self.manifest.id, entry.id)
-            self._power.drop(entry)
+            self._power.remove_node(entry)
             self.manifest = forget_node(self.layout, self.manifest, entry)
             self._feed.set_managers(self.manifest.managers)
         text = f"{entry.name} was removed and its directory deleted"
@@ -104,6 +104,6 @@ class NodeRegistry:
                     f"cannot change the address of {entry.name} while it is running; stop it first: {stop}"
                 )
             manifest, moved = move_node(self.layout, self.manifest, entry, call.address)
-            self.entry_changed(manifest, moved)
+            self.on_entry_changed(manifest, moved)
         self._events.emit("host", f"{moved.name} changed its address to {moved.address}", by=YOU, about=moved.id)
         return moved.address

@@ -83,7 +83,7 @@ class PublishedPorts:
         self._changed = trio.Event()
         self._published: dict[int, _Published] = {}
         self._refused: dict[int, PublishedPort] = {}
-        spare = descriptors.for_connections() - slots_for(PeerRole.HOST)
+        spare = descriptors.connection_budget() - slots_for(PeerRole.HOST)
         self._free_slots = min(CONNECTIONS_MAX, spare // 2)  # free connection slots; each takes two descriptors
         self._connection_closed = trio.Event()  # set when a connection has ended
         self._forwarded: dict[_TaskKey, set[trio.CancelScope]] = {}  # the open connections of each task
@@ -93,25 +93,25 @@ class PublishedPorts:
     # ---------------------------------------------------------------------------------------------------------- queries
 
     def report(self) -> tuple[PublishedPort, ...]:
-        listened = {port: self._report(one) for port, one in self._published.items()}
+        listened = {port: self._port_report(one) for port, one in self._published.items()}
         return tuple(port for _, port in sorted({**self._refused, **listened}.items()))
 
-    def _report(self, one: _Published) -> PublishedPort:
-        targets = self._targets(one)
+    def _port_report(self, one: _Published) -> PublishedPort:
+        targets = self._usable_targets(one)
         trouble = one.full if one.listening else one.problem
         trouble = trouble or next(
             (_not_listening_message(target) for target in targets if target.task.id == one.unresponsive_task), ""
         )
         return PublishedPort(one.port, one.service.name, len(targets), one.listening, trouble)
 
-    def _targets(self, published: _Published) -> list[Target]:
+    def _usable_targets(self, published: _Published) -> list[Target]:
         own = (task for task in self._view().tasks.values() if task.service_id == published.service.id)
         tasks = (task for task in own if self._usable(task.node_id) and (task.node_id, task.id) not in self._drained)
         return targets_of(tasks, published.config)
 
     # ------------------------------------------------------------------------------------------------------- changes
 
-    def changed(self) -> None:
+    def on_change(self) -> None:
         """React to a change of services, tasks or a node's power state, closing connections to nodes that are down."""
         self._changed.set()
         self._changed = trio.Event()
@@ -261,8 +261,8 @@ class PublishedPorts:
             deadline += CONNECTION_DRAIN_S
         while trio.current_time() < deadline:
             changed, began = self._proxy.changed, trio.current_time()
-            running = {target.task.id: target for target in self._targets(published)}
-            reachable = await self._proxy.reachable(connection, [target.task for target in running.values()])
+            running = {target.task.id: target for target in self._usable_targets(published)}
+            reachable = await self._proxy.filter_reachable(connection, [target.task for target in running.values()])
             if connection.relay.is_cut:
                 await changed.wait()
                 deadline = trio.current_time() + TARGET_TIMEOUT_S
@@ -277,7 +277,7 @@ class PublishedPorts:
                     return
                 if trio.current_time() >= deadline:
                     break
-            if published.service.wants_none or published.scope.cancel_called:
+            if published.service.wants_no_tasks or published.scope.cancel_called:
                 return
             with trio.move_on_at(min(deadline, trio.current_time() + TARGET_RETRY_S) if targets else deadline):
                 await changed.wait()
@@ -285,7 +285,7 @@ class PublishedPorts:
 
     async def _forward_to(self, target: Target, connection: Connection, published: _Published) -> bool:
         """Relay until both sides finish or the task's node goes down. Return False if the task does not accept."""
-        key, is_accepted = _key(target), False
+        key, is_accepted = _task_key(target), False
         if key in self._drained or not self._usable(target.task.node_id):
             return False
         with trio.CancelScope() as scope:
@@ -308,10 +308,10 @@ class PublishedPorts:
 
         An engine accepts connections for a container that does not listen yet, and then closes them.
         """
-        if target.is_starting and _key(target) not in self._listening:
+        if target.is_starting and _task_key(target) not in self._listening:
             if not await loopback.stays_open(backend, LISTENING_AFTER_S):
                 return False
-            self._listening.add(_key(target))
+            self._listening.add(_task_key(target))
         return True
 
     def _notify_closed(self) -> None:
@@ -325,7 +325,7 @@ class PublishedPorts:
 
     def _report_not_listening(self, published: _Published) -> None:
         """Emit an event that no task accepts connections. It is not repeated until a task has accepted one."""
-        targets = [target for target in self._targets(published) if not target.is_starting]
+        targets = [target for target in self._usable_targets(published) if not target.is_starting]
         if not targets or published.unresponsive_task in [target.task.id for target in targets]:
             return
         published.unresponsive_task = targets[0].task.id
@@ -333,7 +333,7 @@ class PublishedPorts:
         self._events.emit("host", text, about=published.service.id, data={"port": published.port})
 
 
-def _key(target: Target) -> _TaskKey:
+def _task_key(target: Target) -> _TaskKey:
     return target.task.node_id, target.task.id
 
 

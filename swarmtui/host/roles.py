@@ -40,7 +40,7 @@ class Roles(Protocol):
 
     def record_of(self, node_id: str) -> Node | None: ...
     def power_of(self, node_id: str) -> Power | None: ...
-    def entry_changed(self, manifest: Manifest, entry: NodeEntry) -> None:
+    def on_entry_changed(self, manifest: Manifest, entry: NodeEntry) -> None:
         """Adopt a new manifest in which `entry` has changed."""
 
 
@@ -56,7 +56,7 @@ class RoleKeeper:
         self._failed: dict[str, str] = {}  # the last write error, keyed by node ID
         self._changed = trio.Event()
 
-    def changed(self) -> None:
+    def on_change(self) -> None:
         """Schedule another check, because a record or a node's power state has changed."""
         self._changed.set()
 
@@ -77,7 +77,7 @@ class RoleKeeper:
         async with self._get_lock():
             entry, record = self._host.manifest.node(node_id), self._host.record_of(node_id)
             if entry is not None and record is not None and has_new_role(entry, record):
-                self._write(entry, record)
+                self._write_role(entry, record)
         entry = self._host.manifest.node(node_id)
         if entry is not None and node_id in self._unnotified and self._host.power_of(node_id) is Power.RUNNING:
             try:
@@ -86,7 +86,7 @@ class RoleKeeper:
                 return  # the node is starting or unresponsive; `run` retries
             self._unnotified.discard(node_id)
 
-    def _write(self, entry: NodeEntry, record: Node) -> None:
+    def _write_role(self, entry: NodeEntry, record: Node) -> None:
         host = self._host
         try:
             manifest = change_role(host.layout, host.manifest, entry, record.role, record.promotions, record.version)
@@ -99,7 +99,7 @@ class RoleKeeper:
         written = manifest.node(entry.id)
         assert written is not None
         self._unnotified.add(entry.id)
-        host.entry_changed(manifest, written)
+        host.on_entry_changed(manifest, written)
         text = f"{entry.name} has a {record.role}'s certificate"
         self._events.emit("host", text, about=entry.id, data={"role": str(record.role), "member": record.member_id})
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.datadir.files import PRIVATE_FILE
-from swarmtui.datadir.host_info import HostInfo, lock_number, read_info, write_info
+from swarmtui.datadir.host_info import HostInfo, lock_inode, read_info, write_info
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.process_identity import ProcessName
@@ -63,7 +63,7 @@ class PresenceFiles:
     def __init__(self, layout: Layout, report: Callable[[str], None]) -> None:
         self._layout = layout
         self._report = report
-        self._lock = lock_number(layout.directory)
+        self._lock = lock_inode(layout.directory)
         self._info: HostInfo | None = None
         self._files = 0  # the directory's file count at the previous check, or 0 if nothing was missing
 
@@ -76,7 +76,7 @@ class PresenceFiles:
         """Restore any missing file. The host calls this periodically, so a failed write is retried."""
         layout = self._layout
         found = self._info is None or read_info(layout) == self._info
-        if found and layout.manifest.exists() and lock_number(layout.directory) == self._lock:
+        if found and layout.manifest.exists() and lock_inode(layout.directory) == self._lock:
             self._files = 0
             return
         before, self._files = self._files, _count_files(layout.directory)
@@ -96,7 +96,7 @@ class PresenceFiles:
 
     def _relock(self) -> None:
         """Lock a new `host.lock` if ours was deleted, so that the next `up` does not start a second host."""
-        if lock_number(self._layout.directory) == self._lock:
+        if lock_inode(self._layout.directory) == self._lock:
             return
         lock = os.open(self._layout.directory / LOCK_NAME, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, PRIVATE_FILE)
         try:

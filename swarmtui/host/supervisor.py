@@ -171,12 +171,12 @@ class NodeSupervisor:
             self._wanted = Power.STOPPED
             why = await self._request_stop(run, grace_s)
             if why and not run.ended.is_set() and self._wanted is Power.STOPPED:
-                await self._crash(run, Power.STOPPED, why)
+                await self._kill_processes(run, Power.STOPPED, why)
 
     async def kill(self) -> None:
         """Send SIGKILL to the node and all its tasks, like a machine crash."""
         if self._run is not None:
-            await self._crash(self._run, Power.KILLED, "")
+            await self._kill_processes(self._run, Power.KILLED, "")
 
     async def pause(self) -> None:
         """Send SIGSTOP to the node and all its tasks."""
@@ -222,13 +222,13 @@ class NodeSupervisor:
         self._run = run
         self._set_power(Power.RUNNING, "")
         self._nursery.start_soon(
-            retry_with_backoff, f"watching {self.node.name}", partial(self._watch, run), self._events
+            retry_with_backoff, f"watching {self.node.name}", partial(self._watch_process, run), self._events
         )
         with trio.move_on_after(START_TIMEOUT_S):
             try:
                 await run.process.pipe.send_all(line)
             except (trio.BrokenResourceError, trio.ClosedResourceError):
-                await run.ended.wait()  # the process has already exited, and `_watch` reports why
+                await run.ended.wait()  # the process has already exited, and `_watch_process` reports why
 
     def _start_error(self) -> str:
         """Return why this node cannot start, or "" if it can."""
@@ -237,7 +237,7 @@ class NodeSupervisor:
         except OSError as error:  # an error in this node's directory must not affect the other nodes
             return f"{describe_error(error)}; fix that, then: swarmtui start {self.node.name}"
 
-    async def _watch(self, run: NodeRun) -> None:
+    async def _watch_process(self, run: NodeRun) -> None:
         """Wait for the process to exit, record the new power state, and clean up what the node left behind."""
         status = await run.process.wait()
         await run.process.pipe.aclose()
@@ -254,7 +254,7 @@ class NodeSupervisor:
             )
         await trio.sleep(SWEEP_DELAY_S)
         sweep = f"cleaning up after {self.node.name}"
-        await retry_with_backoff(sweep, lambda: run_in_thread(self._sweep), self._events)
+        await retry_with_backoff(sweep, lambda: run_in_thread(self._kill_leftovers), self._events)
 
     async def _restart_after_disk_failure(self, run: NodeRun) -> None:
         """Restart a node after a disk failure, with backoff, unless a command has started or stopped it meanwhile."""
@@ -298,10 +298,10 @@ class NodeSupervisor:
             return ""
         return f"killed after a grace period of {grace_s:g} s"
 
-    async def _crash(self, run: NodeRun, power: Power, text: str) -> None:
+    async def _kill_processes(self, run: NodeRun, power: Power, text: str) -> None:
         if not run.ended.is_set():
             self._wanted = power
-            self._set_power(power, text, announce=False)  # `_watch` emits the event after the exit
+            self._set_power(power, text, announce=False)  # `_watch_process` emits the event after the exit
         await processes.crash(run.root)
         await run.ended.wait()
 
@@ -318,7 +318,7 @@ class NodeSupervisor:
     def _marked_processes(self) -> Sequence[psutil.Process]:
         return self._find_marked(self.node.id)
 
-    def _sweep(self) -> None:
+    def _kill_leftovers(self) -> None:
         """Kill the processes left by a dead node and its launcher, sparing any that belong to a newer run."""
         found = self._find_marked(self.node.id)
         run = self._run  # Read this after the search, so that a run started meanwhile is spared.

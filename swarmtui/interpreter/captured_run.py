@@ -22,7 +22,7 @@ from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
-from swarmtui.datadir.host_info import is_same
+from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.execution import internal_error_text, run_connected, with_global_options, working_directory
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
@@ -70,7 +70,7 @@ def _selects_only(parsed: Parsed, directory: Path | None) -> bool:
         selected = select(Context(out=Recorder(), place=place, machine=ThisMachine()), Scope.OWN_CLUSTER)
     except (CommandFailed, NoCluster):
         return False
-    return directory is not None and is_same(selected.directory, directory)
+    return directory is not None and is_same_directory(selected.directory, directory)
 
 
 async def run_captured(

@@ -32,7 +32,7 @@ from swarmtui.interpreter.formats import Format, Style, escape_non_ascii, listin
 from swarmtui.interpreter.progress import LiveProgress, PlainProgress
 from swarmtui.interpreter.streams import replace_unencodable
 from swarmtui.util.errors import ExpectedError
-from swarmtui.util.screen_text import for_terminal, one_line
+from swarmtui.util.screen_text import one_line, sanitize_for_terminal
 
 PROGRAM = "swarmtui"
 INSPECT_INDENT = 4  # as in Docker
@@ -180,11 +180,12 @@ class Terminal:
         head, rest = text[:prefix_length], text[prefix_length:]
         if shade is not None and head:
             head = f"\x1b[{_SHADES[shade % len(_SHADES)]}m{head}{_RESET}"
-        self.out.write(head + (rest if self.width is None else for_terminal(rest)) + "\n")
+        self.out.write(head + (rest if self.width is None else sanitize_for_terminal(rest)) + "\n")
 
     def _write_error(self, text: str, prefix_length: int = 0) -> None:
         self.error.write(
-            (text[:prefix_length] + for_terminal(text[prefix_length:]) if self.error_is_terminal else text) + "\n"
+            (text[:prefix_length] + sanitize_for_terminal(text[prefix_length:]) if self.error_is_terminal else text)
+            + "\n"
         )
         self.error.flush()
 
@@ -193,7 +194,7 @@ class Terminal:
         if self.width is None:
             return value
         if isinstance(value, str):
-            return for_terminal(value)
+            return sanitize_for_terminal(value)
         if isinstance(value, Mapping):
             return {key: self._sanitise(one) for key, one in value.items()}
         return [self._sanitise(one) for one in value] if isinstance(value, (list, tuple)) else value

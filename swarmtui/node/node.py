@@ -178,7 +178,7 @@ class Node:
     def _on_gap(self, seconds: float) -> None:
         gap_text = f"gap {elapsed(round(seconds))}: this node was paused or its machine slept"
         self.events.emit("gap", gap_text, data={"seconds": round(seconds, 3)})
-        self.agent.gap()
+        self.agent.on_gap()
         if self._side is not None:
             self._side.gap()
 

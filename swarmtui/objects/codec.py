@@ -178,13 +178,13 @@ def _decode_spec(packed: bytes) -> Any:
     return _spec_hook()(_unpack(packed), TaskSpec)
 
 
-def _shared_spec(fields: Any, _: Any) -> Any:
+def _decode_spec_cached(fields: Any, _: Any) -> Any:
     """Decode a TaskSpec through a cache: the spec is half of a task's decoding time and most of its memory."""
     packed = _pack(fields)
     return _decode_spec(packed) if len(packed) <= SHARED_SPEC_BYTES_MAX else _spec_hook()(fields, TaskSpec)
 
 
-converter.register_structure_hook(TaskSpec, _shared_spec)
+converter.register_structure_hook(TaskSpec, _decode_spec_cached)
 _hook_builders.append(_spec_hook)
 
 
@@ -291,7 +291,7 @@ def from_plain(data: Any, cls: Any) -> Any:
             hook = _decoders[cls] = converter.get_structure_hook(cls)
         return hook(data, cls)
     except Exception as error:
-        raise MalformedObject(f"not a {_name(cls)}: {_explain(data, cls, error)}") from None
+        raise MalformedObject(f"not a {_type_name(cls)}: {_describe_decode_error(data, cls, error)}") from None
 
 
 def encode(value: object) -> bytes:
@@ -301,7 +301,7 @@ def encode(value: object) -> bytes:
             return _pack(one)
         return _pack(plain(value))
     except (OverflowError, UnicodeError) as error:
-        raise MalformedObject(f"cannot encode {_name(type(value))}: {error}") from None
+        raise MalformedObject(f"cannot encode {_type_name(type(value))}: {error}") from None
 
 
 def encode_request(transaction: Transaction | OnePut, session: int, serial: int, lowest: int, since: int) -> bytes:
@@ -323,7 +323,7 @@ def decode(data: bytes, cls: type[T]) -> T:
     try:
         body = _unpack(data)
     except Exception as error:
-        raise MalformedObject(f"not a {_name(cls)}: {error}") from None
+        raise MalformedObject(f"not a {_type_name(cls)}: {error}") from None
     return cast(T, from_plain(body, cls))
 
 
@@ -351,15 +351,15 @@ def decode_json(text: str | bytes, cls: type[T]) -> T:
     try:
         body = msgspec.json.decode(text)
     except Exception as error:
-        raise MalformedObject(f"not a {_name(cls)}: {error}") from None
+        raise MalformedObject(f"not a {_type_name(cls)}: {error}") from None
     return cast(T, from_plain(body, cls))
 
 
-def _name(cls: Any) -> str:
+def _type_name(cls: Any) -> str:
     return getattr(cls, "__name__", None) or " | ".join(member.__name__ for member in get_args(cls))
 
 
-def _explain(data: Any, cls: Any, fast: Exception) -> str:
+def _describe_decode_error(data: Any, cls: Any, fast: Exception) -> str:
     """Describe the first error with its path, as in `float expected, not str (at $.status.timestamp)`."""
     try:
         _detailed_converter().structure(data, cls)

@@ -39,10 +39,10 @@ def parse_constraint(text: str) -> Constraint | None:
 
 
 def satisfies(node: Node, placement: Placement) -> bool:
-    return all(_meets(node, parse_constraint(text)) for text in placement.constraints)
+    return all(_meets_constraint(node, parse_constraint(text)) for text in placement.constraints)
 
 
-def _meets(node: Node, constraint: Constraint | None) -> bool:
+def _meets_constraint(node: Node, constraint: Constraint | None) -> bool:
     if constraint is None:
         return False
     if constraint.key.lower() == "node.ip":

@@ -44,11 +44,11 @@ class RecordLookup:
 def seconds_until_met(dependency: Dependency, known: RecordLookup) -> float:
     """Return the seconds until the dependency is met: 0 if it is met now, infinity if time alone will not meet it."""
     service = known.service(dependency.service)
-    if service is None or service.wants_none or service.schedule:
+    if service is None or service.wants_no_tasks or service.schedule:
         return 0.0
     own = [task for task in known.tasks(service.id) if matches_spec(task, service, known.node(task.node_id))]
     own = [task for task in own if not is_revived(task, service)]
-    if not dependency.required and any(_failed(task) for task in own):
+    if not dependency.required and any(_has_failed(task) for task in own):
         return 0.0
     match dependency.condition:
         case Condition.STARTED:
@@ -71,7 +71,7 @@ def unmet_dependencies(depends_on: Iterable[Dependency], known: RecordLookup) ->
             missing.append(dependency)
         elif dependency.condition is Condition.COMPLETED and dependency.required:
             service = known.service(dependency.service)
-            if service is not None and not service.wants_none and not service.schedule:
+            if service is not None and not service.wants_no_tasks and not service.schedule:
                 named = {one.service for one in needed}
                 needed += [one for one in service.spec.depends_on if one.service not in named]
     return tuple(missing)
@@ -90,13 +90,13 @@ def make_lookup(
     by_id = {node.id: node for node in nodes}
     by_service: dict[str, list[Task]] = {}
 
-    def of_service(service_id: str) -> Iterable[Task]:
+    def tasks_of_service(service_id: str) -> Iterable[Task]:
         if not by_service:  # Index lazily, because most callers need no tasks.
             for task in tasks:
                 by_service.setdefault(task.service_id, []).append(task)
         return by_service.get(service_id, ())
 
-    return RecordLookup(by_name.get, of_service, by_id.get, wall)
+    return RecordLookup(by_name.get, tasks_of_service, by_id.get, wall)
 
 
 def why_not_running(task: Task, known: RecordLookup) -> str:
@@ -117,7 +117,7 @@ def waits_for_volume(task: Task) -> bool:
     return task.status.state is TaskState.READY and task.desired_state is TaskState.RUNNING and bool(task.status.error)
 
 
-def _failed(task: Task) -> bool:
+def _has_failed(task: Task) -> bool:
     return task.status.state in (TaskState.FAILED, TaskState.REJECTED) and task.status.error != NODE_WAS_RESTARTED
 
 
@@ -130,7 +130,7 @@ def _is_alive(task: Task, known: RecordLookup) -> bool:
 def _has_started(task: Task, known: RecordLookup) -> bool:
     if task.status.state in (TaskState.STARTING, TaskState.RUNNING):
         return _is_alive(task, known)
-    return task.status.state is TaskState.COMPLETE or (task.status.state is TaskState.FAILED and _failed(task))
+    return task.status.state is TaskState.COMPLETE or (task.status.state is TaskState.FAILED and _has_failed(task))
 
 
 def _healthy_in_s(task: Task, known: RecordLookup) -> float:

@@ -19,7 +19,7 @@ def built_image(spec: ServiceSpec) -> str:
     return spec.task_template.container_spec.labels.get(BUILT_LABEL, "")
 
 
-def names_same_image(one: ServiceSpec, other: ServiceSpec) -> bool:
+def uses_same_image(one: ServiceSpec, other: ServiceSpec) -> bool:
     first, second = one.task_template.container_spec, other.task_template.container_spec
     return (first.image, first.platform, built_image(one)) == (second.image, second.platform, built_image(other))
 

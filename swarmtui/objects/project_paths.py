@@ -54,7 +54,7 @@ def relative_if_inside(path: str, project: Path) -> str:
     return f"./{normal.relative_to(project)}" if normal.is_relative_to(project) else path
 
 
-def from_directory(spec: ServiceSpec, directory: Path, project: Path) -> ServiceSpec:
+def rebase_paths(spec: ServiceSpec, directory: Path, project: Path) -> ServiceSpec:
     """Convert a spec's paths from relative to `directory` to relative to the project's directory."""
 
     def rewrite(path: str) -> str:
@@ -65,7 +65,7 @@ def from_directory(spec: ServiceSpec, directory: Path, project: Path) -> Service
     return rewrite_service(spec, rewrite)
 
 
-def after_move(path: Path, project: Path, former: Iterable[Path]) -> Path:
+def relocate_path(path: Path, project: Path, former: Iterable[Path]) -> Path:
     """Map a path in a former project directory to the current one, unless the file exists only at the old path."""
     roots = [root for root in (project, *former) if path.is_relative_to(root)]
     if not roots:

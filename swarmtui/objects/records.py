@@ -202,7 +202,7 @@ class Service(_Object):
         return self.mode.schedule if isinstance(self.mode, JobMode) else ""
 
     @property
-    def wants_none(self) -> bool:
+    def wants_no_tasks(self) -> bool:
         """Whether the service is stopped or scaled to 0."""
         return self.stopped or replicas_of(self.mode) == 0
 
@@ -367,7 +367,7 @@ def fields_of(cls: type[Record]) -> tuple[str, ...]:
     return tuple([field.name for field in attrs.fields(cls)])  # type: ignore[arg-type]
 
 
-def stamped(record: R, *, version: int, spec_version: int, created_at: float, updated_at: float) -> R:
+def with_versions(record: R, *, version: int, spec_version: int, created_at: float, updated_at: float) -> R:
     """Return the record with the versions and times that the store assigns."""
     stamps: dict[str, Any] = {"version": version, "created_at": created_at, "updated_at": updated_at}
     if isinstance(record, KeyValue):

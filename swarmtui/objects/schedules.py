@@ -47,7 +47,7 @@ def next_time(schedule: str, timezone: str, after: float) -> float:
     return _next_time_in_zone(_named_zone(timezone) if timezone else _local_zone(), schedule, after)
 
 
-def names_time_of_day(schedule: str) -> bool:
+def has_time_of_day(schedule: str) -> bool:
     """Whether the schedule names a time of day, like `0 3 * * *`, and not just an interval, like `*/5 * * * *`."""
     minute, hour = _expand_nickname(schedule).split()[-5:-3]
     return not minute.startswith("*") and not hour.startswith("*")

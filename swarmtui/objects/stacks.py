@@ -30,7 +30,7 @@ def prefix_of(stack: str) -> str:
     return f"{stack}_" if stack else ""
 
 
-def names_within(stack: str, service: str) -> list[str]:
+def service_aliases(stack: str, service: str) -> list[str]:
     """Return the names by which a stack's tasks can reach a service: `shop_db`, and within stack `shop` also `db`."""
     return list(dict.fromkeys((service, service.removeprefix(prefix_of(stack)))))
 
@@ -42,11 +42,11 @@ def in_stack(spec: ServiceSpec, stack: str) -> ServiceSpec:
     """
     prefix, container = prefix_of(stack), spec.task_template.container_spec
 
-    def named(mount: Mount) -> Mount:
+    def with_prefixed_source(mount: Mount) -> Mount:
         is_own = spec.task_template.is_container and mount.type is MountType.VOLUME and not mount.external
         return attrs.evolve(mount, source=prefix + mount.source) if is_own and mount.source else mount
 
-    labels, mounts = {**container.labels, STACK_LABEL: stack}, tuple(map(named, container.mounts))
+    labels, mounts = {**container.labels, STACK_LABEL: stack}, tuple(map(with_prefixed_source, container.mounts))
     return attrs.evolve(
         _with_container(spec, attrs.evolve(container, labels=labels, mounts=mounts)),
         name=check_service_name(prefix + spec.name),

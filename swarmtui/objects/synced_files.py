@@ -44,7 +44,7 @@ def _digest(image_id: str) -> str:
     return image_id.removeprefix("sha256:")  # The podman command omits this prefix.
 
 
-def outside_binds(places: SyncedFiles, mounts: Iterable[Mount]) -> SyncedFiles:
+def files_outside_binds(places: SyncedFiles, mounts: Iterable[Mount]) -> SyncedFiles:
     """Return the files that overlap no bind mount. Writing or deleting the others would change host files."""
     binds = [PurePosixPath(mount.target) for mount in mounts if mount.type is MountType.BIND]
     return {

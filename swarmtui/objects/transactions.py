@@ -84,7 +84,7 @@ def encode_transactions(transactions: Sequence[bytes], time: float) -> bytes:
 def decode_transactions(data: bytes) -> tuple[float, list[bytes]]:
     """Split an entry into the leader's time and its encoded transactions. Raises MalformedObject."""
     if data[:1] == _OLD_FORMAT:
-        return _decode_old(data)
+        return _decode_format_1(data)
     time, array = _split_entry(data)
     return time, _split_array(array)
 
@@ -101,7 +101,7 @@ def _split_entry(data: bytes) -> tuple[float, memoryview]:
     return time, array
 
 
-def _decode_old(data: bytes) -> tuple[float, list[bytes]]:
+def _decode_format_1(data: bytes) -> tuple[float, list[bytes]]:
     """Decode an entry of format 1, in which each transaction follows its length (u32)."""
     if len(data) < _ENTRY_HEAD.size:
         raise MalformedObject(f"a transaction entry needs at least {_ENTRY_HEAD.size} bytes, not {len(data)}")

@@ -26,7 +26,7 @@ import json
 import attrs
 
 from swarmtui.objects.fixed_ports import why_stop_first
-from swarmtui.objects.image_pins import names_same_image
+from swarmtui.objects.image_pins import uses_same_image
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.spec_merging import merge_specs
 from swarmtui.objects.specs import ServiceSpec, UpdateConfig, fields_for_digest, with_forced_update
@@ -126,10 +126,10 @@ def with_spec(service: Service, spec: ServiceSpec) -> Service:
         if spec == service.spec:
             return service
     is_restarted = service.restarted and tasks_digest(spec) == tasks_digest(service.spec)
-    image_id = service.image_id if names_same_image(service.spec, spec) else ""
+    image_id = service.image_id if uses_same_image(service.spec, spec) else ""
     changed = attrs.evolve(_with_rollback_target(service, spec), spec=spec, restarted=is_restarted, image_id=image_id)
     is_forced = spec.task_template.force_update != service.spec.task_template.force_update
-    return _with_update(changed) if is_forced else changed
+    return _with_update_status(changed) if is_forced else changed
 
 
 def with_newer_image(service: Service, image_id: str, spec: ServiceSpec) -> Service:
@@ -137,7 +137,7 @@ def with_newer_image(service: Service, image_id: str, spec: ServiceSpec) -> Serv
     if tasks_digest(spec) == tasks_digest(service.spec) and not service.schedule:
         spec = with_forced_update(spec)
     with_target = _with_rollback_target(service, spec)
-    return _with_update(attrs.evolve(with_target, spec=spec, restarted=False, image_id=image_id))
+    return _with_update_status(attrs.evolve(with_target, spec=spec, restarted=False, image_id=image_id))
 
 
 def resumed(service: Service, since: int = 0) -> Service:
@@ -149,7 +149,7 @@ def resumed(service: Service, since: int = 0) -> Service:
     if status is None or not status.state.is_paused:
         return service
     was_rolling_back = phase_of(service) is Phase.ROLLBACK_PAUSED
-    again = _with_rollback(service, MANUAL_ROLLBACK) if was_rolling_back else _with_update(service)
+    again = _with_rollback_status(service, MANUAL_ROLLBACK) if was_rolling_back else _with_update_status(service)
     assert again.update_status is not None
     return attrs.evolve(again, update_status=attrs.evolve(again.update_status, since=max(since, service.version)))
 
@@ -175,18 +175,20 @@ def rolled_back(service: Service, wall: float, why: str = "") -> Service:
     if service.is_job:  # A job has no rolling update, and its `force_update` must never decrease.
         template = attrs.evolve(before.task_template, force_update=service.spec.task_template.force_update)
         return attrs.evolve(back, spec=attrs.evolve(before, task_template=template))
-    if back.wants_none and phase_of(service) is Phase.SETTLED and keeps_tasks:
+    if back.wants_no_tasks and phase_of(service) is Phase.SETTLED and keeps_tasks:
         return back  # This only undoes a `scale`, and leaves no task to monitor.
     if why and service.file_spec is not None:
         # Revert `file_spec` too, so that the next `up` retries the change and does not see a manual override.
         back = attrs.evolve(back, file_spec=merge_specs(service.spec, service.file_spec, before)[0])
-    return _with_rollback(back, why or MANUAL_ROLLBACK, wall)
+    return _with_rollback_status(back, why or MANUAL_ROLLBACK, wall)
 
 
 def forced(service: Service, spec: ServiceSpec) -> Service:
     """Apply `force`, along with any other changes in `spec`. New tasks resolve the image's name again."""
     changed = attrs.evolve(with_spec(service, spec), image_id="")
-    return _with_update(changed) if is_only_restarted(changed) and not changed.wants_none else resumed(changed)
+    return (
+        _with_update_status(changed) if is_only_restarted(changed) and not changed.wants_no_tasks else resumed(changed)
+    )
 
 
 def restarted(service: Service, spec: ServiceSpec | None = None) -> Service:
@@ -217,7 +219,7 @@ def stopped(service: Service) -> Service:
 
 def with_pending_status(service: Service) -> Service:
     """Give a pending update a status. Without one, the next write of the record would hide that update."""
-    return _with_update(service) if phase_of(service) is Phase.PENDING else service
+    return _with_update_status(service) if phase_of(service) is Phase.PENDING else service
 
 
 def _with_rollback_target(service: Service, spec: ServiceSpec) -> Service:
@@ -228,7 +230,7 @@ def _with_rollback_target(service: Service, spec: ServiceSpec) -> Service:
     return attrs.evolve(service, previous_spec=service.spec, previous_image_id=service.image_id)
 
 
-def _with_update(service: Service) -> Service:
+def _with_update_status(service: Service) -> Service:
     """Return the service with the status of a new update. If an update is running, the new one continues it."""
     if service.is_job:
         return service
@@ -244,7 +246,7 @@ def _with_update(service: Service) -> Service:
     return attrs.evolve(service, update_status=status)
 
 
-def _with_rollback(service: Service, message: str, wall: float = 0.0) -> Service:
+def _with_rollback_status(service: Service, message: str, wall: float = 0.0) -> Service:
     status = UpdateStatus(
         UpdateState.ROLLBACK_STARTED,
         wall or service.updated_at,

@@ -16,21 +16,21 @@ def peer_of(connection: _socket.socket) -> tuple[int, int]:
     if sys.platform == "linux":
         pid, uid, _ = memoryview(connection.getsockopt(_socket.SOL_SOCKET, _socket.SO_PEERCRED, 12)).cast("I")
         return pid, uid
-    raise _unsupported()
+    raise _unsupported_error()
 
 
 def open_path(path: str) -> int:
     """Open a descriptor that only names the path, which needs no read permission."""
     if sys.platform == "linux":
         return os.open(path, os.O_PATH)
-    raise _unsupported()
+    raise _unsupported_error()
 
 
 def open_process(pid: int) -> int:
     """Open a descriptor that becomes readable when the process exits."""
     if sys.platform == "linux" and hasattr(os, "pidfd_open"):  # Conda's Python lacks it
         return os.pidfd_open(pid)
-    raise _unsupported()
+    raise _unsupported_error()
 
 
 def limit_of(pid: int, limit: int) -> tuple[int, int]:
@@ -39,8 +39,8 @@ def limit_of(pid: int, limit: int) -> tuple[int, int]:
         import resource
 
         return resource.prlimit(pid, limit)
-    raise _unsupported()
+    raise _unsupported_error()
 
 
-def _unsupported() -> OSError:
+def _unsupported_error() -> OSError:
     return OSError(errno.ENOSYS, os.strerror(errno.ENOSYS))

@@ -15,12 +15,12 @@ _prctl = ctypes.CDLL(None, use_errno=True).prctl if ADOPTS_ORPHANS else None  # 
 
 def become_subreaper() -> None:
     """Make this process adopt every descendant that loses its parent."""
-    _set(PR_SET_CHILD_SUBREAPER, 1)
+    _set_process_option(PR_SET_CHILD_SUBREAPER, 1)
 
 
 def signal_on_parent_exit(number: int) -> None:
     """Have the kernel send this process the signal when its parent exits."""
-    _set(PR_SET_PDEATHSIG, number)
+    _set_process_option(PR_SET_PDEATHSIG, number)
 
 
 def peek_exited_child() -> tuple[int, int] | None:
@@ -30,6 +30,6 @@ def peek_exited_child() -> tuple[int, int] | None:
     return None
 
 
-def _set(option: int, value: int) -> None:
+def _set_process_option(option: int, value: int) -> None:
     if _prctl is not None and _prctl(option, value, 0, 0, 0) != 0:
         raise OSError(ctypes.get_errno(), f"prctl({option})")

@@ -28,7 +28,7 @@ class Table(dict[int, Process]):
     vanished = 0
 
 
-def below(tops: list[Process], table: Table) -> list[Process]:
+def with_descendants(tops: list[Process], table: Table) -> list[Process]:
     """Return these processes and all their descendants."""
     children: dict[int, list[Process]] = {}
     for process in table.values():

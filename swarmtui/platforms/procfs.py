@@ -19,7 +19,7 @@ def child_pids(pid: int) -> list[int] | None:
     """List a process's children without a scan. Return None if it is gone or the kernel keeps no such list."""
     if not os.path.exists(f"/proc/{pid}/task/{pid}/children"):
         return None
-    return [int(child) for thread in _threads(pid) for child in _read(f"{thread}/children").split()]
+    return [int(child) for thread in _thread_directories(pid) for child in _read(f"{thread}/children").split()]
 
 
 def read_process(pid: int) -> Process | None:
@@ -28,7 +28,7 @@ def read_process(pid: int) -> Process | None:
 
 def thread_starts(pid: int) -> list[int]:
     """Return the start time of each thread, in the unit of `Process.start`, or [] if unknown."""
-    return [row.start for thread in _threads(pid) if (row := _parse_stat(pid, _read(f"{thread}/stat")))]
+    return [row.start for thread in _thread_directories(pid) if (row := _parse_stat(pid, _read(f"{thread}/stat")))]
 
 
 def variable_of(pid: int, name: str) -> str:
@@ -46,18 +46,18 @@ def is_same_user(pid: int) -> bool:
 
 def anonymous_bytes(process: Process) -> int:
     """Return the memory that counts against a limit. Cached file pages are excluded, as a cgroup reclaims them."""
-    kilobytes = _sum(process, "smaps_rollup", b"Pss_Anon:", b"Pss_Shmem:", b"SwapPss:")
-    return 1024 * (kilobytes or _sum(process, "status", b"RssAnon:", b"RssShmem:", b"VmSwap:"))
+    kilobytes = _sum_fields(process, "smaps_rollup", b"Pss_Anon:", b"Pss_Shmem:", b"SwapPss:")
+    return 1024 * (kilobytes or _sum_fields(process, "status", b"RssAnon:", b"RssShmem:", b"VmSwap:"))
 
 
 def proportional_bytes(process: Process) -> int:
     """Return the resident memory, with shared pages divided among the processes that share them."""
-    return 1024 * _sum(process, "smaps_rollup", b"Pss:") or process.resident_bytes
+    return 1024 * _sum_fields(process, "smaps_rollup", b"Pss:") or process.resident_bytes
 
 
 def disk_bytes(process: Process) -> tuple[int, int]:
     """Return the bytes read and written, or zeros if unknown."""
-    return _sum(process, "io", b"read_bytes:"), _sum(process, "io", b"write_bytes:")
+    return _sum_fields(process, "io", b"read_bytes:"), _sum_fields(process, "io", b"write_bytes:")
 
 
 def start_ticks(pid: int) -> int:
@@ -82,14 +82,14 @@ def _parse_stat(pid: int, line: bytes) -> Process | None:
     return process
 
 
-def _threads(pid: int) -> list[str]:
+def _thread_directories(pid: int) -> list[str]:
     try:
         return [f"/proc/{pid}/task/{name}" for name in os.listdir(f"/proc/{pid}/task")]
     except OSError:
         return []
 
 
-def _sum(process: Process, file: str, *fields: bytes) -> int:
+def _sum_fields(process: Process, file: str, *fields: bytes) -> int:
     """Add up these fields of a /proc file. Return 0 if the first is missing, as on older kernels."""
     text = _read(f"/proc/{process.pid}/{file}")
     if fields[0] not in text:

@@ -61,15 +61,15 @@ def _query(family: int, states: int, ends: bytes, flags: int) -> Iterator[Socket
     with socket.socket(AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as link:
         link.send(_HEADER.pack(_HEADER.size + len(request), SOCK_DIAG_BY_FAMILY, flags, 0, 0) + request)
         while True:
-            for kind, body in _messages(link.recv(REPLY_BYTES_MAX)):
+            for kind, body in _split_messages(link.recv(REPLY_BYTES_MAX)):
                 if kind in (NLMSG_ERROR, NLMSG_DONE):
                     if code := -struct.unpack_from("=i", body)[0]:
                         raise OSError(code, os.strerror(code))
                     return
-                yield _socket(body)
+                yield _parse_socket(body)
 
 
-def _messages(reply: bytes) -> Iterator[tuple[int, bytes]]:
+def _split_messages(reply: bytes) -> Iterator[tuple[int, bytes]]:
     offset = 0
     while offset < len(reply):
         length, kind, *_ = _HEADER.unpack_from(reply, offset)
@@ -79,7 +79,7 @@ def _messages(reply: bytes) -> Iterator[tuple[int, bytes]]:
         offset += (length + 3) & ~3
 
 
-def _socket(body: bytes) -> Socket:
+def _parse_socket(body: bytes) -> Socket:
     family, state, ends, uid, inode = _REPLY.unpack_from(body)
     local_port, remote_port, local, remote = _ENDS.unpack(ends)
     size = 4 if family == socket.AF_INET else 16

@@ -72,9 +72,9 @@ class UpdateOperator:
             return (Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version),)
         service = self.rng.choice(store.all(Service))
         is_under_way = service.update_status is not None and service.update_status.state.is_under_way
-        if not store.tasks(service_id=service.id) and not service.wants_none:
+        if not store.tasks(service_id=service.id) and not service.wants_no_tasks:
             return ()
-        if service.wants_none and chance < 0.75:
+        if service.wants_no_tasks and chance < 0.75:
             return (Update(self._with_tasks(service), version=service.version),)
         if (is_under_way or awaits_update(service)) and chance < 0.8:
             return ()
@@ -83,7 +83,9 @@ class UpdateOperator:
 
     def recovery_operations(self, store: Store) -> tuple[Update, ...]:
         """Return the operations that start every idle service, because an update needs tasks to reach a verdict."""
-        return tuple(Update(self._with_tasks(one), version=one.version) for one in store.all(Service) if one.wants_none)
+        return tuple(
+            Update(self._with_tasks(one), version=one.version) for one in store.all(Service) if one.wants_no_tasks
+        )
 
     def _with_tasks(self, service: Service) -> Service:
         if service.stopped:

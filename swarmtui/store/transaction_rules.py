@@ -26,7 +26,7 @@ from swarmtui.objects.operations import (
     Update,
     Verdict,
 )
-from swarmtui.objects.records import Config, KeyValue, Lease, Record, Secret, Service, Task, stamped
+from swarmtui.objects.records import Config, KeyValue, Lease, Record, Secret, Service, Task, with_versions
 from swarmtui.objects.secret_references import ids_in_use, references_of
 from swarmtui.store.differences import changed_since, spec_of
 from swarmtui.store.tables import Table, Tables
@@ -149,7 +149,7 @@ def _create(draft: Draft, operation: Create) -> None:
     if stored is not None:
         raise Refusal(Verdict.EXISTS, f"{_title(stored)} already exists", found=stored.version)
     time = draft.time
-    created = stamped(record, version=draft.index, spec_version=draft.index, created_at=time, updated_at=time)
+    created = with_versions(record, version=draft.index, spec_version=draft.index, created_at=time, updated_at=time)
     draft.write(table, record.id, None, created)
 
 
@@ -168,7 +168,7 @@ def _update(draft: Draft, operation: Update) -> None:
         _check_states_increase(stored, record)
     spec_stays = spec_of(record) == spec_of(stored)
     spec_version = stored.spec_version if spec_stays else draft.index
-    updated = stamped(
+    updated = with_versions(
         record, version=draft.index, spec_version=spec_version, created_at=stored.created_at, updated_at=draft.time
     )
     draft.write(table, record.id, stored, updated)

@@ -60,7 +60,7 @@ def with_original_limit(command: Sequence[str]) -> list[str]:
     return [sys.executable, "-I", "-S", "-c", _LOWERED, str(original_limit()), *command]
 
 
-def for_connections() -> int:
+def connection_budget() -> int:
     """Return how many descriptors all connections together may use."""
     soft = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
     if soft == resource.RLIM_INFINITY:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 
-def measured(seconds: float) -> str:
+def format_duration(seconds: float) -> str:
     """Format a measured duration: `83 ms`, `0.6 s`, `12 s`, `3m05s`."""
     seconds = max(0.0, seconds)
     if seconds < 0.2:

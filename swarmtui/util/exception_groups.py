@@ -11,7 +11,7 @@ import trio
 def leading_error(error: BaseException) -> BaseException:
     """Return the most important error in a group of any depth. Any other exception is returned as it is."""
     while isinstance(error, BaseExceptionGroup):
-        error = min(error.exceptions, key=_rank)
+        error = min(error.exceptions, key=_error_priority)
     return error
 
 
@@ -31,10 +31,10 @@ async def open_unwrapping_nursery() -> AsyncIterator[trio.Nursery]:
     except BaseExceptionGroup as group:
         errors += group.exceptions
     if errors:
-        raise min(errors, key=_rank)
+        raise min(errors, key=_error_priority)
 
 
-def _rank(member: BaseException) -> tuple[bool, bool]:
+def _error_priority(member: BaseException) -> tuple[bool, bool]:
     """Return a sort key that puts Ctrl-C first and cancellations last. Other errors keep their order."""
     error = leading_error(member)
     return not isinstance(error, KeyboardInterrupt), isinstance(error, trio.Cancelled)

@@ -134,7 +134,7 @@ def interpreter_hash() -> str:
 
 def fingerprint() -> str:
     """Return a hash that changes when this package's files or the set of installed packages change."""
-    return _hash([*_installed(), *_files(PACKAGE)])
+    return _hash([*_site_package_stamps(), *_file_stamps(PACKAGE)])
 
 
 def _hash(parts: Iterable[str]) -> str:
@@ -146,12 +146,12 @@ def _hash(parts: Iterable[str]) -> str:
     return blake2b(os.fsencode("\0".join(parts)), digest_size=HASH_BYTES).hexdigest()
 
 
-def _installed() -> Iterator[str]:
+def _site_package_stamps() -> Iterator[str]:
     for path in sorted({path for path in sys.path if path.endswith("-packages") and os.path.isdir(path)}):
         yield f"{path} {os.stat(path).st_mtime_ns}"  # changes when a package is installed, upgraded or removed
 
 
-def _files(root: str) -> Iterator[str]:
+def _file_stamps(root: str) -> Iterator[str]:
     """Yield the name, size and modification time of each file below `root`, in directory order."""
     directories = [root]
     for directory in directories:

@@ -22,7 +22,7 @@ async def connect(port: int, addresses: Iterable[str] = ADDRESSES) -> trio.Socke
     return None
 
 
-def reaching(bound: str) -> tuple[str, ...]:
+def addresses_to_dial(bound: str) -> tuple[str, ...]:
     """Return the local addresses that may reach a socket bound to this address."""
     bound = bound.removeprefix("::ffff:")
     return {"0.0.0.0": (IPV4,), "::": ADDRESSES}.get(bound, (bound,))

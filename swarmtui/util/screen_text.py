@@ -24,12 +24,12 @@ _RESET = "\x1b[0m"
 _RESETS = frozenset({"\x1b[m", "\x1b[0m"})
 
 
-def for_terminal(text: str) -> str:
+def sanitize_for_terminal(text: str) -> str:
     """Remove all escape sequences and control characters except colours, which are reset at the end of each line.
 
     A line that was overwritten, such as a progress bar, keeps only its last state.
     """
-    return text if text.isprintable() else "\n".join(map(_line_for_terminal, text.split("\n")))
+    return text if text.isprintable() else "\n".join(map(_sanitize_line, text.split("\n")))
 
 
 def one_line(text: str) -> str:
@@ -39,7 +39,7 @@ def one_line(text: str) -> str:
     return "".join(letter if letter.isprintable() else " " for letter in _SEQUENCES.sub("", text))
 
 
-def _line_for_terminal(line: str) -> str:
+def _sanitize_line(line: str) -> str:
     if line.isprintable():
         return line
     line = line.rstrip("\r")

@@ -32,7 +32,7 @@ LATE_COMERS = 32  # only this many of an identity's newest connections can be ev
 def slots_for(role: PeerRole) -> int:
     """Return the number of slots for a listener of this role, within the process's descriptor limit."""
     limit = HOST_SLOTS_MAX if role is PeerRole.HOST else SLOTS_MAX
-    return min(limit, descriptors.for_connections() // (3 if role is PeerRole.HOST else 1))
+    return min(limit, descriptors.connection_budget() // (3 if role is PeerRole.HOST else 1))
 
 
 class NoSlot(Exception):

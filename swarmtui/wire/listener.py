@@ -78,7 +78,7 @@ class _Acceptor:
     def __attrs_post_init__(self) -> None:
         most = self.limits.connections_max or slots_for(self.credentials.identity.role)
         self.slots = ConnectionSlots(most, self._report_eviction)
-        left = min(HANDSHAKES_MAX, descriptors.for_connections() - most)
+        left = min(HANDSHAKES_MAX, descriptors.connection_budget() - most)
         self.handshakes_max = self.limits.handshakes_max or max(HANDSHAKES_MIN, left)
 
     async def accept(self, listener: trio.SocketListener, address: str, nursery: trio.Nursery) -> None:

@@ -350,7 +350,7 @@ async def test_after_a_gap_the_silence_of_the_leader_counts_from_now(tmp_path: P
                     beats += 1
                     if beats == 1:
                         w.session.deliver(Beat(w.session.name))
-                    w.agent.gap()
+                    w.agent.on_gap()
         assert w.connector.attempts == 1
 
 

@@ -20,7 +20,7 @@ import trio
 
 from swarmtui.client import Cluster, NotReached, connect
 from swarmtui.client.requests import quorum_reads
-from swarmtui.datadir.host_info import HostInfo, lock_number, write_info
+from swarmtui.datadir.host_info import HostInfo, lock_inode, write_info
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.process_identity import ProcessName
@@ -81,7 +81,7 @@ def node_id(name: str) -> str:
 def register_as_host(directory: Path, address: str) -> None:
     """Register this process as the host of the cluster in `directory`."""
     (directory / LOCK_NAME).touch()
-    write_info(Layout(directory), HostInfo.at(address, ProcessName.of(os.getpid()), lock_number(directory)))
+    write_info(Layout(directory), HostInfo.at(address, ProcessName.of(os.getpid()), lock_inode(directory)))
 
 
 class FakeNode:

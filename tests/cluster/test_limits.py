@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from swarmtui.agent.launcher.cgroups import enforcement
+from swarmtui.agent.launcher.cgroups import enforcement_methods
 from tests.cluster.conftest import RealCluster
 from tests.waiting import wait_for
 
@@ -25,5 +25,5 @@ def test_a_task_over_its_memory_fails_as_in_docker(cluster: RealCluster):
         "Pids": 9,
     }
     (node,) = json.loads(cluster.run("node", "inspect", task["Node"]).stdout)
-    assert node["Description"]["LimitsBy"] == enforcement()
+    assert node["Description"]["LimitsBy"] == enforcement_methods()
     cluster.run("service", "rm", "greedy")

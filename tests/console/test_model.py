@@ -19,7 +19,7 @@ from swarmtui.console.model.picture import Connection
 from swarmtui.console.model.services import shorten_error
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
-from swarmtui.util.durations import elapsed, measured
+from swarmtui.util.durations import elapsed, format_duration
 from tests.console.scenes import project_header
 
 
@@ -65,7 +65,7 @@ def test_a_cut_counts_only_the_largest_side() -> None:
     [(0.0831, "83 ms"), (0.0001, "1 ms"), (0.61, "0.6 s"), (9.96, "10 s"), (31, "31 s"), (185, "3m05s")],
 )
 def test_measured_durations_are_rounded(seconds: float, text: str) -> None:
-    assert measured(seconds) == text
+    assert format_duration(seconds) == text
 
 
 @pytest.mark.parametrize(("seconds", "text"), [(4, "4s"), (134, "2m14s"), (11_520, "3h12m"), (442_800, "5d03h")])

@@ -24,7 +24,7 @@ ALL_WEB = [f"web.{slot}" for slot in range(1, 6)]
 def inject(cluster, *rules: TrafficRule, **findings) -> None:
     table = FaultTable(tuple(cluster.nodes))
     for rule in rules:
-        table = table.between_services(rule, cluster.now)
+        table = table.add_traffic_fault(rule, cluster.now)
     cluster.faults = [attrs.evolve(report, **findings) for report in table.reports()]
     cluster.emit_host_report()
 

@@ -15,7 +15,7 @@ import attrs
 import pytest
 
 from swarmtui.datadir.directory_identity import original_of
-from swarmtui.datadir.host_info import HostInfo, lock_number, served_directory, write_info
+from swarmtui.datadir.host_info import HostInfo, lock_inode, served_directory, write_info
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.datadir.process_identity import ProcessName
@@ -149,7 +149,7 @@ def test_a_changed_lock_inode_does_not_imply_a_copy(places: Directories) -> None
     """The lock's inode also changes after a move to another disk, a restore or its deletion."""
     dead = ProcessName(2**22 - 7, 1.0, "boot")
     (places["a"] / "host.lock").touch()
-    write_info(Layout(places["a"]), HostInfo.at("127.0.0.1:1", dead, lock_number(places["a"]) + 1))
+    write_info(Layout(places["a"]), HostInfo.at("127.0.0.1:1", dead, lock_inode(places["a"]) + 1))
     assert places.original("a") == ""
     places.copy("a", "b")
     shutil.rmtree(places["a"].parent)

@@ -18,7 +18,7 @@ from tests.explain.test_raft import TIMER, VOTERS, became, election, facts, narr
 
 PORT_CLOSED = Why("dial-refused", left_ms=655, leader="n1")
 TABLE = FaultTable(VOTERS)
-KILLED, PAUSED = (TABLE.power(kind, "n1", 0) for kind in (FaultKind.KILL, FaultKind.PAUSE))
+KILLED, PAUSED = (TABLE.add_power_fault(kind, "n1", 0) for kind in (FaultKind.KILL, FaultKind.PAUSE))
 PARTED = TABLE.partition([["n1"]], 0)
 
 

@@ -18,7 +18,7 @@ import pytest
 import trio.lowlevel
 
 from swarmtui.datadir import process_identity as identity
-from swarmtui.datadir.host_info import HostInfo, is_held, lock_number, running_host, write_info
+from swarmtui.datadir.host_info import HostInfo, is_held, lock_inode, running_host, write_info
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.process_identity import ProcessName, start_ticks
@@ -108,7 +108,7 @@ def test_a_copy_of_a_locked_directory_has_no_running_host(tmp_path: Path) -> Non
     assert not is_held(original.directory)
     fcntl.flock(lock, fcntl.LOCK_EX)
     try:
-        info = HostInfo.at("127.0.0.1:1", own_name(), lock_number(original.directory))
+        info = HostInfo.at("127.0.0.1:1", own_name(), lock_inode(original.directory))
         write_info(original, info)
         shutil.copytree(original.directory, copy.directory)
         assert is_held(original.directory)
@@ -150,5 +150,5 @@ async def test_the_sweep_spares_the_tasks_of_a_restarted_node(machine: Machine) 
 
 
 def test_a_fault_keeps_its_remaining_time_when_the_clock_is_set() -> None:
-    table = FaultTable(("n1", "n2")).power(FaultKind.KILL, "n1", 1000.0, 30.0).shift_times(-HOUR_S)
+    table = FaultTable(("n1", "n2")).add_power_fault(FaultKind.KILL, "n1", 1000.0, 30.0).shift_times(-HOUR_S)
     assert table.deadline == 1030.0 - HOUR_S

@@ -12,7 +12,7 @@ ask = [sys.executable, "-c", "import os, resource; print(os.getpid(), *resource.
     "os.environ.get('spring.datasource.url'), os.environ.get('with-dash'))"]
 descriptors.raise_limit()
 descriptors.raise_limit()
-print(resource.getrlimit(resource.RLIMIT_NOFILE)[0], descriptors.original_limit(), descriptors.for_connections())
+print(resource.getrlimit(resource.RLIMIT_NOFILE)[0], descriptors.original_limit(), descriptors.connection_budget())
 odd = {"spring.datasource.url": "jdbc", "with-dash": "1"}
 child = subprocess.Popen(descriptors.with_original_limit(ask), stdout=subprocess.PIPE, text=True,
     env={**os.environ, **odd})

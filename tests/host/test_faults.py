@@ -110,39 +110,41 @@ def test_an_invalid_link_fault_is_refused(order: object, said: str) -> None:
 
 
 def test_a_kill_replaces_a_pause() -> None:
-    table = EMPTY.power(FaultKind.PAUSE, "n1", 0.0).power(FaultKind.KILL, "n1", 1.0)
+    table = EMPTY.add_power_fault(FaultKind.PAUSE, "n1", 0.0).add_power_fault(FaultKind.KILL, "n1", 1.0)
     assert [report.text for report in table.reports()] == ["kill n1"]
 
 
 def test_repeating_a_power_fault_only_resets_its_limit() -> None:
-    once = EMPTY.power(FaultKind.KILL, "n1", 0.0)
-    assert once.power(FaultKind.KILL, "n1", 5.0) == once
-    limited = once.power(FaultKind.KILL, "n1", 5.0, 10.0)
+    once = EMPTY.add_power_fault(FaultKind.KILL, "n1", 0.0)
+    assert once.add_power_fault(FaultKind.KILL, "n1", 5.0) == once
+    limited = once.add_power_fault(FaultKind.KILL, "n1", 5.0, 10.0)
     assert limited.deadline == 15.0
     assert [fault.id for fault in limited.faults] == [fault.id for fault in once.faults]
 
 
 def test_starting_a_node_ends_only_its_power_fault() -> None:
-    table = EMPTY.cut("n1", "n2", 0.0).power(FaultKind.STOP, "n1", 0.0).power(FaultKind.KILL, "n2", 0.0)
+    table = (
+        EMPTY.cut("n1", "n2", 0.0).add_power_fault(FaultKind.STOP, "n1", 0.0).add_power_fault(FaultKind.KILL, "n2", 0.0)
+    )
     assert [report.text for report in table.without_power_fault("n1").reports()] == ["cut n1 n2", "kill n2"]
 
 
 def test_only_link_faults_survive_a_power_cut() -> None:
-    table = EMPTY.cut("n1", "n2", 0.0).power(FaultKind.KILL, "n2", 0.0)
-    assert [report.kind for report in table.powered_on().reports()] == ["cut"]
+    table = EMPTY.cut("n1", "n2", 0.0).add_power_fault(FaultKind.KILL, "n2", 0.0)
+    assert [report.kind for report in table.without_power_faults().reports()] == ["cut"]
 
 
 # -------------------------------------------------------------------------------------------------------- ending faults
 
 
 def test_healing_one_node_leaves_the_partition_between_the_others() -> None:
-    table = EMPTY.partition([["n1", "n2"]], 0.0).power(FaultKind.KILL, "n1", 1.0)
+    table = EMPTY.partition([["n1", "n2"]], 0.0).add_power_fault(FaultKind.KILL, "n1", 1.0)
     healed = table.heal(["n1"])
     assert [report.text for report in healed.reports()] == ["partition n1 n2 / n3 n4 n5, healed: n1"]
     assert links(healed, "n1") == {}
     assert set(links(healed, "n3")) == {"id-n2"}
-    assert table.ended(healed) == [table.faults[1]]
-    assert [fault.id for fault in table.changed(healed)] == [1]
+    assert table.ended_faults(healed) == [table.faults[1]]
+    assert [fault.id for fault in table.changed_faults(healed)] == [1]
     assert healed.heal(["n2"]).faults == ()
 
 
@@ -195,7 +197,7 @@ def orders(draw: st.DrawFn, table: FaultTable, now: float) -> FaultTable:
     for_s = draw(limits)
     if kind == "power":
         power = draw(st.sampled_from([FaultKind.KILL, FaultKind.PAUSE, FaultKind.STOP]))
-        return table.power(power, draw(nodes), now, for_s)
+        return table.add_power_fault(power, draw(nodes), now, for_s)
     if kind == "partition":
         group = draw(st.sets(nodes, min_size=1, max_size=len(NODES) - 1))
         return table.partition([sorted(group)], now, for_s)
@@ -220,7 +222,7 @@ def in_force(table: FaultTable) -> tuple[object, ...]:
 @given(st.data(), tables())
 def test_undo_takes_back_exactly_the_last_link_fault(data: st.DataObject, table: FaultTable) -> None:
     after = data.draw(orders(table, 50.0))
-    begun = table.begun(after)
+    begun = table.begun_faults(after)
     if begun and not begun[0].kind.is_power:
         assert in_force(after.undo()) == in_force(table)
 

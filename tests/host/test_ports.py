@@ -67,7 +67,7 @@ class PublishedService:
         endpoint = EndpointSpec((PortConfig(port, protocol=protocol),))
         spec = ServiceSpec(name, mode=ReplicatedMode(replicas), endpoint_spec=endpoint)
         self.view.services[name] = Service(id=name, spec=spec, created_at=len(self.view.services))
-        self.ports.changed()
+        self.ports.on_change()
 
     async def task(self, slot: int, serve: Serve, *, node: str = "") -> None:
         """Start a task of `web` in this slot, by default on the node `N<slot>`."""
@@ -78,7 +78,7 @@ class PublishedService:
         self.view.tasks[f"t{slot}"] = Task(
             id=f"t{slot}", service_id="web", service_name="web", slot=slot, node_id=node or f"N{slot}", status=status
         )
-        self.ports.changed()
+        self.ports.on_change()
 
     async def _listen(self, serve: Serve, scope: trio.CancelScope, task_status: trio.TaskStatus[int]) -> None:
         async def handle(stream: trio.SocketStream) -> None:
@@ -167,7 +167,7 @@ async def test_a_task_on_a_dead_or_paused_node_gets_no_connections() -> None:
         await web.task(2, named(b"2"))
         await web.listening()
         web.dead.add("N1")
-        web.ports.changed()
+        web.ports.on_change()
         assert [await web.get() for _ in range(5)] == [b"2"] * 5
 
 
@@ -244,7 +244,7 @@ async def test_a_node_cannot_drain_the_task_of_another() -> None:
 async def test_a_request_is_answered_after_its_port_is_no_longer_published() -> None:
     async with published_service() as web, open_request(web) as stream:
         del web.view.services["web"]
-        web.ports.changed()
+        web.ports.on_change()
         await until(lambda: not web.ports.report(), "the port is closed")
         await stream.send_eof()
         assert await stream.receive_some() == b"1"
@@ -323,7 +323,7 @@ async def test_open_connections_to_a_node_are_closed_when_it_dies() -> None:
         await stream.send_all(b"hello")
         await trio.testing.wait_all_tasks_blocked(0.02)
         web.dead.add("N1")
-        web.ports.changed()
+        web.ports.on_change()
         with trio.fail_after(10):
             try:
                 assert await stream.receive_some() == b""
@@ -423,7 +423,7 @@ async def test_an_unpublished_port_is_released() -> None:
     async with published_service() as web:
         await web.listening()
         web.view.services.clear()
-        web.ports.changed()
+        web.ports.on_change()
         await until(lambda: web.ports.report() == (), "nothing is published")
         async with (await trio.open_tcp_listeners(web.port, host="127.0.0.1"))[0]:
             pass

@@ -29,7 +29,7 @@ UNIONS = {AnyRecord, Operation, ServiceMode, DispatchMessage}
 
 
 @pytest.mark.parametrize(
-    "cls", [AnyRecord, Operation, ServiceMode, DispatchMessage, Transaction, Result, NodeBirth], ids=codec._name
+    "cls", [AnyRecord, Operation, ServiceMode, DispatchMessage, Transaction, Result, NodeBirth], ids=codec._type_name
 )
 def test_objects_survive_a_round_trip(cls: type) -> None:
     @given(stored(cls))

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from swarmtui.util.screen_text import for_terminal, one_line
+from swarmtui.util.screen_text import one_line, sanitize_for_terminal
 
 RED, RESET = "\x1b[31m", "\x1b[0m"
 
@@ -34,7 +34,7 @@ RED, RESET = "\x1b[31m", "\x1b[0m"
     ],
 )
 def test_colours_end_with_their_line_and_nothing_else_passes(printed: str, shown: str) -> None:
-    assert for_terminal(printed) == shown
+    assert sanitize_for_terminal(printed) == shown
 
 
 def test_one_line_removes_sequences_and_control_characters() -> None:
@@ -64,7 +64,7 @@ def test_whatever_is_printed_only_colours_reach_a_terminal() -> None:
         "é",
     ]
     for _ in range(3000):
-        text = for_terminal("".join(dice.choices(pieces, k=dice.randint(1, 12))))
+        text = sanitize_for_terminal("".join(dice.choices(pieces, k=dice.randint(1, 12))))
         for line in text.split("\n"):
             colours = line.split("\x1b")[1:]
             assert all(rest.startswith("[") and "m" in rest for rest in colours)

@@ -30,7 +30,7 @@ async def register_removal(engine: Engine, env: TaskEnvironment, run: str, launc
     LauncherRefused, do not create the container.
     """
     labels = {CLUSTER: env.manifest.id, NODE: env.node.id, RUN: run}
-    await launcher.run_at_death(removal_command(engine.address, labels))
+    await launcher.set_cleanup_command(removal_command(engine.address, labels))
 
 
 def record_engine(engine: Engine, env: TaskEnvironment, config: Mapping[str, Any]) -> None:

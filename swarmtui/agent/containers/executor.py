@@ -57,7 +57,7 @@ class ContainerExecutor:
             engine, on_progress, functools.partial(self._resolve_image, engine, task, on_progress)
         )
         ports = self._choose_ports(task)
-        release = functools.partial(self._release, ports)
+        release = functools.partial(self._release_ports, ports)
         try:
             config = make_config(task, self._env, self._run, ports, image)
             set_image(config, reference)
@@ -121,14 +121,14 @@ class ContainerExecutor:
         try:
             for port in task.ports:
                 if port.publish_mode is not PublishMode.HOST and port.target_port not in found:
-                    number = self._ports.take(f"{task.id}{len(found)}", 0 if found else task.port_hint)
+                    number = self._ports.allocate(f"{task.id}{len(found)}", 0 if found else task.port_hint)
                     found[port.target_port] = PortConfig(number, port.target_port, publish_mode=PublishMode.HOST)
         except BaseException:
-            self._release(found.values())
+            self._release_ports(found.values())
             raise
         return tuple(found.values())
 
-    def _release(self, ports: Iterable[PortConfig]) -> None:
+    def _release_ports(self, ports: Iterable[PortConfig]) -> None:
         for port in ports:
             self._ports.release(port.published_port)
 

@@ -27,7 +27,7 @@ from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.reuse import ReusedContainer, StoppedContainers
 from swarmtui.agent.containers.volumes import check_volumes, kill_abandoned_users
-from swarmtui.agent.launcher.cgroups import out_of_memory
+from swarmtui.agent.launcher.cgroups import out_of_memory_text
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed
@@ -37,7 +37,7 @@ from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import HealthConfig, Hook, PortConfig
-from swarmtui.objects.synced_files import outside_binds, pack, read_synced
+from swarmtui.objects.synced_files import files_outside_binds, pack, read_synced
 from swarmtui.util.threads import run_in_thread
 
 T = TypeVar("T")
@@ -193,7 +193,7 @@ class ContainerWorkload:
         if state is None or not state.get("Running"):
             await take_name(self._engine, self._id, self._plan.config["Labels"])
             await self._networking.connect(self._engine, self._id)
-            await self._copy_synced()
+            await self._copy_synced_files()
             await self._engine.start(self._id)
             await _run_hooks(self._engine, self._id, "post_start", self._plan.task.spec.container_spec.post_start)
         self._interrupted = False
@@ -220,10 +220,10 @@ class ContainerWorkload:
         sent = await self._engine.signals(self._id, state.get("StartedAt", ""))
         return signal_number(self._plan.config["StopSignal"]) in sent
 
-    async def _copy_synced(self) -> None:
+    async def _copy_synced_files(self) -> None:
         task = self._plan.task
         listed = read_synced(self._env.state_directory, task.service_name, self._plan.image_id)
-        if places := outside_binds(listed, task.spec.container_spec.mounts):
+        if places := files_outside_binds(listed, task.spec.container_spec.mounts):
             try:
                 with tempfile.TemporaryFile(dir=self._plan.directory) as archive:
                     await run_in_thread(pack, places, archive)
@@ -328,7 +328,7 @@ class ContainerWorkload:
         if self._failure:
             return Exit(code or CANNOT_RUN, reason=self._failure)
         limit = self._plan.task.spec.resources.limits.memory_bytes
-        return Exit(code, cause=out_of_memory(limit) if state.get("OOMKilled") else "")
+        return Exit(code, cause=out_of_memory_text(limit) if state.get("OOMKilled") else "")
 
     async def _wait_for_restart(self, state: dict[str, Any]) -> _Restarted | None:
         """Wait for a container that was signalled from outside to start again. Return None if it stays stopped.
@@ -375,7 +375,7 @@ class ContainerWorkload:
     async def _kill_if_lost(self) -> None:
         """Kill the container if the launcher dies: nothing would store its output or remove it when the node dies."""
         assert self._recording is not None
-        self._lost = (await self._recording.ended()).lost
+        self._lost = (await self._recording.wait()).lost
         if self._lost:
             await self._try_action(TaskAction.KILL)
 
@@ -388,7 +388,7 @@ class ContainerWorkload:
         """Close the output pipes and return the last line of standard error."""
         for pipe in self._pipes.values():
             await pipe.aclose()
-        return (await self._recording.ended()).last_line if self._recording is not None else ""
+        return (await self._recording.wait()).last_line if self._recording is not None else ""
 
     async def _remove(self, *, may_keep: bool) -> None:
         """Remove the container or keep it for reuse. If that fails, the node's next start removes it."""

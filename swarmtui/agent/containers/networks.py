@@ -14,12 +14,19 @@ from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-from swarmtui.engine.hosts_file import BRIDGE_NAME, HostsFile, file_of, local_bridge, read_bridges, wait_until_forwarded
+from swarmtui.engine.hosts_file import (
+    BRIDGE_NAME,
+    HostsFile,
+    local_bridge,
+    read_bridges,
+    stack_file_path,
+    wait_until_forwarded,
+)
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, compose_container_name
-from swarmtui.engine.networks import ensure_network, find_network, without_empty
+from swarmtui.engine.networks import ensure_network, find_network, without_empty_values
 from swarmtui.objects.networks import CONTAINER_MODE, DEFAULT_NETWORK, NetworkAttachment, shared_service
 from swarmtui.objects.specs import ALIASES_LABEL
-from swarmtui.objects.stacks import names_within, prefix_of
+from swarmtui.objects.stacks import prefix_of, service_aliases
 from swarmtui.storage.files import replace_file
 
 HOSTS = "/etc/hosts"
@@ -63,7 +70,7 @@ class Networking:
         first = {name: endpoint for name, endpoint in self.endpoints.items() if name == self.mode}
         return {
             **config,
-            **without_empty({"MacAddress": first.get(self.mode, {}).get("MacAddress")}),
+            **without_empty_values({"MacAddress": first.get(self.mode, {}).get("MacAddress")}),
             "HostConfig": host_config,
             "NetworkingConfig": {"EndpointsConfig": first},
         }
@@ -97,7 +104,7 @@ async def prepare_networking(
         for one in spec.attachments:
             network = await ensure_network(engine, one.network, env.manifest, plan.stack)
             identity = _service_identity(one, plan, env) if as_service else {}
-            endpoints[network["Name"]] = _endpoint(one, plan) | identity
+            endpoints[network["Name"]] = _endpoint_settings(one, plan) | identity
             # Do not expose our processes on an external network, unless it is the project's default network.
             if not one.network.external or one.network.key == DEFAULT_NETWORK:
                 bridge = bridge or local_bridge(network)
@@ -111,7 +118,7 @@ async def _external_networking(engine: Engine, plan: ContainerPlan) -> Networkin
     """Return settings that join only external networks, because no cluster is running to remove new ones later."""
     attachments = plan.task.spec.container_spec.attachments
     endpoints = {
-        network["Name"]: _endpoint(one, plan)
+        network["Name"]: _endpoint_settings(one, plan)
         for one in attachments
         if (network := await find_network(engine, one.network, None, plan.stack))
     }
@@ -119,26 +126,28 @@ async def _external_networking(engine: Engine, plan: ContainerPlan) -> Networkin
     return Networking(next(iter(endpoints), fallback), endpoints)
 
 
-def _endpoint(one: NetworkAttachment, plan: ContainerPlan) -> dict[str, Any]:
+def _endpoint_settings(one: NetworkAttachment, plan: ContainerPlan) -> dict[str, Any]:
     links = list(plan.task.spec.container_spec.links)  # Links follow a container that is replaced.
-    return without_empty({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
+    return without_empty_values({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
 
 
 def _service_identity(one: NetworkAttachment, plan: ContainerPlan, env: TaskEnvironment) -> dict[str, Any]:
     task = plan.task
-    names = [*names_within(plan.stack, task.service_name), *plan.config["Labels"].get(ALIASES_LABEL, "").split()]
+    names = [*service_aliases(plan.stack, task.service_name), *plan.config["Labels"].get(ALIASES_LABEL, "").split()]
     if task.slot and not plan.stack:
         names.append(compose_container_name(task.service_name, task.slot, env.manifest))
     addresses = {"IPv4Address": one.ipv4_address, "IPv6Address": one.ipv6_address, "LinkLocalIPs": one.link_local_ips}
     aliases = list(dict.fromkeys((*names, *one.aliases)))
-    return without_empty({"Aliases": aliases, "IPAMConfig": without_empty(addresses), "MacAddress": one.mac_address})
+    return without_empty_values(
+        {"Aliases": aliases, "IPAMConfig": without_empty_values(addresses), "MacAddress": one.mac_address}
+    )
 
 
 def _register_bridge(bridge: str, directory: Path, stack: str) -> None:
     """Record the bridge's address in a file, so that the host process listens on it for process tasks."""
     known = [str(one) for one in read_bridges(directory, stack)]
     if bridge not in known:
-        replace_file(file_of(directory, BRIDGE_NAME, stack), " ".join((*known, bridge)).encode(), durable=False)
+        replace_file(stack_file_path(directory, BRIDGE_NAME, stack), " ".join((*known, bridge)).encode(), durable=False)
 
 
 async def _hosts_file(bridge: str, env: TaskEnvironment, plan: ContainerPlan) -> HostsFile:

@@ -40,7 +40,7 @@ async def create_container(
     await _select_api_version(engine, spec)
     options = {mount.target: mount.engine_options for mount in spec.mounts}
     mounts = [with_options(entry, options.get(entry["Target"], {})) for entry in config["HostConfig"]["Mounts"]]
-    body = with_options(await _with_mounts(engine, config, mounts, spec.mounts), _reservation(task))
+    body = with_options(await _with_mounts(engine, config, mounts, spec.mounts), _memory_reservation_option(task))
     body["Env"] = with_proxies(body["Env"], engine.address, env.shell_variables)
     for field, service in shared_namespaces(spec.engine_options).items():
         owner_id = await _wait_for_container(engine, service, body["Labels"], _RUNNING)
@@ -58,7 +58,7 @@ async def create_container(
     return container
 
 
-def _reservation(task: TaskSpec) -> Json:
+def _memory_reservation_option(task: TaskSpec) -> Json:
     reserved, limit = task.resources.reservations.memory_bytes, task.resources.limits.memory_bytes
     is_valid = RESERVATION_BYTES_MIN <= reserved <= (limit or reserved)
     return {"HostConfig.MemoryReservation": reserved} if is_valid else {}

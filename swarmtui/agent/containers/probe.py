@@ -43,7 +43,9 @@ async def _connect(plan: ContainerPlan, named: int) -> tuple[trio.SocketStream, 
     if binding is None:
         what = f"container port {named}" if named else "the container's TCP port"
         raise NotConnected(f"{what} is not published; add it to `ports`")
-    if stream := await loopback.connect(binding.published_port, loopback.reaching(binding.address or loopback.IPV4)):
+    if stream := await loopback.connect(
+        binding.published_port, loopback.addresses_to_dial(binding.address or loopback.IPV4)
+    ):
         return stream, binding.published_port
     raise NothingListens(binding.published_port)
 

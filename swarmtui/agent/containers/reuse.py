@@ -61,7 +61,7 @@ class StoppedContainers:
         """
         if not keeps_container(plan.task):
             return plan, None
-        settings, containers = self._settings(plan), await self._list_slot_containers(engine, plan.task)
+        settings, containers = self._reuse_settings(plan), await self._list_slot_containers(engine, plan.task)
         kept = {one.stopped: one for one in self._started.values()}
         last = kept.get(containers[0]["Id"]) if containers else None
         reused = await _inspect_for_reuse(engine, last) if last and last.settings == settings else None
@@ -103,7 +103,7 @@ class StoppedContainers:
         """List the slot's containers on all nodes, newest first."""
         return await engine.list_containers({CLUSTER: self._env.manifest.id, SLOT: slot_key(task)})
 
-    def _settings(self, plan: ContainerPlan) -> object:
+    def _reuse_settings(self, plan: ContainerPlan) -> object:
         """Return the settings that must be unchanged for a container to be reused."""
         task = plan.task
         templated = [plan.config.get(key) for key in ("Env", "Entrypoint", "Cmd", "WorkingDir")]

@@ -70,13 +70,13 @@ def _allows_siblings(directory: str) -> bool:
     return not is_limited and not directory.endswith(UNIT_SUFFIXES)
 
 
-def enforcement() -> dict[str, str]:
+def enforcement_methods() -> dict[str, str]:
     """Return how each resource's limit is enforced on this node: by a cgroup or by polling."""
     parents = find_parents()
     return {name: f"cgroup v{parents[name][0]}" if name in parents else WATCHING for name in RESOURCES}
 
 
-def out_of_memory(limit_bytes: int) -> str:
+def out_of_memory_text(limit_bytes: int) -> str:
     megabytes = limit_bytes / 1024**2
     size = f"{megabytes / 1024:.4g} GB" if megabytes >= 1024 else f"{megabytes:.4g} MB"
     return f"out of memory (limit {size})" if limit_bytes else "out of memory"
@@ -86,7 +86,9 @@ class Cgroup:
     """One task's cgroup: a directory per resource in version 1, or a single directory in version 2."""
 
     def __init__(self, mark: str, parents: Parents) -> None:
-        self._places = {name: (version, f"{parent}/{_name(mark)}") for name, (version, parent) in parents.items()}
+        self._places = {
+            name: (version, f"{parent}/{_cgroup_name(mark)}") for name, (version, parent) in parents.items()
+        }
         self._made: set[str] = set()
 
     def enter(self, resource: str, pid: int) -> None:
@@ -129,16 +131,16 @@ class Cgroup:
             _remove(directory)
 
 
-def remove_left(marks: str) -> None:
+def remove_leftover_cgroups(marks: str) -> None:
     """Remove the empty cgroups that a killed launcher left. `marks` is a prefix of the tasks' SWARMTUI_TASK."""
     for _, parent in set(find_parents().values()):
         with contextlib.suppress(OSError):
             for name in os.listdir(parent):
-                if name.startswith(_name(marks)):
+                if name.startswith(_cgroup_name(marks)):
                     _remove(f"{parent}/{name}")
 
 
-def _name(mark: str) -> str:
+def _cgroup_name(mark: str) -> str:
     return "swarmtui." + mark.replace("/", ".")
 
 

@@ -23,7 +23,7 @@ from swarmtui.agent.launcher.cgroups import Limits
 from swarmtui.agent.launcher.frames import BadFrame, Frame, FrameReader, pack, to_bytes, to_text
 from swarmtui.agent.launcher.trees import kill
 from swarmtui.platforms.parenthood import become_subreaper
-from swarmtui.platforms.process_table import below
+from swarmtui.platforms.process_table import with_descendants
 from swarmtui.platforms.processes import scan
 from swarmtui.util.descriptors import with_original_limit
 from swarmtui.util.threads import run_in_thread
@@ -83,13 +83,13 @@ class Child:
         self._ended = trio.Event()
         self._exit: ProcessExit | None = None
 
-    async def ended(self) -> ProcessExit:
+    async def wait(self) -> ProcessExit:
         """Wait until the task and all its descendants have exited."""
         await self._ended.wait()
         assert self._exit is not None
         return self._exit
 
-    def end(self, result: ProcessExit) -> None:
+    def set_exit(self, result: ProcessExit) -> None:
         self._exit = result
         self._ended.set()
 
@@ -129,7 +129,7 @@ def _kill_adopted() -> bool:
     session = os.getsid(0)
     table = scan()
     adopted = [row for row in table.values() if row.parent == os.getpid() and row.session != session]
-    kill([row for row in below(adopted, table) if not row.zombie], os.getpgrp())
+    kill([row for row in with_descendants(adopted, table) if not row.zombie], os.getpgrp())
     for row in adopted:
         with contextlib.suppress(ChildProcessError):
             os.waitpid(row.pid, os.WNOHANG)
@@ -170,7 +170,7 @@ class LauncherLink:
         """
         pause_s = RESTART_PAUSE_S
         try:
-            self._open()
+            self._open_stream()
             task_status.started()
             while True:
                 began = trio.current_time()
@@ -184,13 +184,13 @@ class LauncherLink:
                     # If the system is out of processes, retry. Pending requests time out meanwhile.
                     with contextlib.suppress(OSError):
                         self._process, self._connection = _start(self._node_name)
-                self._open()
+                self._open_stream()
         finally:
             self.close()
             with trio.move_on_after(CLOSE_LIMIT_S, shield=True):
                 await self._wait_for_exit()
 
-    def _open(self) -> None:
+    def _open_stream(self) -> None:
         if self._connection is None:
             raise RuntimeError("run was called on a link that is closed")
         self._stream = trio.SocketStream(trio.socket.from_stdlib_socket(self._connection))
@@ -209,11 +209,11 @@ class LauncherLink:
             while data := await self._stream.receive_some(RECEIVE_BYTES):
                 for frame in reader.feed(data):
                     if frame is not None:
-                        self._handle(frame)
+                        self._handle_frame(frame)
         except (trio.BrokenResourceError, trio.ClosedResourceError, BadFrame):
             return
 
-    def _handle(self, frame: Frame) -> None:
+    def _handle_frame(self, frame: Frame) -> None:
         if "lost" in frame:
             self.on_output_lost(str(frame["lost"]), str(frame["reason"]))
             return
@@ -221,7 +221,7 @@ class LauncherLink:
         if isinstance(task, str):
             child = self._children.pop(task, None)
             if child is not None:
-                child.end(ProcessExit(int(frame["status"]), str(frame["last"]), reason=str(frame["reason"])))
+                child.set_exit(ProcessExit(int(frame["status"]), str(frame["last"]), reason=str(frame["reason"])))
             return
         pending = self._pending.pop(frame.get("n") or 0, None)
         if pending is not None:
@@ -242,7 +242,7 @@ class LauncherLink:
             pending.event.set()
         self._pending.clear()
         for child in self._children.values():
-            child.end(ProcessExit(-9, lost=True))
+            child.set_exit(ProcessExit(-9, lost=True))
         self._children.clear()
 
     def close(self) -> None:
@@ -314,7 +314,7 @@ class LauncherLink:
             raise
         return child
 
-    async def run_at_death(self, argv: list[str]) -> None:
+    async def set_cleanup_command(self, argv: list[str]) -> None:
         """Set the command that the launcher runs when this node dies; [] clears it. A restarted launcher has none."""
         await self._request({"do": "finally", "argv": argv})
 

@@ -13,7 +13,7 @@ import sys
 from collections.abc import Callable, Iterator
 
 from swarmtui.agent.launcher import usage
-from swarmtui.agent.launcher.cgroups import CPU, MEMORY, PIDS, Cgroup, Limits, find_parents, out_of_memory
+from swarmtui.agent.launcher.cgroups import CPU, MEMORY, PIDS, Cgroup, Limits, find_parents, out_of_memory_text
 from swarmtui.agent.launcher.trees import send
 from swarmtui.platforms.process_table import Process, Table
 
@@ -93,7 +93,7 @@ class Limiter:
     def oom_kill_reason(self) -> str:
         """Return an out-of-memory message if the kernel killed one of the task's processes, or else ""."""
         killed = self._has_cgroup(MEMORY) and self._cgroup.ran_out_of_memory()
-        return out_of_memory(self._limits[MEMORY]) if killed else ""
+        return out_of_memory_text(self._limits[MEMORY]) if killed else ""
 
     def exceeded_limit(self, processes: list[Process]) -> str:
         """Return a message about the limit that the task has exceeded, or "" if it is within its limits."""
@@ -102,7 +102,7 @@ class Limiter:
         is_over = MEMORY in self.polled and usage.exceeds_memory(processes, self._limits[MEMORY])
         self._polls_over_limit = self._polls_over_limit + 1 if is_over else 0
         is_over_limit = self._polls_over_limit >= POLLS_OVER_LIMIT_MAX
-        return out_of_memory(self._limits[MEMORY]) if is_over_limit else self.oom_kill_reason()
+        return out_of_memory_text(self._limits[MEMORY]) if is_over_limit else self.oom_kill_reason()
 
     def throttle(self, processes: list[Process], table: Table, now: float) -> None:
         if CPU in self.polled and self._budget.is_exceeded(usage.cpu_s(processes, table), now):

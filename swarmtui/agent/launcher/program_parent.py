@@ -35,7 +35,7 @@ if __name__ == "__main__":  # Find the package, and keep sibling files from shad
 from swarmtui.agent.launcher import trees
 from swarmtui.agent.launcher.spawn import die_with_parent
 from swarmtui.platforms.parenthood import ADOPTS_ORPHANS, become_subreaper, signal_on_parent_exit
-from swarmtui.platforms.process_table import Process, below
+from swarmtui.platforms.process_table import Process, with_descendants
 from swarmtui.platforms.processes import scan
 from swarmtui.util.descriptors import nonblocking_pipe
 
@@ -131,7 +131,7 @@ class Supervisor:
         children = [process for process in table.values() if process.parent == own]
         if not ADOPTS_ORPHANS:  # Orphans went to PID 1 and can be found only by their process group.
             children += [process for process in table.values() if process.group == self._program.pid]
-        found = below(children, table)
+        found = with_descendants(children, table)
         return [each for each in found if each.session == session and not each.zombie], not table.vanished
 
     def _reap(self) -> int | None:

@@ -53,7 +53,7 @@ class Streams:
         self._opened.clear()
 
     def _open_terminal(self) -> None:
-        ours, theirs = self._open(os.openpty())
+        ours, theirs = self._track_descriptors(os.openpty())
         set_size(ours, ROWS, COLUMNS)
         self._stdin = os.dup(ours)
         self._opened.append(self._stdin)
@@ -61,13 +61,13 @@ class Streams:
         self.theirs = (theirs, theirs, theirs)
 
     def _open_pipes(self) -> None:
-        out_read, out_write = self._open(os.pipe())
-        err_read, err_write = self._open(os.pipe())
-        stdin_read, self._stdin = self._open(os.pipe()) if self._kind == "pipe" else (-1, -1)
+        out_read, out_write = self._track_descriptors(os.pipe())
+        err_read, err_write = self._track_descriptors(os.pipe())
+        stdin_read, self._stdin = self._track_descriptors(os.pipe()) if self._kind == "pipe" else (-1, -1)
         self._outputs = {out_read: "stdout", err_read: "stderr"}
         self.theirs = (stdin_read, out_write, err_write)
 
-    def _open(self, pair: tuple[int, int]) -> tuple[int, int]:
+    def _track_descriptors(self, pair: tuple[int, int]) -> tuple[int, int]:
         self._opened += pair
         return pair
 

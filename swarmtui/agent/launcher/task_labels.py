@@ -19,10 +19,10 @@ _LIMIT = getattr(resource, "RLIMIT_RTTIME", None)
 def label_for(mark: str) -> int:
     """Return the numeric label for a SWARMTUI_TASK value (`cluster/node/task`), or 0 for any other string."""
     parts = mark.split("/")
-    return _encode(parts) if len(parts) == len(SIZES) else 0
+    return _encode_label(parts) if len(parts) == len(SIZES) else 0
 
 
-def _encode(parts: list[str]) -> int:
+def _encode_label(parts: list[str]) -> int:
     label = 1
     for part, size, bits in zip(parts, SIZES, BITS, strict=True):
         label = label << bits | int.from_bytes(part.encode("utf-8", "replace"), "big") % size
@@ -56,4 +56,4 @@ def label_belongs_to(label: int, cluster_id: str, node_id: str = "") -> bool:
     """Whether the label belongs to a task of this cluster and, if `node_id` is given, of this node."""
     known = 2 if node_id else 1
     rest = sum(BITS[known:])
-    return bool(label) and label >> rest == _encode([cluster_id, node_id, ""]) >> rest
+    return bool(label) and label >> rest == _encode_label([cluster_id, node_id, ""]) >> rest

@@ -58,7 +58,7 @@ class RunningTask:
         self.grace_deadline = 0.0
         self.orphans: set[int] = set()  # orphans to which the stop signal was forwarded
 
-    def end(self, status: int, now: float) -> None:
+    def record_exit(self, status: int, now: float) -> None:
         self.status, self.ended_at, self.check_at = status, now, now
 
     def release_limits(self) -> None:
@@ -68,7 +68,7 @@ class RunningTask:
                 self.status, self.reason = -signal.SIGKILL, f"non-zero exit (137): {exceeded_limit}"
             self.limiter.close()
 
-    def died_of_stop(self, status: int | None, now: float) -> bool:
+    def died_of_stop_signal(self, status: int | None, now: float) -> bool:
         """Whether the stop signal killed the main process and the grace period has not ended yet."""
         return status == -self.stop_signal != 0 and now < self.grace_deadline
 
@@ -102,7 +102,7 @@ class Tasks:
         """Run the periodic checks that are due: limits, exiting tasks, and process shortage."""
         if time.monotonic() >= self._limits_at:
             self._enforce_limits()
-        self._finish_ended(time.monotonic())
+        self._finish_exited_tasks(time.monotonic())
         if self.by_name and time.monotonic() >= self._shortage.check_at:
             self._kill_fork_bomb()
 
@@ -112,7 +112,7 @@ class Tasks:
         polled = {one.root.pid for one, limiter in limited.items() if limiter.polled}
         table = Table()
         if polled:
-            table = usage.scan_below(self._pid, self._by_pid.keys() - polled)
+            table = usage.scan_descendants(self._pid, self._by_pid.keys() - polled)
         for running, limiter in limited.items():
             processes = self._find_processes(running, table) if limiter.polled else []
             if exceeded_limit := limiter.exceeded_limit(processes):
@@ -140,7 +140,7 @@ class Tasks:
         # The main process belongs to another user now and cannot be killed, so stop waiting for it.
         if running.status is None and trees.is_unkillable(running.root):
             self._by_pid.pop(running.root.pid, None)
-            running.end(-signal.SIGKILL, time.monotonic())
+            running.record_exit(-signal.SIGKILL, time.monotonic())
 
     def freeze(self, running: RunningTask) -> None:
         running.is_frozen = True
@@ -175,7 +175,7 @@ class Tasks:
                 self._given_up.discard(pid)
                 running = self._by_pid.pop(pid, None)
                 if running is not None:
-                    running.end(os.waitstatus_to_exitcode(status), time.monotonic())
+                    running.record_exit(os.waitstatus_to_exitcode(status), time.monotonic())
 
     def _next_to_reap(self) -> int:
         """Return the PID of the next child to reap, or -1 for any. If it is a main process, kill its group first.
@@ -186,7 +186,7 @@ class Tasks:
             return -1
         pid, status = ended
         running = self._by_pid.get(pid)
-        if running is not None and not running.died_of_stop(status, time.monotonic()):
+        if running is not None and not running.died_of_stop_signal(status, time.monotonic()):
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 os.killpg(pid, signal.SIGKILL)
         return pid
@@ -196,13 +196,13 @@ class Tasks:
         is_complete = table is not None and not table.vanished
         return running.empty_scans > 0 and (is_complete or running.empty_scans >= EMPTY_SCANS_MAX)
 
-    def _finish_ended(self, now: float) -> None:
+    def _finish_exited_tasks(self, now: float) -> None:
         """Kill the remaining processes of exited tasks, and report each task that has no killable process left."""
         due = [one for one in self.by_name.values() if one.status is not None and one.check_at <= now]
         table = scan() if due else None
         for running in due:
             found = [one for one in self._find_processes(running, table) if one.pid not in self._given_up]
-            if found and running.died_of_stop(running.status, now):
+            if found and running.died_of_stop_signal(running.status, now):
                 self._forward_stop_signal(running, found, now)
                 continue
             unkillable = [one.pid for one in found if trees.is_unkillable(one)]

@@ -25,7 +25,7 @@ from collections.abc import Callable, Container, Sequence
 
 from swarmtui.agent.launcher.task_labels import label_for, read_label
 from swarmtui.platforms.parenthood import ADOPTS_ORPHANS
-from swarmtui.platforms.process_table import TICKS, Process, Table, below
+from swarmtui.platforms.process_table import TICKS, Process, Table, with_descendants
 from swarmtui.platforms.processes import child_pids, pids, read_process, scan, thread_starts, variable_of
 
 MARK = "SWARMTUI_TASK"
@@ -90,7 +90,7 @@ def _find_orphans(table: Table, sessions: Container[int], is_ours: Callable[[str
         return []
     orphans = [process for process in table.values() if process.parent == 1 and process.pid != os.getpid()]
     ours = [one for one in orphans if one.session in sessions or ((mark := read_mark(one.pid)) and is_ours(mark))]
-    return [process for process in below(ours, table) if not process.zombie]
+    return [process for process in with_descendants(ours, table) if not process.zombie]
 
 
 def _top_ancestor(process: Process, table: Table, launcher: int) -> Process | None:

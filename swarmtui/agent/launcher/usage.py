@@ -6,7 +6,7 @@ from swarmtui.platforms.process_table import Process, Table
 from swarmtui.platforms.processes import anonymous_bytes, child_pids, read_process, scan
 
 
-def scan_below(launcher: int, skipped: set[int]) -> Table:
+def scan_descendants(launcher: int, skipped: set[int]) -> Table:
     """Scan the launcher's descendants except the subtrees of `skipped`, or all processes if that is unsupported."""
     if (pending := child_pids(launcher)) is None:
         return scan()

@@ -72,7 +72,7 @@ class ProcessExecutor:
         stop = StopSettings(stop_signal, grace_s)
         check = enabled_health_check(task.spec.container_spec)
         return ProcessWorkload(
-            task.id, program, output, port, task.ports, check, stop, _limits(task), self._launcher, release
+            task.id, program, output, port, task.ports, check, stop, _task_limits(task), self._launcher, release
         )
 
     def _choose_port(self, task: Task) -> int:
@@ -81,7 +81,7 @@ class ProcessExecutor:
             return task.ports[0].target_port
         if not has_own_port(task.ports, task.spec.container_spec):
             return 0
-        return self._ports.take(task.id, task.port_hint)
+        return self._ports.allocate(task.id, task.port_hint)
 
     async def remove(self, task_id: str) -> None:
         try:
@@ -91,7 +91,7 @@ class ProcessExecutor:
         await run_in_thread(directory.remove)
 
 
-def _limits(task: Task) -> Limits:
+def _task_limits(task: Task) -> Limits:
     limits = task.spec.resources.limits
     amounts = {MEMORY: limits.memory_bytes, CPU: limits.nano_cpus, PIDS: limits.pids}
     return {resource: amount for resource, amount in amounts.items() if amount > 0}
@@ -122,7 +122,7 @@ class ProcessWorkload:
         release: functools.partial[None],
     ) -> None:
         self._task_id, self._program, self._output = task_id, program, output
-        self._port, self._check, self._stop, self._limits = port, check, stop, limits
+        self._port, self._check, self._stop, self._task_limits = port, check, stop, limits
         self._launcher = launcher
         self._release = release
         self._child: Child | None = None
@@ -168,7 +168,7 @@ class ProcessWorkload:
                 program.cwd,
                 str(self._output),
                 program.stdin_kind,
-                self._limits,
+                self._task_limits,
                 owner=program.uid,
             )
         except LauncherRefused as error:
@@ -189,7 +189,7 @@ class ProcessWorkload:
     async def wait(self) -> Exit:
         if self._child is None:
             raise TaskFailed("the task was not started")
-        ended = await self._child.ended()
+        ended = await self._child.wait()
         code = ended.status if ended.status >= 0 else 128 - ended.status
         return Exit(code, ended.last_line, ended.lost, ended.reason)
 

@@ -13,7 +13,7 @@ import psutil
 
 from swarmtui.agent.launcher.trees import Root
 from swarmtui.platforms.listeners import bound_addresses
-from swarmtui.platforms.process_table import below
+from swarmtui.platforms.process_table import with_descendants
 from swarmtui.platforms.processes import scan
 from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util import loopback
@@ -42,7 +42,7 @@ class TaskListeners:
         """Return the addresses on which the task listens on `port`, scanning the whole process table."""
         table = scan()
         known = [row for row in table.values() if self._is_in_session(row.pid) or self._root.is_marked(row)]
-        return self._find_among((row.pid for row in below(known, table)), port)
+        return self._find_among((row.pid for row in with_descendants(known, table)), port)
 
     def _is_in_session(self, pid: int) -> bool:
         try:
@@ -52,13 +52,13 @@ class TaskListeners:
 
     def _find_among(self, pids: Iterable[int], port: int) -> set[str]:
         for pid in pids:
-            if addresses := _addresses(pid, port):
+            if addresses := _listening_addresses(pid, port):
                 self._last_listener = pid
                 return addresses
         return set()
 
 
-def _addresses(pid: int, port: int) -> set[str]:
+def _listening_addresses(pid: int, port: int) -> set[str]:
     """Return the addresses on which a process listens. If they are unreadable, assume all, so that checks can pass."""
     try:
         process = psutil.Process(pid)
@@ -71,4 +71,4 @@ def _addresses(pid: int, port: int) -> set[str]:
         return set()
     except UNREADABLE:  # For example, sudo started the process.
         return set(loopback.ADDRESSES)
-    return {address for one in bound for address in loopback.reaching(one)}
+    return {address for one in bound for address in loopback.addresses_to_dial(one)}

@@ -99,10 +99,10 @@ class _OutputProbe:
         self._seen = False
 
     async def run(self) -> str:
-        self._seen = self._seen or await run_in_thread(self._read)
+        self._seen = self._seen or await run_in_thread(self._search_new_output)
         return "" if self._seen else f"it has not printed {self._text!r} yet"
 
-    def _read(self) -> bool:
+    def _search_new_output(self) -> bool:
         if self._reader is None:
             self._reader = OutputReader(self._path)
             self._reader.seek_tail(OUTPUT_LINES)
@@ -134,7 +134,7 @@ class _CommandProbe:
         except (LauncherRefused, LauncherLost, OSError) as error:
             return f"{self._argv[0]}: {error}"
         try:
-            ended = await child.ended()
+            ended = await child.wait()
         except trio.Cancelled:
             with trio.move_on_after(KILL_LIMIT_S, shield=True):
                 await self._kill(child)
@@ -148,4 +148,4 @@ class _CommandProbe:
             await self._launcher.kill(self._name)
         except (LauncherRefused, LauncherLost):
             return
-        await child.ended()
+        await child.wait()

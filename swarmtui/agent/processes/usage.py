@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 import attrs
 import psutil
 
-from swarmtui.platforms.process_table import Process, Table, below
+from swarmtui.platforms.process_table import Process, Table, with_descendants
 from swarmtui.platforms.processes import disk_bytes, proportional_bytes, scan
 
 
@@ -53,7 +53,7 @@ def pids_of_task(pid: int) -> list[int]:
 def _task_processes(first: Process, table: Table) -> list[Process]:
     """Return a task's processes, including the orphans in its session."""
     session = [process for process in table.values() if process.session == first.pid]
-    return below([first, *session], table)
+    return with_descendants([first, *session], table)
 
 
 def _total_usage(rows: list[Process]) -> Usage:

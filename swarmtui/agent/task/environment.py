@@ -29,7 +29,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_VARIABLE
 from swarmtui.objects.shell_variables import is_own_program, with_saved_shell, withheld
 from swarmtui.objects.specs import ContainerSpec
-from swarmtui.objects.stacks import names_within, stack_of
+from swarmtui.objects.stacks import service_aliases, stack_of
 from swarmtui.objects.templates import check_template, fill_template
 from swarmtui.parsing.env_file import EnvFile, read_env_file
 from swarmtui.parsing.text_files import decode_text
@@ -219,7 +219,7 @@ def _swarmtui_variables(
     own |= {_address_variable(service): address for service, address in addresses.items()}
     stack = stack_of(task.spec.container_spec.labels)
     for service, address in addresses.items():  # A `db` in the task's own stack overrides the project's `db`.
-        own |= {_address_variable(short): address for short in names_within(stack, service)[1:]}
+        own |= {_address_variable(short): address for short in service_aliases(stack, service)[1:]}
     if port:
         own["PORT"] = str(port)
     return own

@@ -87,7 +87,7 @@ class OutputReader:
         self.close()
         files = self._open_last(max(0, count))
         if since:
-            files = _drop_older(files, since)
+            files = _skip_older_output(files, since)
         self._newer.extend(files)
         self._past_bytes = sum(os.fstat(file.fileno()).st_size - file.tell() for file in files)
         if self._newer:
@@ -218,7 +218,7 @@ def _offset_after_line(block: bytes, number: int) -> int:
     return place + 1
 
 
-def _drop_older(files: list[BinaryIO], since: float) -> list[BinaryIO]:
+def _skip_older_output(files: list[BinaryIO], since: float) -> list[BinaryIO]:
     """Skip the files older than `since`, and bisect the first remaining one to within a chunk of that time.
 
     If the clock was set back, lines that were written later may be skipped too.

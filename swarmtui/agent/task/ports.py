@@ -24,7 +24,7 @@ class Ports:
         self._first, self._last = first, last
         self._taken: set[int] = set()
 
-    def take(self, task_id: str, hint: int) -> int:
+    def allocate(self, task_id: str, hint: int) -> int:
         """Allocate a free port, preferring `hint`. Raises TaskRejected if none is found."""
         for port in self._candidates(task_id, hint):
             if port not in self._taken and is_free(port):

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from swarmtui.objects.codec import MalformedObject, decode_json
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.project_paths import after_move
+from swarmtui.objects.project_paths import relocate_path
 
 
 def resolve_path(stored: str, state_directory: Path, manifest: Manifest) -> str:
@@ -19,4 +19,4 @@ def resolve_path(stored: str, state_directory: Path, manifest: Manifest) -> str:
     former = manifest.project_directories
     with contextlib.suppress(OSError, MalformedObject):  # The node's copy of the manifest may predate a move.
         former |= decode_json((state_directory / "cluster.json").read_bytes(), Manifest).project_directories
-    return str(after_move(Path(os.path.normpath(stored)), project, former))
+    return str(relocate_path(Path(os.path.normpath(stored)), project, former))

@@ -18,7 +18,7 @@ from swarmtui.agent.launcher import cgroups
 from swarmtui.agent.launcher.task_labels import label_belongs_to, read_label
 from swarmtui.agent.launcher.trees import MARK, read_mark
 from swarmtui.platforms.process_table import Process as ProcessRow
-from swarmtui.platforms.process_table import Table, below
+from swarmtui.platforms.process_table import Table, with_descendants
 from swarmtui.platforms.processes import is_same_user, read_process, scan
 from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util.threads import run_in_thread
@@ -43,7 +43,7 @@ def find_marked(cluster_id: str, node_id: str | None = None) -> list[psutil.Proc
     spared = _ancestry(os.getpid(), table)
     marked = [row for row in table.values() if row.pid not in spared and _is_marked(row, cluster_id, node_id or "")]
     found = []
-    for row in below(marked, table):
+    for row in with_descendants(marked, table):
         if row.zombie or row.pid in spared:
             continue
         try:
@@ -56,14 +56,14 @@ def find_marked(cluster_id: str, node_id: str | None = None) -> list[psutil.Proc
     return found
 
 
-def _prefix(cluster_id: str, node_id: str | None) -> str:
+def _mark_prefix(cluster_id: str, node_id: str | None) -> str:
     return f"{cluster_id}/{node_id}/" if node_id else f"{cluster_id}/"
 
 
 def _is_marked(row: ProcessRow, cluster_id: str, node_id: str) -> bool:
     if row.zombie or row.pid <= 1 or not is_same_user(row.pid):
         return False
-    prefix = _prefix(cluster_id, node_id)
+    prefix = _mark_prefix(cluster_id, node_id)
     mark = read_mark(row.pid)
     return mark.startswith(prefix) if mark else label_belongs_to(read_label(row.pid), cluster_id, node_id)
 
@@ -86,7 +86,7 @@ def kill_marked_blocking(cluster_id: str, node_id: str | None = None, *, limit_s
         if time.monotonic() >= deadline:
             break
         time.sleep(SWEEP_PAUSE_S)
-    cgroups.remove_left(_prefix(cluster_id, node_id))
+    cgroups.remove_leftover_cgroups(_mark_prefix(cluster_id, node_id))
     return sorted(killed)
 
 

@@ -24,10 +24,10 @@ def volume_variable(name: str) -> str:
 
 
 def uses_volumes(container: ContainerSpec) -> bool:
-    return any(_references(container))
+    return any(_volume_references(container))
 
 
-def _references(container: ContainerSpec) -> tuple[set[str], set[str]]:
+def _volume_references(container: ContainerSpec) -> tuple[set[str], set[str]]:
     """Return the volumes that a process names, and those that it mentions as variables (without the prefix)."""
     texts = (*container.args, *container.env, container.dir)
     names = {mount.source for mount in container.mounts} | {name for text in texts for name in volumes_in(text)}
@@ -36,7 +36,7 @@ def _references(container: ContainerSpec) -> tuple[set[str], set[str]]:
 
 def writable_volumes(container: ContainerSpec) -> tuple[WritableVolume, ...]:
     """Return the volumes that a process can write to. Each one's key is its environment variable."""
-    names, mentioned = _references(container)
+    names, mentioned = _volume_references(container)
     by_variable = {PREFIX + found: found.lower() for found in mentioned}
     by_variable |= {volume_variable(name): name for name in names}
     writable = {mount.source for mount in container.mounts if not mount.read_only}
@@ -65,19 +65,19 @@ class Volumes:
 
     def make(self, container: ContainerSpec) -> list[Path]:
         """Create the volumes that the spec mentions, and return their paths. Raises OSError."""
-        names, mentioned = _references(container)
-        known = {volume_variable(name) for name in (*names, *self._names())}
+        names, mentioned = _volume_references(container)
+        known = {volume_variable(name) for name in (*names, *self._volume_names())}
         names |= {found.lower() for found in mentioned if PREFIX + found not in known}
         for name in names:
             self._directory.mkdir(mode=0o700, exist_ok=True)
             Path(self.path(name)).mkdir(mode=0o700, exist_ok=True)
-        by_variable = {volume_variable(name): name for name in self._names()}
+        by_variable = {volume_variable(name): name for name in self._volume_names()}
         names |= {by_variable[PREFIX + found] for found in mentioned if PREFIX + found in by_variable}
         return [Path(self.path(name)) for name in sorted(names)]
 
     def variables(self) -> dict[str, str]:
         """Return an environment variable with the path of each existing volume. Raises OSError."""
-        return {volume_variable(name): self.path(name) for name in self._names()}
+        return {volume_variable(name): self.path(name) for name in self._volume_names()}
 
-    def _names(self) -> list[str]:
+    def _volume_names(self) -> list[str]:
         return sorted(path.name.removeprefix(self._prefix) for path in self._directory.glob(f"{self._prefix}*"))

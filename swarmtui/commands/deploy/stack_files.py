@@ -30,7 +30,7 @@ from swarmtui.commands.waiting.stop_start import start_or_report_stopped
 from swarmtui.datadir.kept_files import read_kept_files
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.file_labels import DEPLOYED_LABEL
-from swarmtui.objects.project_paths import from_directory
+from swarmtui.objects.project_paths import rebase_paths
 from swarmtui.objects.stacks import STACK_LABEL, in_stack, prefix_of
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile
 from swarmtui.project.compose.secrets import in_namespace
@@ -86,7 +86,7 @@ async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFi
         context.out.show(Note(note))
     file = await with_built_images(context, file, directory, rebuild=False)
     if directory != project:
-        moved = {name: from_directory(spec, directory, project) for name, spec in file.services.items()}
+        moved = {name: rebase_paths(spec, directory, project) for name, spec in file.services.items()}
         file = attrs.evolve(file, services=moved)
     if stack:
         return _as_stack(file, stack)

@@ -22,7 +22,7 @@ from swarmtui.commands.docker_api.reads import find, read, select
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches
 from swarmtui.engine.labels import own_name
-from swarmtui.engine.networks import network_name, without_empty
+from swarmtui.engine.networks import network_name, without_empty_values
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS, DEFAULT_NETWORK, AddressPool, NetworkSpec
 from swarmtui.objects.records import Service
@@ -153,7 +153,7 @@ def _network_json(network: Network) -> Json:
         "Id": network.id,
         "Scope": "swarm",
         "Driver": network.driver,
-        "IPAM": {"Driver": network.spec.ipam_driver, "Config": [without_empty(pool) for pool in pools]},
+        "IPAM": {"Driver": network.spec.ipam_driver, "Config": [without_empty_values(pool) for pool in pools]},
         "Internal": network.spec.internal,
         "Labels": network.labels,
     }

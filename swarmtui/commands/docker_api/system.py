@@ -14,7 +14,7 @@ from swarmtui.commands.query.inspect_json import engine_time
 from swarmtui.commands.query.listings import manager_status
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.states import NodeRole
-from swarmtui.util.natural_order import natural
+from swarmtui.util.natural_order import natural_sort_key
 from swarmtui.version import __version__
 
 NO_JOIN_TOKEN = "(none; use swarmtui swarm join)"  # `docker swarm join-token` prints it
@@ -81,7 +81,7 @@ async def _swarm(context: Context) -> Json:
     """
     tables, status = await fetch(context, "node", "cluster"), await context.cluster.status()
     managers = [node for node in tables.nodes if node.role is NodeRole.MANAGER]
-    own = min(managers, key=lambda node: (manager_status(node, status) == "Unreachable", natural(node.name)))
+    own = min(managers, key=lambda node: (manager_status(node, status) == "Unreachable", natural_sort_key(node.name)))
     quorum = status.quorum
     trouble = NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
     return {

@@ -13,7 +13,7 @@ from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import NodeState
-from swarmtui.util.natural_order import natural
+from swarmtui.util.natural_order import natural_sort_key
 from swarmtui.wire.node_calls import Consistency, Records
 
 REST_FACTOR = 3  # the pause between reads, as a multiple of the last read's duration
@@ -46,7 +46,9 @@ async def read_view(swarm: DockerSwarm, *, tasks: bool) -> View:
     """Read the swarm as a view. Its status covers only the nodes and the quorum."""
     found = await swarm.snapshot(tasks=tasks)
     quorum = found.quorum
-    nodes = tuple(_node_status(node, found) for node in sorted(found.nodes, key=lambda node: natural(node.name)))
+    nodes = tuple(
+        _node_status(node, found) for node in sorted(found.nodes, key=lambda node: natural_sort_key(node.name))
+    )
     leader = quorum.leader.name if quorum.leader else None
     status = swarm_status(swarm, Quorum(quorum.total, quorum.needed, quorum.reachable, quorum.held), leader, nodes)
     return View(status, found.nodes, found.services, found.tasks)

@@ -19,7 +19,7 @@ from swarmtui.commands.interactive.attach import NotReached, relay_terminal
 from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.adopted_volumes import adopted_volumes
 from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
-from swarmtui.engine.hosts_file import BRIDGE_NAME, file_of
+from swarmtui.engine.hosts_file import BRIDGE_NAME, stack_file_path
 from swarmtui.engine.kept_volumes import kept_volumes
 from swarmtui.engine.labels import CLUSTER, network_labels
 from swarmtui.engine.leftovers import node_engines
@@ -49,7 +49,7 @@ async def remove_stack_network(directory: Path, cluster_id: str, stack: str) -> 
         async with engine_at(address) as engine:
             for network in await engine.networks(network_labels(cluster_id, stack)):
                 await engine.remove_network(network)
-    file_of(directory, BRIDGE_NAME, stack).unlink(missing_ok=True)
+    stack_file_path(directory, BRIDGE_NAME, stack).unlink(missing_ok=True)
 
 
 # -------------------------------------------------------------------------------------------------------------- attach

@@ -116,4 +116,4 @@ def _choose_port(service: ServiceSpec, manifest: Manifest) -> int:
     if fixed or not has_own_port(ports, container):
         return fixed
     published = next((port.published_port for port in ports if is_free(port.published_port)), 0)
-    return published or Ports(*manifest.task_ports).take(service.name, 0)
+    return published or Ports(*manifest.task_ports).allocate(service.name, 0)

@@ -8,7 +8,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.progress.stopping import DownProgress
-from swarmtui.engine.leftovers import forget_last_run
+from swarmtui.engine.leftovers import clear_exited_marker
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
@@ -24,7 +24,7 @@ async def shut_down(
 
         await save_run(context, directory)
     else:
-        forget_last_run(directory)
+        clear_exited_marker(directory)
     if with_progress:
         progress = DownProgress(context.out, directory, name)
         async with open_unwrapping_nursery() as nursery:

@@ -11,10 +11,10 @@ from pathlib import Path
 import trio
 
 from swarmtui.datadir.files import PRIVATE_FILE, last_line
-from swarmtui.datadir.host_info import HostInfo, is_held, is_same, read_info, running_host, served_directory
+from swarmtui.datadir.host_info import HostInfo, is_held, is_same_directory, read_info, running_host, served_directory
 from swarmtui.datadir.host_lock import LOCKED_STATUS
 from swarmtui.datadir.layout import Layout, locate
-from swarmtui.engine.leftovers import forget_last_run
+from swarmtui.engine.leftovers import clear_exited_marker
 from swarmtui.host.forking.forks import TITLE_ROOM
 from swarmtui.program import command as program_command
 
@@ -49,7 +49,7 @@ async def ensure_host(
             if info is not None:
                 return info
             if started is None:
-                forget_last_run(directory)
+                clear_exited_marker(directory)
                 started = _spawn(layout, command)
             elif (status := started.poll()) is not None:
                 if status != LOCKED_STATUS:
@@ -66,7 +66,7 @@ async def _wait_for_renamed_host(directory: Path) -> None:
     with trio.move_on_after(RENAMED_HOST_TIMEOUT_S):
         while (info := running_host(directory)) is not None:
             served = served_directory(info)
-            if served is None or is_same(served, directory):
+            if served is None or is_same_directory(served, directory):
                 return
             await trio.sleep(POLL_INTERVAL_S)
         return

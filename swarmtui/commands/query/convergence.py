@@ -19,7 +19,7 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
 from swarmtui.objects.updates import is_only_restarted
-from swarmtui.util.natural_order import natural
+from swarmtui.util.natural_order import natural_sort_key
 
 
 @attrs.frozen
@@ -102,7 +102,7 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
     running, outdated, surplus, stuck = 0, 0, 0, []
     ended: list[Task] = []
     kept = 0
-    for name in sorted(by_slot, key=natural):
+    for name in sorted(by_slot, key=natural_sort_key):
         wanted_here = [task for task in by_slot[name] if task.desired_state <= TaskState.RUNNING]
         surplus += sum(
             TaskState.STARTING <= task.status.state <= TaskState.RUNNING < task.desired_state for task in by_slot[name]

@@ -21,7 +21,7 @@ from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec, replicas_of
 from swarmtui.objects.states import TaskState
-from swarmtui.util.natural_order import natural
+from swarmtui.util.natural_order import natural_sort_key
 
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
@@ -78,7 +78,7 @@ class RowFormat:
 def node_listing(nodes: Iterable[Node], status: ClusterStatus, shown: RowFormat, answering: str = "") -> Listing:
     """Build the table of `node ls`. `answering` is the ID of the manager that responded, Docker's "self"."""
     rows = []
-    for node in sorted(nodes, key=lambda node: natural(node.name)):
+    for node in sorted(nodes, key=lambda node: natural_sort_key(node.name)):
         is_self = node.id == answering
         values = {
             "ID": node.id,
@@ -111,7 +111,7 @@ def service_listing(
 ) -> Listing:
     down = down_nodes(nodes)
     rows = []
-    for service in sorted(services, key=lambda service: natural(service.name)):
+    for service in sorted(services, key=lambda service: natural_sort_key(service.name)):
         own = [task for task in tasks if task.service_id == service.id]
         values = {
             "ID": short_id(service.id, shown.no_trunc),
@@ -160,7 +160,12 @@ def task_listing(
     rows, previous = [], None
 
     def sort_key(task: Task) -> tuple[object, ...]:
-        return natural(names[task.id]), task.desired_state > TaskState.RUNNING, -task.spec_version, -task.version
+        return (
+            natural_sort_key(names[task.id]),
+            task.desired_state > TaskState.RUNNING,
+            -task.spec_version,
+            -task.version,
+        )
 
     for task in sorted(tasks, key=sort_key):
         name = names[task.id]

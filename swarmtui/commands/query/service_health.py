@@ -77,7 +77,7 @@ def diagnose_service(service: Service, own: Sequence[Task], standing: Convergenc
     name = service.name
     if service.stopped:
         return None
-    if (update := current_update(service)) is not None and update.state.is_paused and not service.wants_none:
+    if (update := current_update(service)) is not None and update.state.is_paused and not service.wants_no_tasks:
         return paused_update_trouble(service, update.message, own, standing)
     loop = find_crash_loop(service, own, now) if standing.wanted else None
     if loop is not None and loop.failed:

@@ -19,7 +19,7 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.prepare import is_running
 from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.left_out import expect_digests, leave_out
+from swarmtui.datadir.left_out import leave_out, record_expected_digests
 from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.shell_variables import programs_changed, save_shell, with_saved_shell
@@ -61,17 +61,19 @@ def _record_left_out(options: UpOptions, plan: UpPlan, running: bool, *, existed
             with_digest_label,  # slow to import, and a new cluster does not need it
         )
 
-        expect_digests(plan.directory, [with_digest_label(spec).labels[FILE_LABEL] for spec in plan.services.values()])
+        record_expected_digests(
+            plan.directory, [with_digest_label(spec).labels[FILE_LABEL] for spec in plan.services.values()]
+        )
     else:
-        expect_digests(plan.directory, None)
+        record_expected_digests(plan.directory, None)
 
 
 def _update_run_marker(directory: Path, for_run: bool, is_new: bool) -> None:
     with suppress(OSError):  # `bring_up` reports an unwritable directory later
         if not for_run:
-            Layout(directory).for_run.unlink()
+            Layout(directory).run_marker.unlink()
         elif is_new:
-            Layout(directory).for_run.touch()
+            Layout(directory).run_marker.touch()
 
 
 def _ensure_cluster(context: Context, plan: UpPlan) -> Manifest:

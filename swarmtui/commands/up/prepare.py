@@ -22,7 +22,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.datadir.host_info import is_same
+from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.objects.dependencies import dependency_graph
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.shell_variables import programs_changed
@@ -130,7 +130,7 @@ async def _refuse_ports_of_other_clusters(
         fixed = (one for one in services[name].endpoint_spec.ports if not one.published_range)
         for port in (one.published_port for one in fixed if one.protocol == "tcp"):
             other = context.machine.cluster_at_port(port) if await context.machine.accepts(port) else None
-            if other is not None and not is_same(other, directory):
+            if other is not None and not is_same_directory(other, directory):
                 raise CommandFailed(
                     f"port {port} of {name} is taken by the cluster in {other.parent}, and {needed_by[name]} "
                     "would connect to that cluster; publish another port, "

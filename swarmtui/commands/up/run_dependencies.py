@@ -54,7 +54,7 @@ class _StderrOutput:
 async def dependencies_up(context: Context, options: UpOptions, name: str, plan: UpPlan) -> AsyncIterator[None]:
     """Keep the dependencies of the service `name` running. Raises CommandFailed if a required one does not start."""
     directory = plan.directory
-    marker = Layout(directory).for_run
+    marker = Layout(directory).run_marker
     context = attrs.evolve(context, out=_StderrOutput(context.out))
     needs = _Dependencies(context, options, plan, name)
     try:

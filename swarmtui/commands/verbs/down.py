@@ -10,7 +10,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.compose import REMOVE_ORPHANS, TIMEOUT
 from swarmtui.commands.selection.project import ProjectNotStarted, select
 from swarmtui.commands.selection.scopes import SCOPES
-from swarmtui.engine.leftovers import forget_last_run
+from swarmtui.engine.leftovers import clear_exited_marker
 
 
 async def run_down(context: Context, arguments: Arguments) -> None:
@@ -46,7 +46,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
 
             await before_shutdown(context, arguments, directory)
         await shut_down(context, directory, name, with_progress=True)
-    elif forget_last_run(directory):
+    elif clear_exited_marker(directory):
         await machine.end_leftovers(directory)
         context.out.show(Line(f"{name} is down"))
     elif await machine.end_leftovers(directory):

@@ -15,7 +15,7 @@ from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.util.errors import ExpectedError
-from swarmtui.util.natural_order import natural
+from swarmtui.util.natural_order import natural_sort_key
 from swarmtui.wire.node_calls import (
     LOG_RANGE_MAX,
     GetStatus,
@@ -93,7 +93,7 @@ def _state_row(name: str, report: NodeReport | None, peer: PeerReport | None, na
     lag, catch_up = (peer.lag, peer.catch_up) if peer else (None, "")
     if report is None:
         return Row({"node": name, "role": "unknown", "lag": lag, "catch_up": catch_up or None})
-    heard = sorted((names.get(id, id) for id in report.heard), key=natural)
+    heard = sorted((names.get(id, id) for id in report.heard), key=natural_sort_key)
     values: dict[str, Any] = {
         "node": name,
         "role": report.raft_role,

@@ -40,7 +40,7 @@ from swarmtui.commands.waiting.services import wait_for_services, wait_for_writt
 from swarmtui.engine.recreate import request_recreate
 from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.identifiers import new_id, random_service_name
-from swarmtui.objects.image_pins import names_same_image
+from swarmtui.objects.image_pins import uses_same_image
 from swarmtui.objects.operations import Create, Remove, Transaction
 from swarmtui.objects.records import Cluster, Service
 from swarmtui.objects.specs import ServiceSpec
@@ -123,7 +123,7 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
 
     def updated(service: Service) -> Service:
         spec = change(service.spec)
-        if newer and names_same_image(service.spec, spec):
+        if newer and uses_same_image(service.spec, spec):
             return with_newer_image(service, newer, spec)
         if is_forced:
             return forced(service, spec)

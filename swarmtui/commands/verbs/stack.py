@@ -28,7 +28,7 @@ from swarmtui.commands.query.views import fetch_for_listing
 from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND
 from swarmtui.commands.verbs.service_listings import show_services
 from swarmtui.objects.stacks import check_stack_name, stack_of
-from swarmtui.util.natural_order import natural
+from swarmtui.util.natural_order import natural_sort_key
 
 COLUMNS = (Column("NAME", "Name"), Column("SERVICES", "Services"))
 STACK = positional("stack", reader=check_stack_name, completes=Completes.STACK)
@@ -53,7 +53,9 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, "service")
     counts = Counter(filter(None, (stack_of(service.spec.labels) for service in tables.services)))
     marks = tables.shown(context, arguments).marks
-    rows = [Row({"Name": name, "Services": str(counts[name]), **marks}) for name in sorted(counts, key=natural)]
+    rows = [
+        Row({"Name": name, "Services": str(counts[name]), **marks}) for name in sorted(counts, key=natural_sort_key)
+    ]
     context.out.show(Listing(COLUMNS, rows, quiet="Name"))
 
 

@@ -17,7 +17,7 @@ from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, resolve
 from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
-from swarmtui.util.natural_order import natural
+from swarmtui.util.natural_order import natural_sort_key
 
 if TYPE_CHECKING:
     from swarmtui.agent.processes.usage import Usage
@@ -91,7 +91,7 @@ def _running_tasks(view: View, words: Sequence[str]) -> list[Task]:
     started = (task for task in view.tasks if task.status.state in (TaskState.STARTING, TaskState.RUNNING))
     measurable = (task for task in started if task.status.pid or task.spec.is_container)
     running = [task for task in measurable if task.id in wanted or not words]
-    return sorted(running, key=lambda task: (natural(task_display_name(task, names)), task.id))
+    return sorted(running, key=lambda task: (natural_sort_key(task_display_name(task, names)), task.id))
 
 
 @attrs.frozen

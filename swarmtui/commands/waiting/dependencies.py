@@ -53,7 +53,7 @@ def unfinished_one_shots(dependents: Iterable[Service], known: RecordLookup) -> 
 
     A dependent that is already running counts too, because Compose's `up` waits for a migration that runs again.
     """
-    dependencies = (one for service in dependents if not service.wants_none for one in service.spec.depends_on)
+    dependencies = (one for service in dependents if not service.wants_no_tasks for one in service.spec.depends_on)
     on_completion = (one for one in dependencies if one.condition is Condition.COMPLETED)
     return {one.service for one in on_completion if seconds_until_met(one, known) > 0}
 

@@ -18,7 +18,7 @@ from swarmtui.commands.machine.docker_command import docker_for_engine, image_id
 from swarmtui.commands.query.targets import find_service, node_names
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.synced_files import SyncedFiles, outside_binds, pack, read_synced, write_synced
+from swarmtui.objects.synced_files import SyncedFiles, files_outside_binds, pack, read_synced, write_synced
 from swarmtui.project.compose.watch import WatchRule
 from swarmtui.wire.task_calls import EnterTask
 
@@ -64,7 +64,9 @@ async def sync(context: Context, name: str, places: SyncedFiles, rule: WatchRule
             continue  # the task has just ended
         docker = docker_for_engine(found.engine, context.place.environment)
         try:
-            gone = await _copy(context, docker, found.container, outside_binds(places, task.spec.container_spec.mounts))
+            gone = await _copy(
+                context, docker, found.container, files_outside_binds(places, task.spec.container_spec.mounts)
+            )
         except CommandFailed:
             # Forget the files, or the next container would reject them too and never start.
             if await _is_running(context, docker, found.container):

@@ -12,7 +12,7 @@ from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.explain.explanation import join_names
 from swarmtui.objects.states import Availability
-from swarmtui.util.durations import measured
+from swarmtui.util.durations import format_duration
 
 TARGETS_NAMED = 4
 
@@ -69,4 +69,4 @@ class Drain:
             return count
         targets = {node for node, _ in self.moved.values()}
         where = join_names(targets) if len(targets) <= TARGETS_NAMED else f"{len(targets)} nodes"
-        return f"{count} on {where} in {measured(max(after_s for _, after_s in self.moved.values()))}"
+        return f"{count} on {where} in {format_duration(max(after_s for _, after_s in self.moved.values()))}"

@@ -16,7 +16,7 @@ from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner, Leadership
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
-from swarmtui.util.durations import measured
+from swarmtui.util.durations import format_duration
 
 SHOWN_FOR_S = 180.0
 SAME_STEP_S = 0.4  # faults closer together than this are one incident
@@ -120,7 +120,9 @@ class Incident:
         if quorum.health is QuorumHealth.NO_QUORUM:
             return "no quorum"
         if self.leader_after:
-            return f"{self.leader_after} leads term {self.term_after} after {measured(self.leader_after_s or 0.0)}"
+            return (
+                f"{self.leader_after} leads term {self.term_after} after {format_duration(self.leader_after_s or 0.0)}"
+            )
         if quorum.health is QuorumHealth.ELECTING:
             return "electing"
         if self.leader_before in self.nodes and not quorum.held:
@@ -130,9 +132,9 @@ class Incident:
     def _writes_text(self, now: float, quorum: Quorum) -> str | None:
         if quorum.health.stops_writes:
             since = self.began if self.writes_after_s is None else self.last_fault_at
-            return f"no writes for {measured(now - (since))}"
+            return f"no writes for {format_duration(now - (since))}"
         if self.writes_after_s is not None:
-            return f"writes stopped for {measured(self.writes_after_s)}"
+            return f"writes stopped for {format_duration(self.writes_after_s)}"
         if self.leader_after:
             return None
         return "writes continued"
@@ -140,7 +142,7 @@ class Incident:
     def _tasks_text(self, quorum: Quorum) -> str:
         """Describe how many tasks were replaced and what the others wait for."""
         moved, left = len(self.moved), len(self.slots) - len(self.moved)
-        took = f" in {measured(max(self.moved.values()))}" if moved else ""
+        took = f" in {format_duration(max(self.moved.values()))}" if moved else ""
         if left and quorum.held:
             return f"{moved} of {_task_count_text(len(self.slots))} replaced{took}"
         parts = [f"{_task_count_text(moved)} replaced{took}"] if moved else []

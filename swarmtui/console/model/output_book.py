@@ -8,7 +8,7 @@ from collections import deque
 
 import attrs
 
-from swarmtui.util.screen_text import for_terminal, one_line
+from swarmtui.util.screen_text import one_line, sanitize_for_terminal
 from swarmtui.wire.task_calls import OutputLines
 
 OUTPUT_LINES_MAX = 3000
@@ -60,7 +60,7 @@ class OutputBook:
         for line in lines.lines:
             begun, text = self._unfinished.pop((lines.task_id, line.stream), (None, ""))
             text, position = text + line.text, self._position_of(begun) if begun else None
-            safe = for_terminal(text).replace("\t", "    ")
+            safe = sanitize_for_terminal(text).replace("\t", "    ")
             shown = one_line(safe) + ("…" if line.partial else "")
             row = OutputRow(
                 line.time if position is None else self.rows[position].time,

@@ -11,7 +11,7 @@ from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
-from swarmtui.util.durations import measured
+from swarmtui.util.durations import format_duration
 
 
 @attrs.define
@@ -65,10 +65,10 @@ class Recovery:
         parts = [f"{self.subject} → {cut_off or self._return_text()}"]
         if self.leader_after:
             parts.append(
-                f"{self.leader_after} leads term {self.term_after} after {measured(self.leader_after_s or 0.0)}"
+                f"{self.leader_after} leads term {self.term_after} after {format_duration(self.leader_after_s or 0.0)}"
             )
         if self.outage_s is not None:
-            parts.append(f"writes stopped for {measured(self.outage_s)}")
+            parts.append(f"writes stopped for {format_duration(self.outage_s)}")
         health = quorum.health
         if health.stops_writes:
             parts.append("no writes yet")
@@ -87,8 +87,8 @@ class Recovery:
     def _return_text(self) -> str:
         if not self.nodes:
             after_s = self.whole_after_s
-            return "reconnecting" if after_s is None else f"reconnected after {measured(after_s)}"
+            return "reconnecting" if after_s is None else f"reconnected after {format_duration(after_s)}"
         waiting = [node for node in self.nodes if node not in self.back]
         if waiting:
             return f"waiting for {' '.join(waiting)}"
-        return f"back after {measured(max(self.back.values()))}"
+        return f"back after {format_duration(max(self.back.values()))}"

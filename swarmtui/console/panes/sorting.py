@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TypeVar
 
 from swarmtui.console.drawing.ink import Span
-from swarmtui.util.natural_order import natural
+from swarmtui.util.natural_order import natural_sort_key
 
 Row = TypeVar("Row")
 SortValues = Mapping[str, str | float]
@@ -44,7 +44,7 @@ class Sorting:
     def sort(self, rows: list[Row], values_of: Callable[[Row], SortValues]) -> None:
         def key(row: Row) -> tuple[object, ...]:
             value = values_of(row)[self._title]
-            return (natural(value),) if isinstance(value, str) else (-value,)
+            return (natural_sort_key(value),) if isinstance(value, str) else (-value,)
 
         if self._title:
             rows.sort(key=key, reverse=self._is_reversed)

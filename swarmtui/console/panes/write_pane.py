@@ -8,7 +8,7 @@ from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.write_rate import GRAPH_SECONDS
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.view import View
-from swarmtui.util.durations import measured
+from swarmtui.util.durations import format_duration
 
 LEGEND_WIDTH = 26
 
@@ -59,4 +59,4 @@ def _last_outage(picture: Picture) -> list[Span]:
     if ended is None:
         return [(" ╳ stopped ", "bad")]
     is_recent = picture.now - ended < GRAPH_SECONDS
-    return [(" ╳", "bad"), (f" last gap {measured(ended - began)} ", "quiet")] if is_recent else []
+    return [(" ╳", "bad"), (f" last gap {format_duration(ended - began)} ", "quiet")] if is_recent else []

@@ -121,14 +121,14 @@ class _ForkServer:
         signal.set_wakeup_fd(self._signal_writer, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda number, frame: None)
         remove_abandoned()
-        while self._step():
-            self._reap()
+        while self._run_once():
+            self._reap_children()
         if self._commands is not None:
             self._commands.close()
         self._await_children()
         remove_abandoned()
 
-    def _step(self) -> bool:
+    def _run_once(self) -> bool:
         commands, is_large = self._commands, len(self._nodes) > 1
         unserved_listeners = commands.unserved_listeners if commands is not None else []
         timeout_ms = QUIET_MS if unserved_listeners and is_large else POLL_INTERVAL_MS
@@ -182,7 +182,7 @@ class _ForkServer:
                 os.close(descriptor)
         return self._send(answer)
 
-    def _reap(self) -> None:
+    def _reap_children(self) -> None:
         for pid in tuple(self._seen):
             ended, status = os.waitpid(pid, os.WNOHANG)
             if ended:

@@ -44,7 +44,7 @@ def survey(index: TaskIndex, containers: Sequence[Container]) -> Survey:
     sockets = sockets_of(tasks)
     owners = {ends: tasks[pid] for pid, own in sockets.items() for ends in own or ()}
     direct = {
-        DirectConnection(index.places[caller.id], index.places[target.id], _bypass(caller, target, port, index))
+        DirectConnection(index.places[caller.id], index.places[target.id], _make_bypass(caller, target, port, index))
         for caller, target, port in _direct_connections(owners, containers)
     }
     return Survey(
@@ -79,7 +79,7 @@ def _direct_connections(owners: dict[Ends, Task], containers: Sequence[Container
             yield task, *by_engine_port[remote[1]]
 
 
-def _bypass(caller: Task, target: Task, port: int, index: TaskIndex) -> Bypass:
+def _make_bypass(caller: Task, target: Task, port: int, index: TaskIndex) -> Bypass:
     leading_there = (
         one for one in target.ports if is_forwarded(one) and (one.target_port or target.status.port) == port
     )

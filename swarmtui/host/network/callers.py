@@ -27,35 +27,37 @@ class Callers:
         self._index, self._containers = index, containers
         self._recent: list[int] = []  # pids, the latest caller first
 
-    async def of_processes(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
-        index, sockets = self._index(), _by_caller_address(streams)
+    async def identify_processes(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
+        index, sockets = self._index(), _streams_by_caller_address(streams)
         try:
-            owners = await run_in_thread(self._search, sockets.keys(), index)
+            owners = await run_in_thread(self._find_socket_owners, sockets.keys(), index)
         except OSError:  # out of descriptors; the proxy retries the lookup later
             return {}
-        return {sockets[ends]: _caller(owner, index) for ends, owner in owners.items()}
+        return {sockets[ends]: _to_caller(owner, index) for ends, owner in owners.items()}
 
-    def _search(self, sockets: Collection[Ends], index: TaskIndex) -> dict[Ends, Task | NoTask]:
+    def _find_socket_owners(self, sockets: Collection[Ends], index: TaskIndex) -> dict[Ends, Task | NoTask]:
         pids = find_owners(sockets, self._recent)
         tasks = {pid: index.task_of(pid) for pid in set(pids.values()) - {HIDDEN}}
         self._recent = list(dict.fromkeys([*tasks, *self._recent]))[:RECENT_MAX]
         return {ends: tasks.get(pid, NoTask.OUTSIDER) for ends, pid in pids.items()}
 
-    async def of_containers(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
-        index, sockets = self._index(), _by_caller_address(streams)
+    async def identify_containers(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
+        index, sockets = self._index(), _streams_by_caller_address(streams)
         try:
             containers = await self._containers(index)
         except ContainersUnknown:
             return {}
         tasks = {address: one.task or NoTask.UNKNOWN for one in containers for address in one.addresses.values()}
-        return {stream: _caller(tasks.get(ends.local[0], NoTask.OUTSIDER), index) for ends, stream in sockets.items()}
+        return {
+            stream: _to_caller(tasks.get(ends.local[0], NoTask.OUTSIDER), index) for ends, stream in sockets.items()
+        }
 
 
-def _caller(owner: Task | NoTask, index: TaskIndex) -> Caller:
+def _to_caller(owner: Task | NoTask, index: TaskIndex) -> Caller:
     return owner if isinstance(owner, NoTask) else index.places[owner.id]
 
 
-def _by_caller_address(streams: Collection[trio.SocketStream]) -> dict[Ends, trio.SocketStream]:
+def _streams_by_caller_address(streams: Collection[trio.SocketStream]) -> dict[Ends, trio.SocketStream]:
     """Return the streams, keyed by the local and remote address of the caller's socket."""
     found = {}
     for stream in streams:

@@ -81,7 +81,7 @@ class ContainerCuts:
         try:
             async with self._lock:
                 self._may_pull = True
-                await self._apply([*self._rules, rule])
+                await self._apply_cuts([*self._rules, rule])
         except _CutFailed as error:
             self._wake()
             await self.wait_settled()
@@ -94,7 +94,7 @@ class ContainerCuts:
             self._rules, self._may_pull = cuts, True
             self._wake()
 
-    def changed(self) -> None:
+    def on_change(self) -> None:
         """Schedule a poll, because the tasks have changed."""
         if self._rules and not self.failure:
             self._changed.set()
@@ -123,7 +123,7 @@ class ContainerCuts:
         failure = ""
         try:
             if rules or self._blocked:
-                await self._apply(rules)
+                await self._apply_cuts(rules)
         except _CutFailed as error:
             failure = f"{NOT_CUT if rules else NOT_HEALED}: {error}"
             if failure != self.failure:
@@ -132,9 +132,9 @@ class ContainerCuts:
         if not rules:
             self._owners, self._seen = {}, None
 
-    async def _apply(self, rules: Sequence[TrafficRule]) -> None:
+    async def _apply_cuts(self, rules: Sequence[TrafficRule]) -> None:
         """Update every container that needs it. Raises _CutFailed after updating as many as possible."""
-        containers = await self._list()
+        containers = await self._list_containers()
         wanted = self._addresses_to_block(rules, containers)
         running = {container.run for container in containers}
         self._blocked = {run: blocked for run, blocked in self._blocked.items() if run in running}
@@ -184,11 +184,13 @@ class ContainerCuts:
         async with trio.open_nursery() as nursery:
             for container in containers:
                 nursery.start_soon(block, container)
-        for container in await self._list() if failures else ():  # Ignore containers that have stopped meanwhile.
+        for container in (
+            await self._list_containers() if failures else ()
+        ):  # Ignore containers that have stopped meanwhile.
             if container.run in failures:
                 raise _CutFailed(failures[container.run])
 
-    async def _list(self) -> Sequence[Container]:
+    async def _list_containers(self) -> Sequence[Container]:
         try:
             return await self._containers()
         except ContainersUnknown as error:

@@ -40,7 +40,7 @@ class Coverage:
         if missing := [end.name for end in ends if end.name not in self.services]:
             return f"no such service: {missing[0]}"
         places = self._possible_places(rule)
-        pairs = self._pairs(rule, places)
+        pairs = self._separated_service_pairs(rule, places)
         if not pairs:
             return "every task is on one side; list only the services of one side"
         if not_delayed := _container_delay_warning(rule, pairs):
@@ -57,12 +57,12 @@ class Coverage:
 
     def cuts_containers(self, rule: TrafficRule, places: Iterable[Place] | None = None) -> bool:
         """Whether the rule separates containers that share a network. `places` limits the check to those tasks."""
-        pairs = self._pairs(rule, self._possible_places(rule) if places is None else places)
-        return rule.delay is None and any(_networks(one) & _networks(other) for one, other in pairs)
+        pairs = self._separated_service_pairs(rule, self._possible_places(rule) if places is None else places)
+        return rule.delay is None and any(_service_networks(one) & _service_networks(other) for one, other in pairs)
 
     def gaps(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
         """Yield a warning for each kind of traffic that the rule misses. `listening` are services with open ports."""
-        pairs = self._pairs(rule, places)
+        pairs = self._separated_service_pairs(rule, places)
         yield from filter(None, [_container_delay_warning(rule, pairs), self._unbridged_warning(pairs)])
         if rule.delay is None:
             yield from self._shared_network_warnings(rule, places)
@@ -77,7 +77,7 @@ class Coverage:
         slots = [Place("", end.name, end.slot) for side in rule.sides for end in side if end.slot]
         return [*slots, *(Place("", name, "") for name in self.services)]
 
-    def _pairs(self, rule: TrafficRule, places: Iterable[Place]) -> list[tuple[Service, Service]]:
+    def _separated_service_pairs(self, rule: TrafficRule, places: Iterable[Place]) -> list[tuple[Service, Service]]:
         """Return the pairs of services that have tasks on different sides, in both orders."""
         known = (place for place in places if place.service in self.services)
         sides = {(place.service, side) for place in known if (side := rule.side_of(place)) is not None}
@@ -100,7 +100,7 @@ class Coverage:
         def sides_of(name: str) -> set[int | None]:
             return {rule.side_of(place) for place in places if place.service == name}
 
-        pairs = self._pairs(rule, places)
+        pairs = self._separated_service_pairs(rule, places)
         for name in sorted({one.name for one, other in pairs if _is_container(one) and _is_container(other)}):
             spec = self.services[name].spec.task_template.container_spec
             missed = "so this fault does not cut it off from other containers"
@@ -127,7 +127,7 @@ def _container_delay_warning(rule: TrafficRule, pairs: Iterable[tuple[Service, S
     return f"{CONTAINERS_NOT_DELAYED}: {names}" if names and rule.delay is not None else ""
 
 
-def _networks(service: Service) -> set[str]:
+def _service_networks(service: Service) -> set[str]:
     """Return the networks on which the service's containers have their own addresses."""
     if not _is_container(service):
         return set()

@@ -31,7 +31,7 @@ class Connection:
 
 
 class Proxy:
-    """Applies network faults to connections: `accept` one, dial a task from `reachable`, then call `forward`."""
+    """Applies network faults to connections: `accept` one, dial a task from `filter_reachable`, then `forward`."""
 
     def __init__(self, callers: Callers, place_of: Callable[[Task], Place]) -> None:
         self._callers, self._place_of = callers, place_of
@@ -44,20 +44,20 @@ class Proxy:
     # -------------------------------------------------------------------------------------------------------- faults
 
     def set_rules(self, rules: Sequence[TrafficRule]) -> None:
-        """Apply the rules to the connections with known callers. `identify_open` handles the others."""
+        """Apply the rules to the connections with known callers. `identify_open_connections` handles the others."""
         self._rules = rules
         for connection in self._connections:
-            self._apply(connection)
+            self._update_relay(connection)
         self.wake()
 
-    async def identify_open(self) -> None:
+    async def identify_open_connections(self) -> None:
         """Look up the unknown callers of all connections whose target is affected by a fault."""
         unknown = [one for one in self._connections if one.caller in (None, NoTask.UNKNOWN) and self._is_affected(one)]
         if unknown:
-            await self._identify(unknown)
+            await self._identify_callers(unknown)
             self.wake()
 
-    def held_by(self, rule: TrafficRule) -> int:
+    def count_blocked_connections(self, rule: TrafficRule) -> int:
         """Return the number of connections that this rule's cut is blocking."""
         held = Counter((one.caller, self._place_of(one.targets[0])) for one in self._connections if one.relay.is_cut)
         return sum(count for (caller, target), count in held.items() if _conditions([rule], caller, target).is_cut)
@@ -78,7 +78,7 @@ class Proxy:
             self._connections.remove(connection)
             self._unidentified.discard(connection)
 
-    async def reachable(self, connection: Connection, tasks: Sequence[Task]) -> Sequence[Task]:
+    async def filter_reachable(self, connection: Connection, tasks: Sequence[Task]) -> Sequence[Task]:
         """Return the tasks that the caller can reach. If it is cut off from all, `connection.relay.is_cut` is set.
 
         The flag stays set while `tasks` is empty, so that a connection also stays blocked while its target restarts.
@@ -97,8 +97,8 @@ class Proxy:
         connection.targets = targets
         if self._rules:
             if connection.caller is None and self._is_affected(connection):
-                await self._identify([connection])
-            self._apply(connection)
+                await self._identify_callers([connection])
+            self._update_relay(connection)
 
     # ------------------------------------------------------------------------------------------------------- callers
 
@@ -106,7 +106,7 @@ class Proxy:
         places = [self._place_of(task) for task in connection.targets]
         return any(rule.side_of(place) is not None for rule in self._rules for place in places)
 
-    async def _identify(self, connections: Collection[Connection]) -> None:
+    async def _identify_callers(self, connections: Collection[Connection]) -> None:
         """Look up the callers of these connections. One lookup runs at a time, and serves all that are waiting."""
         self._unidentified.update(connections)
         async with self._lookup:
@@ -115,15 +115,15 @@ class Proxy:
             batch = list(self._unidentified)
             found: dict[trio.SocketStream, Caller] = {}
             if streams := [one.relay.client for one in batch if not one.is_from_container]:
-                found |= await self._callers.of_processes(streams)
+                found |= await self._callers.identify_processes(streams)
             if streams := [one.relay.client for one in batch if one.is_from_container]:
-                found |= await self._callers.of_containers(streams)
+                found |= await self._callers.identify_containers(streams)
             for connection in batch:
                 connection.caller = found.get(connection.relay.client, NoTask.UNKNOWN)
-                self._apply(connection)
+                self._update_relay(connection)
             self._unidentified.difference_update(batch)
 
-    def _apply(self, connection: Connection) -> None:
+    def _update_relay(self, connection: Connection) -> None:
         each = (self._conditions(connection, task) for task in connection.targets)
         connection.relay.set_conditions(min(each, key=lambda conditions: conditions.is_cut, default=UNAFFECTED))
 

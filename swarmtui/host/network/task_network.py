@@ -48,7 +48,7 @@ class _Applied:
 
 
 class TaskNetwork:
-    """Applies network faults to the traffic between tasks while `run` runs. Call `changed` when `view` changes."""
+    """Applies network faults to the traffic between tasks while `run` runs. Call `on_change` when `view` changes."""
 
     def __init__(
         self,
@@ -60,10 +60,10 @@ class TaskNetwork:
     ) -> None:
         self._directory, self._cluster_id, self._view, self._node_pids = directory, cluster_id, view, node_pids
         self._events = events
-        self.proxy = Proxy(Callers(self._index, self._containers), lambda task: place_of(task, view()))
+        self.proxy = Proxy(Callers(self._build_task_index, self._list_containers), lambda task: place_of(task, view()))
         self._cuts = ContainerCuts(
             cluster_id,
-            lambda: self._containers(self._index(), with_others=True),
+            lambda: self._list_containers(self._build_task_index(), with_others=True),
             lambda task: place_of(task, view()),
             lambda text: events.emit("host", text),
         )
@@ -81,7 +81,7 @@ class TaskNetwork:
     async def prepare(self, rule: TrafficRule) -> None:
         """Check a fault between services and apply its container cuts. Raises InvalidFault if it cannot be applied."""
         await trio.lowlevel.checkpoint()
-        coverage = self._coverage(self._index())
+        coverage = self._build_coverage(self._build_task_index())
         if refusal := coverage.refusal(rule):
             raise InvalidFault(refusal)
         if coverage.cuts_containers(rule):
@@ -121,14 +121,14 @@ class TaskNetwork:
             return report
         bypasses = tuple(dict.fromkeys(one.bypass for one in fault.direct))
         gaps = (*fault.gaps, self._cuts.failure) if fault.cuts_containers and self._cuts.failure else fault.gaps
-        return attrs.evolve(report, held=self.proxy.held_by(fault.rule), bypasses=bypasses, gaps=gaps)
+        return attrs.evolve(report, held=self.proxy.count_blocked_connections(fault.rule), bypasses=bypasses, gaps=gaps)
 
     # -------------------------------------------------------------------------------------------------- background work
 
-    def changed(self) -> None:
+    def on_change(self) -> None:
         if self._faults:
             self._changed.set()
-            self._cuts.changed()
+            self._cuts.on_change()
 
     async def run(self) -> None:
         """Apply the faults until cancelled. Can be restarted after an error."""
@@ -140,7 +140,7 @@ class TaskNetwork:
         while True:
             self._changed = trio.Event()
             settling = list(self._unsettled)
-            await self.proxy.identify_open()
+            await self.proxy.identify_open_connections()
             if trio.current_time() >= self._survey_at:
                 self._survey_at = trio.current_time() + SURVEY_INTERVAL_S if self._faults else math.inf
                 await self._find_missed_traffic()
@@ -151,13 +151,13 @@ class TaskNetwork:
                 await self._changed.wait()
 
     async def _find_missed_traffic(self) -> None:
-        index = self._index()
+        index = self._build_task_index()
         places = [index.places[id] for id in index.live]
         separating = {
             id for id, fault in self._faults.items() if len(set(map(fault.rule.side_of, places)) - {None}) > 1
         }
-        found = await self._survey(index) if separating else Survey()
-        coverage, listening = self._coverage(index), {place.service for place in found.listening}
+        found = await self._scan_sockets(index) if separating else Survey()
+        coverage, listening = self._build_coverage(index), {place.service for place in found.listening}
         for id, fault in self._faults.items():
             rule = fault.rule
             direct = [one for one in (*fault.direct, *found.direct) if rule.separates(one.caller, one.target)]
@@ -175,24 +175,24 @@ class TaskNetwork:
                 if warning not in fault.warnings:
                     self._events.emit("host", f"warning: {warning}", data={"fault": id})
 
-    async def _survey(self, index: TaskIndex) -> Survey:
+    async def _scan_sockets(self, index: TaskIndex) -> Survey:
         if all(task.spec.is_container for task in index.live.values()):
             return Survey()
         containers: list[Container] = []
         with suppress(ContainersUnknown):  # the nodes already report an unreachable engine
-            containers = await self._containers(index)
+            containers = await self._list_containers(index)
         return await run_in_thread(survey, index, containers)
 
     # ---------------------------------------------------------------------------------------------------------- queries
 
-    def _index(self) -> TaskIndex:
+    def _build_task_index(self) -> TaskIndex:
         return TaskIndex(self._view(), self._cluster_id, self._node_pids())
 
-    async def _containers(self, index: TaskIndex, *, with_others: bool = False) -> list[Container]:
+    async def _list_containers(self, index: TaskIndex, *, with_others: bool = False) -> list[Container]:
         if not any(service.spec.task_template.is_container for service in index.services.values()):
             return []
         return await running_containers(self._directory, self._cluster_id, index.live.values(), with_others=with_others)
 
-    def _coverage(self, index: TaskIndex) -> Coverage:
+    def _build_coverage(self, index: TaskIndex) -> Coverage:
         stacks = {stack_of(service.spec.task_template.container_spec.labels) for service in index.services.values()}
         return Coverage(index.services, {stack for stack in stacks if read_bridges(self._directory, stack)})

@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING
 
 from swarmtui.agent.task.ports import is_free
 from swarmtui.datadir.certificates import certificate_role, read_authority
-from swarmtui.datadir.directory_identity import only_we_can_write
+from swarmtui.datadir.directory_identity import is_writable_only_by_us
 from swarmtui.datadir.files import PRIVATE_DIRECTORY, sync_directories, write_new
 from swarmtui.datadir.layout import DIRECTORY_NAME, NEW_DIRECTORY_NAME, OLD_DIRECTORY_NAME, Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
@@ -125,7 +125,7 @@ def create_cluster(
 
 def _refuse_without_permissions(directory: Path) -> None:
     """Refuse a file system without permissions: the directory holds keys, and is trusted only if it is private."""
-    if not only_we_can_write(directory):
+    if not is_writable_only_by_us(directory):
         raise CreationFailed(
             f"the file system of {directory.parent} does not support owners and permissions, "
             "so any user could control a cluster there; "
@@ -188,7 +188,7 @@ def write_node(
     """
     layout.directory.mkdir(mode=PRIVATE_DIRECTORY)
     layout.tasks.mkdir(mode=PRIVATE_DIRECTORY)
-    write_new(layout.birth, encode_json(NodeBirth(node_id=node.id, manifest=manifest)).encode())
+    write_new(layout.node_json, encode_json(NodeBirth(node_id=node.id, manifest=manifest)).encode())
     write_new(layout.authority_certificate, authority.certificate_pem)
     write_new(layout.certificate, authority.issue(certificate_role(node), node.id, node.name).pem)
     write_new(layout.task_certificate, authority.issue(PeerRole.TASK, node.id, node.name).pem)
@@ -210,10 +210,10 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
     own = layout.node(node.name)
     if why := _check_owner(own, node, manifest):
         return why
-    if own.birth.exists() and (node.role is NodeRole.WORKER or own.raft_of(node).is_dir()):
+    if own.node_json.exists() and (node.role is NodeRole.WORKER or own.raft_of(node).is_dir()):
         return ""
     if node.role is NodeRole.MANAGER:
-        lost = "log" if own.birth.exists() else "node.json"
+        lost = "log" if own.node_json.exists() else "node.json"
         what = f"has lost its {lost}" if own.directory.exists() else "is gone"
         rule = "a manager's directory is never recreated, because a lost vote could elect two leaders"
         return f"its directory {own.directory} {what}; {rule}; replace the node: {replacement_commands(node)}"
@@ -235,7 +235,7 @@ def _check_owner(own: NodeLayout, node: NodeEntry, manifest: Manifest) -> str:
     An unreadable `node.json` is not an error here, because the node reports it when it starts.
     """
     try:
-        birth = decode_json(own.birth.read_bytes(), NodeBirth)
+        birth = decode_json(own.node_json.read_bytes(), NodeBirth)
     except (OSError, MalformedObject):
         return ""
     if (birth.manifest.id, birth.node_id) == (manifest.id, node.id):

@@ -133,7 +133,7 @@ def reconcile_manifest(layout: Layout, manifest: Manifest) -> Manifest:
 def read_node_entry(layout: NodeLayout) -> NodeEntry | None:
     """Return the entry from a node's own `node.json`, or None if that file is missing or unreadable."""
     try:
-        birth = decode_json(layout.birth.read_bytes(), NodeBirth)
+        birth = decode_json(layout.node_json.read_bytes(), NodeBirth)
     except (OSError, MalformedObject):
         return None
     return birth.manifest.node(birth.node_id)
@@ -149,8 +149,8 @@ def write_manifest(layout: Layout, manifest: Manifest) -> None:
 def _save_entry(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifest:
     wanted = manifest.with_node(entry)
     own = layout.node(entry.name)
-    if own.birth.exists():  # a lost directory must not be recreated as a side effect
-        replace_file(own.birth, encode_json(NodeBirth(node_id=entry.id, manifest=wanted)).encode())
+    if own.node_json.exists():  # a lost directory must not be recreated as a side effect
+        replace_file(own.node_json, encode_json(NodeBirth(node_id=entry.id, manifest=wanted)).encode())
     write_manifest(layout, wanted)
     return wanted
 

@@ -45,7 +45,7 @@ class Epoch:
 def survey(directory: Path) -> tuple[Survey, ...]:
     """Inspect every manager in this `.swarmtui/`, briefly locking each one's directory. Raises UnreadableCluster."""
     layout, manifest = Layout(directory), read_manifest(directory)
-    return tuple(_inspect(layout, manifest, node) for node in manifest.managers)
+    return tuple(_inspect_manager(layout, manifest, node) for node in manifest.managers)
 
 
 def lost_managers(directory: Path, off: Collection[str], refused: Collection[str]) -> tuple[Survey, ...]:
@@ -58,7 +58,7 @@ def lost_managers(directory: Path, off: Collection[str], refused: Collection[str
     found: list[Survey] = []
     for node in manifest.managers:
         if node.name in refused:
-            one = _inspect(layout, manifest, node)
+            one = _inspect_manager(layout, manifest, node)
             if one.condition not in (Condition.INTACT, Condition.RUNNING):
                 found.append(one)
         elif node.name in off and (what := _describe_missing(layout, node)):
@@ -68,12 +68,12 @@ def lost_managers(directory: Path, off: Collection[str], refused: Collection[str
 
 def _describe_missing(layout: Layout, node: NodeEntry) -> str:
     own = layout.node(node.name)
-    if own.birth.exists() and own.raft_of(node).is_dir():
+    if own.node_json.exists() and own.raft_of(node).is_dir():
         return ""
     return f"its {'log' if own.directory.is_dir() else 'directory'} is gone"
 
 
-def _inspect(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
+def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
     def found(condition: Condition, text: str = "") -> Survey:
         return Survey(name=node.name, id=node.member_id, condition=condition, text=text)
 

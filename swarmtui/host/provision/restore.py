@@ -30,7 +30,7 @@ from swarmtui.host.provision.recovery import replay_log, survey
 from swarmtui.manager.genesis import cluster_record
 from swarmtui.objects.manifest import Manifest, NodeEntry, node_record
 from swarmtui.objects.project_paths import relative_if_inside, rewrite_service, rewrite_task
-from swarmtui.objects.records import Cluster, Node, Record, Secret, Service, Task, stamped
+from swarmtui.objects.records import Cluster, Node, Record, Secret, Service, Task, with_versions
 from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
 from swarmtui.storage.backup import BackupRefused, Head, check_backup, read_state
@@ -155,7 +155,9 @@ def initial_state(state: Frozen, manifest: Manifest, before: Manifest) -> Frozen
 
     def table(*records: Record) -> dict[str, Record]:
         return {
-            record.id: stamped(record, version=index, spec_version=index, created_at=created_at, updated_at=created_at)
+            record.id: with_versions(
+                record, version=index, spec_version=index, created_at=created_at, updated_at=created_at
+            )
             for record in records
         }
 

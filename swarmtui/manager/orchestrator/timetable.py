@@ -14,7 +14,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.objects.records import JobStatus
-from swarmtui.objects.schedules import names_time_of_day, next_time
+from swarmtui.objects.schedules import has_time_of_day, next_time
 from swarmtui.objects.specs import JobMode
 
 CORRECTION_S = 3 * 3600.0  # the same threshold as in cron
@@ -31,7 +31,7 @@ def planned(status: JobStatus, mode: JobMode, wall: float) -> JobStatus:
     if not mode.schedule:
         return unplanned(status)
     if status.planned_for == _schedule_key(mode):
-        tolerance_s = CORRECTION_S if names_time_of_day(mode.schedule) else FREQUENT_CORRECTION_S
+        tolerance_s = CORRECTION_S if has_time_of_day(mode.schedule) else FREQUENT_CORRECTION_S
         if status.planned_at - tolerance_s <= wall < status.next_at:
             return status
     try:

@@ -95,7 +95,7 @@ class Updater:
         restarted or moved. Neither includes slots that are being removed.
         """
         service = slots.service
-        if service.wants_none:
+        if service.wants_no_tasks:
             return idle_plan(service)
         rollout = _Rollout(slots, list(present), restarting, self._finished_at.setdefault(service.id, {}))
         if slots.skips_monitoring:

@@ -74,7 +74,7 @@ sys.exit(3)
         await attachment.send(type="\x03")
         await attachment.until()
         assert attachment.status == 3
-    assert (await child.ended()).status == 3
+    assert (await child.wait()).status == 3
     lines = [json.loads(line) for line in (tmp_path / "output.jsonl").read_text().splitlines()]
     assert [line["text"] for line in lines][:3] == ["True True True True", "name? web", "web 99 33"]
     assert not any("raw" in line for line in lines)

@@ -54,7 +54,7 @@ DETACHED_COUNT = 5
 async def test_an_exit_reports_the_status_and_the_last_line_of_stderr(tmp_path: Path) -> None:
     async with running_launcher() as link:
         child = await spawn(link, tmp_path, "echo out; echo first >&2; echo '  why ' >&2; echo >&2; exit 7")
-        assert await child.ended() == ProcessExit(7, "why")
+        assert await child.wait() == ProcessExit(7, "why")
     lines = [json.loads(line) for line in (tmp_path / "output.jsonl").read_text().splitlines()]
     assert [line["text"] for line in lines if line["stream"] == "stdout"] == ["out"]
     assert [line["text"] for line in lines if line["stream"] == "stderr"] == ["first", "  why ", ""]
@@ -63,13 +63,13 @@ async def test_an_exit_reports_the_status_and_the_last_line_of_stderr(tmp_path: 
 async def test_death_by_signal_is_reported_as_a_negative_status(tmp_path: Path) -> None:
     async with running_launcher() as link:
         child = await spawn(link, tmp_path, "kill -KILL $$")
-        assert (await child.ended()).status == -signal.SIGKILL
+        assert (await child.wait()).status == -signal.SIGKILL
 
 
 async def test_tasks_start_with_default_signals_and_their_own_session(tmp_path: Path) -> None:
     program = "import signal, os; print(signal.getsignal(15) == signal.SIG_DFL, os.getsid(0) == os.getpid())"
     async with running_launcher() as link:
-        await (await spawn(link, tmp_path, f"exec {sys.executable} -S -E -c '{program}'")).ended()
+        await (await spawn(link, tmp_path, f"exec {sys.executable} -S -E -c '{program}'")).wait()
     # The launcher ignores SIGTERM; a task that inherited that could not be stopped.
     assert json.loads((tmp_path / "output.jsonl").read_text())["text"] == "True True"
 
@@ -79,7 +79,7 @@ async def test_a_task_does_not_inherit_the_output_pipes_of_a_container(tmp_path:
     ends = (*os.pipe(), *os.pipe())
     async with running_launcher() as link:
         await link.record("container", str(tmp_path), (ends[0], ends[2]))
-        await (await spawn(link, tmp_path, f"exec {sys.executable} -S -E -c {shlex.quote(program)}")).ended()
+        await (await spawn(link, tmp_path, f"exec {sys.executable} -S -E -c {shlex.quote(program)}")).wait()
     for descriptor in ends:
         os.close(descriptor)
     assert json.loads((tmp_path / "output.jsonl").read_text())["text"] == "[]"
@@ -101,7 +101,7 @@ async def main():
         env = {"EURO": chr(0x20AC), "BYTE": chr(0xDCFF)}
         child = await link.spawn("t", ["/bin/sh", "-c", sys.argv[3], chr(0x20AC)], env, sys.argv[2], sys.argv[2])
         with trio.fail_after(10):
-            await child.ended()
+            await child.wait()
         nursery.cancel_scope.cancel()
 trio.run(main)
 """
@@ -137,7 +137,7 @@ async def test_leftover_processes_are_killed_before_the_exit_is_reported(tmp_pat
         )
         await until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
         (tmp_path / "go").touch()
-        assert (await child.ended()).status == 0
+        assert (await child.wait()).status == 0
         assert sleepers.pids() == []
 
 
@@ -149,12 +149,12 @@ async def test_a_program_that_daemonizes_gets_a_hint_in_its_exit_reason(tmp_path
         await until(lambda: bool(sleepers.pids()), "the daemon to run")
         (pid,) = sleepers.pids()
         (tmp_path / "go").touch()
-        assert (await child.ended()).reason == (
+        assert (await child.wait()).reason == (
             f"process {pid} went into the background and stopped with the task; run the program in the foreground"
         )
         (tmp_path / "b").mkdir()
         child = await spawn(link, tmp_path / "b", "sleep 600 & exit 0", "task2")  # A background job is not a daemon.
-        assert (await child.ended()).reason == ""
+        assert (await child.wait()).reason == ""
 
 
 async def test_the_end_of_one_task_leaves_the_children_of_another_alone(tmp_path: Path, sleepers: Sleepers) -> None:
@@ -172,7 +172,7 @@ async def test_the_end_of_one_task_leaves_the_children_of_another_alone(tmp_path
             )
             await until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "its processes to run")
             go.touch()
-            await child.ended()
+            await child.wait()
             assert len(other.pids()) == DETACHED_COUNT
             assert len(sleepers.pids()) <= 1  # The orphan without an environment may be attributed to either task.
         wait_for("the launcher's end to take all of them", lambda: not sleepers.pids() + other.pids())
@@ -185,7 +185,7 @@ async def test_kill_reaches_the_whole_tree(tmp_path: Path, sleepers: Sleepers) -
         child = await spawn(link, tmp_path, detached_sleepers(sleepers) + "wait")
         await until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
         await link.kill("task1")
-        assert (await child.ended()).status == -signal.SIGKILL
+        assert (await child.wait()).status == -signal.SIGKILL
         assert sleepers.pids() == []
 
 
@@ -202,7 +202,7 @@ async def test_freeze_and_thaw_reach_the_whole_tree(tmp_path: Path, sleepers: Sl
         await until(lambda: states() == {psutil.STATUS_SLEEPING}, "all of them to go on")
         await link.freeze("task1")
         await link.kill("task1")
-        await child.ended()
+        await child.wait()
         assert sleepers.pids() == []
 
 
@@ -250,7 +250,7 @@ async def test_a_small_fork_bomb_is_killed_to_the_last_process(tmp_path: Path) -
         env = {"SWARMTUI_TASK": "c/n/bomb"}
         child = await link.spawn("bomb", hoppers.argv(4, setsid=False), env, "/", str(tmp_path))
         with trio.fail_after(20):
-            await child.ended()
+            await child.wait()
         assert hoppers.are_gone()
 
 
@@ -319,9 +319,9 @@ def test_bad_requests_are_answered_and_do_no_harm() -> None:
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT, signal.SIGHUP])
 async def test_a_launcher_ignores_sigterm_sigint_and_sighup(tmp_path: Path, number: signal.Signals) -> None:
     async with running_launcher() as link:
-        await (await spawn(link, tmp_path, "exit 4")).ended()
+        await (await spawn(link, tmp_path, "exit 4")).wait()
         os.kill(link.pid, number)
-        assert (await (await spawn(link, tmp_path, "exit 4")).ended()).status == 4
+        assert (await (await spawn(link, tmp_path, "exit 4")).wait()).status == 4
 
 
 def test_killing_a_node_kills_all_its_processes(sleepers: Sleepers, start_node) -> None:
@@ -441,18 +441,18 @@ async def test_a_killed_launcher_loses_its_tasks_is_swept_and_replaced(tmp_path:
         child = await spawn(link, tmp_path, detached_sleepers(sleepers) + "wait", cluster=cluster)
         await until(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
         os.kill(first, signal.SIGKILL)
-        ended = await child.ended()
+        ended = await child.wait()
         assert ended.lost
         assert sleepers.pids() == []
         assert lost == [[]]
-        assert (await (await spawn(link, tmp_path, "exit 5", cluster=cluster)).ended()).status == 5
+        assert (await (await spawn(link, tmp_path, "exit 5", cluster=cluster)).wait()).status == 5
         assert link.pid != first
 
 
 @linux_only("a launcher without psutil")
 async def test_a_launcher_has_one_thread_and_uses_under_20_mb(tmp_path: Path) -> None:
     async with running_launcher() as link:
-        await (await spawn(link, tmp_path, "true")).ended()
+        await (await spawn(link, tmp_path, "true")).wait()
         assert psutil.Process(link.pid).memory_info().rss < 20 * 1024 * 1024
         assert psutil.Process(link.pid).num_threads() == 1
 

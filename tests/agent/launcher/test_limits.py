@@ -64,11 +64,11 @@ async def main():
         refused = ""
         while not refused:
             try:
-                await (await start("probe", "/usr/bin/true")).ended()
+                await (await start("probe", "/usr/bin/true")).wait()
             except LauncherRefused as error:
                 refused = error.step, error.number
-        how = await bomb.ended()
-        after = await (await start("after", "/usr/bin/true")).ended()
+        how = await bomb.wait()
+        after = await (await start("after", "/usr/bin/true")).wait()
         said = {"refused": refused, "reason": how.reason, "status": how.status, "after": after.status}
         print(json.dumps({**said, "running": sorted(link.running)}), flush=True)
         nursery.cancel_scope.cancel()
@@ -182,7 +182,7 @@ async def test_tasks_have_the_users_own_limit_of_open_files(tmp_path: Path) -> N
     resource.setrlimit(resource.RLIMIT_NOFILE, (600, most))
     try:
         async with running_launcher() as link:
-            await (await spawn(link, tmp_path, "ulimit -Sn; ulimit -Hn")).ended()
+            await (await spawn(link, tmp_path, "ulimit -Sn; ulimit -Hn")).wait()
             if sys.platform == "linux":
                 assert psutil.Process(link.pid).rlimit(psutil.RLIMIT_NOFILE) == (min(most, WANTED), most)
     finally:
@@ -233,8 +233,8 @@ async def main():
             await trio.sleep(0.01)
         await link.kill("sudo")
         with trio.fail_after(10):
-            how = await child.ended()
-            after = await (await start("next", "/usr/bin/true")).ended()
+            how = await child.wait()
+            after = await (await start("next", "/usr/bin/true")).wait()
         print(json.dumps({"reason": how.reason, "pid": child.pid, "next": [after.status, after.reason]}), flush=True)
         nursery.cancel_scope.cancel()
 
@@ -256,9 +256,9 @@ async def test_a_failed_launcher_restart_is_retried(tmp_path: Path, monkeypatch)
         child = await spawn(link, tmp_path, "exec sleep 600")
         monkeypatch.setattr(launcher_module, "_start", flaky_start)
         os.kill(link.pid, signal.SIGKILL)
-        assert (await child.ended()).lost
+        assert (await child.wait()).lost
         with trio.fail_after(15):
-            assert (await (await spawn(link, tmp_path, "exit 4")).ended()).status == 4
+            assert (await (await spawn(link, tmp_path, "exit 4")).wait()).status == 4
         assert not refusals
 
 
@@ -289,7 +289,7 @@ async def main():
         await nursery.start(link.run, nothing)
         def start(task, program, cwd="/"):
             return link.spawn(task, ["/bin/sh", "-c", program], {}, cwd, tempfile.mkdtemp(dir=sys.argv[1]))
-        print("first", (await (await start("first", "true")).ended()).status)
+        print("first", (await (await start("first", "true")).wait()).status)
         shutil.rmtree(sys.argv[1] + "/swarmtui")
         try:
             await start("wrong", "true", "/no/such")
@@ -299,12 +299,12 @@ async def main():
         await link.freeze("stopped")
         await link.signal("stopped", 15, 1.0)
         await link.thaw("stopped")
-        print((await child.ended()).status)
-        how = await (await start("failed", "(sleep 600 &); printf '\\033[31moops' >&2; exit 3")).ended()
+        print((await child.wait()).status)
+        how = await (await start("failed", "(sleep 600 &); printf '\\033[31moops' >&2; exit 3")).wait()
         print(how.status, how.last_line)
         child = await start("lost", "exec sleep 600")
         os.kill(link.pid, 9)
-        print((await child.ended()).lost, (await (await start("again", "exit 7")).ended()).status)
+        print((await child.wait()).lost, (await (await start("again", "exit 7")).wait()).status)
         nursery.cancel_scope.cancel()
 trio.run(main)
 """

@@ -44,7 +44,7 @@ def existing_cgroups() -> list[Path]:
 async def link(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[LauncherLink]:
     if request.param == "watching":
         monkeypatch.setenv(cgroups.SWITCH, "off")
-    elif cgroups.WATCHING in cgroups.enforcement().values():
+    elif cgroups.WATCHING in cgroups.enforcement_methods().values():
         pytest.skip("this user may make no cgroups here")
     async with running_launcher(lambda: kill_marked(CLUSTER)) as link:
         yield link
@@ -58,7 +58,7 @@ async def start(link: LauncherLink, directory: Path, program: str, task: str = "
 
 async def wait_for_polls(link: LauncherLink, directory: Path) -> None:
     """Wait until the launcher has polled often enough to kill another task that exceeds its limit."""
-    assert (await (await start(link, directory, allocate_command(20), "other", memory=8 * MB)).ended()).status == -9
+    assert (await (await start(link, directory, allocate_command(20), "other", memory=8 * MB)).wait()).status == -9
 
 
 @pytest.mark.parametrize(
@@ -70,7 +70,7 @@ async def wait_for_polls(link: LauncherLink, directory: Path) -> None:
     ids=["a child", "two together, one an orphan"],
 )
 async def test_too_much_memory_ends_the_whole_task(link: LauncherLink, tmp_path: Path, program: str) -> None:
-    ended = await (await start(link, tmp_path, program, memory=64 * MB)).ended()
+    ended = await (await start(link, tmp_path, program, memory=64 * MB)).wait()
     assert (ended.status, ended.reason) == (-9, OUT_OF_MEMORY)
     assert existing_cgroups() == []
 
@@ -81,12 +81,12 @@ async def test_memory_that_workers_share_counts_once(link: LauncherLink, tmp_pat
     await until(lambda: len(psutil.Process(child.pid).children(recursive=True)) == 3, "the workers")
     await wait_for_polls(link, tmp_path)
     await link.kill("task")
-    assert (await child.ended()).reason == "", "and not every SIGKILL is for memory"
+    assert (await child.wait()).reason == "", "and not every SIGKILL is for memory"
 
 
 async def test_processes_are_limited(link: LauncherLink, tmp_path: Path) -> None:
     program = "exec " + allocate_command(0, "[os.fork() or time.sleep(600) for _ in range(19)]; ")
-    ended = await (await start(link, tmp_path, program, pids=5)).ended()
+    ended = await (await start(link, tmp_path, program, pids=5)).wait()
     if cgroups.find_parents():
         assert ended.last_line.startswith("BlockingIOError")
     else:
@@ -111,7 +111,7 @@ async def test_a_throttled_task_stays_frozen_and_handles_its_stop_signal(link: L
     assert process.status() == psutil.STATUS_STOPPED
     await link.thaw("task")
     await link.signal("task", signal.SIGTERM)
-    assert (await child.ended()).status == 7
+    assert (await child.wait()).status == 7
 
 
 @by_polling
@@ -119,7 +119,7 @@ async def test_a_stop_signal_resumes_a_throttled_task(link: LauncherLink, tmp_pa
     child = await start(link, tmp_path, "trap 'exit 7' CONT; while :; do :; done", cpu=1_000_000)
     await until(lambda: psutil.Process(child.pid).status() == psutil.STATUS_STOPPED, "it is throttled")
     await link.signal("task", signal.SIGWINCH)
-    assert (await child.ended()).status == 7
+    assert (await child.wait()).status == 7
 
 
 @pytest.mark.parametrize(("cpus", "busy"), [(0.05, 1), (0.5, 1), (0.9, 1), (1.5, 4), (2, 1)])
@@ -138,7 +138,7 @@ async def test_no_cgroup_is_left_by_a_failed_start_or_a_killed_launcher(link: La
     child = await start(link, tmp_path, "sleep 600", pids=5)
     assert existing_cgroups()
     os.kill(link.pid, signal.SIGKILL)
-    assert (await child.ended()).lost
+    assert (await child.wait()).lost
     assert existing_cgroups() == []
 
 
@@ -146,7 +146,7 @@ async def test_no_cgroup_is_left_by_a_failed_start_or_a_killed_launcher(link: La
 async def test_limits_are_polled_when_the_cgroup_cannot_be_created(link: LauncherLink, tmp_path: Path) -> None:
     child = await start(link, tmp_path, allocate_command(80), "no\nname for a cgroup", memory=64 * MB)
     assert existing_cgroups() == []
-    assert (await child.ended()).reason == OUT_OF_MEMORY
+    assert (await child.wait()).reason == OUT_OF_MEMORY
 
 
 def find_fake_parents(top: Path, own: str, root: str, filesystem: str, files: dict[str, str]) -> cgroups.Parents:

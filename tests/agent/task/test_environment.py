@@ -163,13 +163,13 @@ def test_the_slots_last_port_is_taken_again_if_it_is_free() -> None:
         other.listen()
         assert not is_free(busy)
         ports = Ports(busy, busy + 1)
-        assert ports.take("t1", busy) == busy + 1
+        assert ports.allocate("t1", busy) == busy + 1
         with pytest.raises(TaskRejected, match="no free port in"):
-            ports.take("t2", busy + 1)  # The port is allocated, though not yet bound.
+            ports.allocate("t2", busy + 1)  # The port is allocated, though not yet bound.
         ports.release(busy + 1)
-        assert ports.take("t2", 0) == busy + 1
-    first = Ports(20_000, 29_999).take("t1", 0)
-    assert Ports(20_000, 29_999).take("t2", first) == first
+        assert ports.allocate("t2", 0) == busy + 1
+    first = Ports(20_000, 29_999).allocate("t1", 0)
+    assert Ports(20_000, 29_999).allocate("t2", first) == first
 
 
 def test_a_volume_is_created_when_a_service_mentions_it(tmp_path: Path) -> None:

@@ -58,4 +58,4 @@ async def test_the_user_can_open_its_streams_by_name(link: LauncherLink, tmp_pat
     nobody = find_account("nobody")
     argv = run_as(nobody, ["/bin/sh", "-ec", ": </dev/stdin; echo a >/dev/stdout; echo b >/dev/stderr"])
     child = await link.spawn("t", list(argv), {}, "/", str(tmp_path), entry, owner=nobody.uid)
-    assert (await child.ended()).status == 0
+    assert (await child.wait()).status == 0

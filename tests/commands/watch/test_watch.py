@@ -20,7 +20,7 @@ from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
-from swarmtui.objects.synced_files import outside_binds, pack, read_synced, write_synced
+from swarmtui.objects.synced_files import files_outside_binds, pack, read_synced, write_synced
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule, watch_rules
@@ -179,7 +179,7 @@ def test_nothing_is_synced_into_a_bind_or_over_one(tmp_path) -> None:
     files = [tmp_path / "src" / name for name in ("app.py", "static", "static/own/a.css")]
     mounts = [Mount(MountType.BIND, "./own", "/app/static/own")]
     places = container_paths(files, WatchRule("./src", target="/app"), tmp_path)
-    assert outside_binds(places, mounts) == {"/app/app.py": str(files[0])}
+    assert files_outside_binds(places, mounts) == {"/app/app.py": str(files[0])}
 
 
 async def test_a_single_file_is_still_watched_after_an_editor_has_replaced_it(tmp_path, monkeypatch):

@@ -38,7 +38,9 @@ def heal(table: FaultTable, words: str, services: tuple[str, ...] = SERVICES) ->
     ],
 )
 def test_a_fault_between_services_is_stored_and_not_sent_to_nodes(rule: TrafficRule, text: str) -> None:
-    table = decode_json(encode_json(EMPTY.between_services(rule, 0.0, 10.0)).encode(), FaultTable).powered_on()
+    table = decode_json(
+        encode_json(EMPTY.add_traffic_fault(rule, 0.0, 10.0)).encode(), FaultTable
+    ).without_power_faults()
     (report,) = table.reports()
     assert (report.text, report.kind, report.nodes, report.traffic) == (text, text.split()[0], (), rule)
     assert not any(table.links({name: name for name in table.nodes}).values())
@@ -59,24 +61,24 @@ def test_a_fault_between_services_is_stored_and_not_sent_to_nodes(rule: TrafficR
 )
 def test_an_impossible_rule_is_refused(rule: TrafficRule, why: str) -> None:
     with pytest.raises(InvalidFault, match=why):
-        EMPTY.between_services(rule, 0.0)
+        EMPTY.add_traffic_fault(rule, 0.0)
 
 
 def test_healing_a_service_or_slot_ends_only_its_own_cuts() -> None:
-    table = EMPTY.between_services(TrafficRule(sides("web.1", "db")), 0.0)
+    table = EMPTY.add_traffic_fault(TrafficRule(sides("web.1", "db")), 0.0)
     assert heal(table, "worker web.2") == table
     assert heal(table, "web").faults == heal(table, "web.1").faults == heal(table, "db").faults == ()
 
 
 def test_one_slot_can_be_healed_while_its_service_stays_cut() -> None:
-    table = heal(EMPTY.between_services(TrafficRule(sides("web", "db")), 0.0), "web.1")
+    table = heal(EMPTY.add_traffic_fault(TrafficRule(sides("web", "db")), 0.0), "web.1")
     assert (between(table, WEB1, DB), between(table, WEB2, DB)) == (Conditions(), CUT)
     assert table.faults[0].text == "cut web db, healed: web.1"
     assert heal(table, "web.1") == table
 
 
 def test_a_partition_goes_on_between_the_services_that_are_not_healed() -> None:
-    table = EMPTY.between_services(TrafficRule(sides("web", "db"), has_rest=True), 0.0)
+    table = EMPTY.add_traffic_fault(TrafficRule(sides("web", "db"), has_rest=True), 0.0)
     healed = heal(table, "db")
     assert (between(healed, WEB1, DB), between(healed, WEB1, WORKER)) == (Conditions(), CUT)
     assert heal(healed, "worker").faults == heal(table, "db", ("web", "db")).faults == ()

@@ -91,7 +91,7 @@ class Scene:
         await self.web.network.wait_settled()
 
     async def cut(self, *written: str) -> None:
-        await self.set(self.table.between_services(TrafficRule(sides(*written)), 0.0))
+        await self.set(self.table.add_traffic_fault(TrafficRule(sides(*written)), 0.0))
 
     async def heal(self) -> None:
         await self.set(self.table.heal())
@@ -150,7 +150,7 @@ async def test_an_unmarked_child_belongs_to_its_parents_task(scene: Scene) -> No
     await app.do(f"__import__('subprocess').Popen([sys.executable, '-c', {child!r}], env={{}}, start_new_session=True)")
     await scene.until_held(1)
     assert not scene.received
-    await scene.set(scene.table.heal().between_services(TrafficRule(sides("worker", "web")), 0.0))
+    await scene.set(scene.table.heal().add_traffic_fault(TrafficRule(sides("worker", "web")), 0.0))
     await scene.until_received(b"x")  # an unknown caller would still be held
 
 
@@ -172,7 +172,7 @@ async def test_a_call_from_an_unknown_task_is_held_until_the_host_learns_of_the_
     await scene.call(worker, "early")
     await scene.until_held(1)
     scene.web.view.tasks["worker"] = worker.task
-    scene.web.network.changed()
+    scene.web.network.on_change()
     await scene.until_received(b"early")
 
 
@@ -196,7 +196,7 @@ async def test_a_held_connection_outlasts_the_time_limit_and_its_targets_restart
     await scene.until_held(1)
     scene.web.crash(1)
     del scene.web.view.tasks["t1"]
-    scene.web.ports.changed()
+    scene.web.ports.on_change()
     await trio.sleep(3 * QUIET_S)
     await scene.serve(1)
     assert scene.fault.held == 1
@@ -210,7 +210,7 @@ async def test_a_cut_hides_that_the_targets_node_was_killed(scene: Scene) -> Non
     await scene.until_received(b"before")
     await scene.cut("app", "web")
     scene.web.dead.add("N1")
-    scene.web.ports.changed()
+    scene.web.ports.on_change()
     assert await app.do(f"__import__('select').select(connections, [], [], {QUIET_S})[0]") == "[]"
     await scene.heal()
     assert await app.do("connections[0].recv(1)") == "b''"
@@ -218,7 +218,7 @@ async def test_a_cut_hides_that_the_targets_node_was_killed(scene: Scene) -> Non
 
 async def test_a_delay_applies_only_to_the_named_caller(scene: Scene) -> None:
     app = await scene.start("app")
-    await scene.set(scene.table.between_services(TrafficRule(sides("app", "web"), Delay(60_000.0)), 0.0))
+    await scene.set(scene.table.add_traffic_fault(TrafficRule(sides("app", "web"), Delay(60_000.0)), 0.0))
     await scene.call(app, "slow")
     await scene.web.get(b"outside")
     await scene.until_received(b"outside")

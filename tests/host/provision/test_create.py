@@ -49,7 +49,7 @@ def test_a_new_cluster_has_everything_its_start_needs(tmp_path: Path) -> None:
     assert len({node.address for node in manifest.nodes}) == len({node.id for node in manifest.nodes}) == 5
     for node in manifest.nodes:
         own = layout.node(node.name)
-        assert decode_json(own.birth.read_bytes(), NodeBirth) == NodeBirth(node_id=node.id, manifest=manifest)
+        assert decode_json(own.node_json.read_bytes(), NodeBirth) == NodeBirth(node_id=node.id, manifest=manifest)
         identity = identity_of_pem(own.certificate.read_bytes())
         assert (identity.cluster, identity.node_id, identity.role.value) == (manifest.id, node.id, node.role.value)
         assert own.raft_of(node).exists() is (node in manifest.managers)
@@ -258,7 +258,7 @@ def test_a_lost_worker_directory_is_recreated_with_the_same_id(tmp_path: Path) -
     shutil.rmtree(layout.node(worker.name).directory)
     assert repair_node(layout, worker, manifest) == ""
     own = layout.node(worker.name)
-    assert decode_json(own.birth.read_bytes(), NodeBirth).node_id == worker.id
+    assert decode_json(own.node_json.read_bytes(), NodeBirth).node_id == worker.id
     assert identity_of_pem(own.certificate.read_bytes()).role is PeerRole.WORKER
     assert sorted(path.name for path in layout.nodes.iterdir()) == ["n1", "n2", "n3", "n4"]
 

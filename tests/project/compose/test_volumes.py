@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.objects.project_paths import after_move, relative_if_inside
+from swarmtui.objects.project_paths import relative_if_inside, relocate_path
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
 from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file
@@ -54,5 +54,5 @@ def test_paths_are_resolved_after_the_project_directory_has_moved(tmp_path: Path
     now = tmp_path / "shop"
     (now / "app").mkdir(parents=True)
     (tmp_path / "photos").mkdir()
-    found = [after_move(tmp_path / name, now, [tmp_path]) for name in ("app", "photos", "shop/new")]
+    found = [relocate_path(tmp_path / name, now, [tmp_path]) for name in ("app", "photos", "shop/new")]
     assert found == [now / "app", tmp_path / "photos", now / "new"]
