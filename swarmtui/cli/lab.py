@@ -35,14 +35,14 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
         return FAILED if run.violations else DONE
     if not context.place.has_screen:
         raise CommandFailed("the lab needs a terminal; without one, use: swarmtui lab check SCENE")
-    from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
+    from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
     from swarmtui.lab.screen.app import LabApp
 
     if run.page_starts:  # a scene opens at its start, and a saved run where it was saved
         run.go_to(0)
     app = LabApp(run)
     app.share = share
-    hang_up_with_the_terminal()
+    send_sighup_on_terminal_loss()
     app.run()
     for path in app.saved:
         context.out.show(Line(f"saved {path}"))

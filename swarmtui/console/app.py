@@ -44,7 +44,7 @@ from swarmtui.console.share.app import ShareableApp
 from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.hangup import leave_on_signals
 from swarmtui.console.terminal.screen_diff import ScreenDiff
-from swarmtui.console.terminal.screen_files import free_names, save_screen
+from swarmtui.console.terminal.screen_files import save_screen, unused_paths
 from swarmtui.console.terminal.textual_internals import has_notifications, rebind, wait_until_mounted
 from swarmtui.console.theme_switcher import ThemeSwitcher
 from swarmtui.console.theming import VARIABLE_DEFAULTS
@@ -369,7 +369,7 @@ class ConsoleApp(ShareableApp):
         """Save the screen to `name`, or by default to an SVG file and a text file named after the cluster."""
         try:
             cluster_name = self.state.model.manifest.name
-            paths = [Path(os.path.expanduser(name))] if name else free_names(cluster_name, self.view().now)
+            paths = [Path(os.path.expanduser(name))] if name else unused_paths(cluster_name, self.view().now)
             for path in paths:
                 save_screen(self, path)
         except OSError as error:
@@ -418,7 +418,7 @@ class ConsoleApp(ShareableApp):
         elif pane.filter:
             pane.set_filter("")
         elif self.main_screen.is_full:
-            self.developer_keys.full_screen()
+            self.developer_keys.toggle_full_screen()
         elif not has_notifications(self):
             self.main_screen.story.dismiss()
         self.clear_notifications()
@@ -433,13 +433,13 @@ class ConsoleApp(ShareableApp):
         self._history_keys.step(direction)
 
     def action_leap(self, direction: int) -> None:
-        self._history_keys.leap(direction)
+        self._history_keys.jump_to_landmark(direction)
 
     def action_go_to(self) -> None:
         self._history_keys.go_to()
 
     def action_marker(self) -> None:
-        self._history_keys.marker()
+        self._history_keys.prompt_for_marker()
 
     def action_record(self, name: str = "") -> None:
         self._history_keys.record(name)

@@ -21,7 +21,7 @@ LINE_WIDTH = 70  # in characters; longer text is wrapped
 def detail_lines(target: Target, picture: Picture, *, utc: bool = False, is_shared: bool = False) -> list[str]:
     """Return the target's detail page, preceded by any fault warnings. A shared screen hides environment values."""
     warnings = [("warning", f"{fault.text}: {warning}") for fault in picture.faults for warning in fault.warnings]
-    return [*_fields(warnings), *[""] * bool(warnings), *_target_lines(target, picture, utc, is_shared)]
+    return [*_format_fields(warnings), *[""] * bool(warnings), *_target_lines(target, picture, utc, is_shared)]
 
 
 def _target_lines(target: Target, picture: Picture, utc: bool, is_shared: bool) -> list[str]:
@@ -30,7 +30,7 @@ def _target_lines(target: Target, picture: Picture, utc: bool, is_shared: bool) 
     if target.kind == "service" and (service := picture.service(target.name)) is not None:
         return _service_lines(service, picture, is_shared or not picture.can.is_local)
     if target.kind == "task" and (task := picture.task(target.id)) is not None:
-        return _fields(_task_fields(task, picture, utc))
+        return _format_fields(_task_fields(task, picture, utc))
     return [f"{target.name} no longer exists"]
 
 
@@ -60,14 +60,14 @@ def _node_lines(node: NodeRow, picture: Picture) -> list[str]:
             fields.append(("follows", "" if standing.follows == node.name else standing.follows or "nobody"))
         if node.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED):  # a follower only contacts its leader
             fields.append(("reaches", f"{len(node.reached)}/{picture.quorum.voters} managers, including itself"))
-    lines = [*_fields(fields), "", "tasks"]
+    lines = [*_format_fields(fields), "", "tasks"]
     return lines + ([f"  {_task_line(task)}" for task in node.tasks] or ["  none"])
 
 
 def _service_lines(service: ServiceRow, picture: Picture, hides_values: bool) -> list[str]:
     record, tasks = picture.facts.services[service.id], picture.tasks_by_service[service.name]
     update = record.update_status
-    lines = _fields(
+    lines = _format_fields(
         [
             ("state", service.text),
             ("running", f"{service.running} of {service.wanted} desired, {service.mode}"),
@@ -78,7 +78,7 @@ def _service_lines(service: ServiceRow, picture: Picture, hides_values: bool) ->
             ("update", (update.message or update.state) if update else ""),
             ("address", service.address),
             ("ports", service.ports),
-            *_usage(tasks, picture),
+            *_usage_fields(tasks, picture),
             ("restarts", str(service.restarts) if picture.can.is_local else ""),
             ("id", service.id),
         ]
@@ -116,7 +116,7 @@ def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, 
         ("exit code", "" if task.exit_code is None else str(task.exit_code)),
         ("restarts", str(task.restarts) if picture.can.is_local else ""),
         ("version", task.version),
-        *_usage([task], picture),
+        *_usage_fields([task], picture),
         ("node", task.node or "none yet"),
         ("pid", str(task.pid) if task.is_running and task.pid else ""),
         ("port", str(task.port) if task.is_running and task.port else ""),
@@ -125,7 +125,7 @@ def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, 
     ]
 
 
-def _usage(tasks: Iterable[TaskRow], picture: Picture) -> list[tuple[str, str]]:
+def _usage_fields(tasks: Iterable[TaskRow], picture: Picture) -> list[tuple[str, str]]:
     return [(name, text) for name, (text, _) in usage_values(tasks, picture).items()]
 
 
@@ -134,7 +134,7 @@ def _task_line(task: TaskRow) -> str:
     return f"{glyph} {task.name:<14} {task.node:<6} {word:<10} {task.id[:12]}"
 
 
-def _fields(fields: Iterable[tuple[str, str]]) -> list[str]:
+def _format_fields(fields: Iterable[tuple[str, str]]) -> list[str]:
     """Format (name, text) pairs as two columns, wrapping the text and skipping empty fields."""
     lines: list[str] = []
     for name, text in fields:

@@ -22,11 +22,11 @@ from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import NOT_CONNECTED, Backend
 from swarmtui.console.layouts import RAFT
-from swarmtui.console.lesson_picture import arrange_lesson, without_alarms
+from swarmtui.console.lesson_picture import arrange_lesson, hide_health_warnings
 from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.live.trio_host import TrioStopped
 from swarmtui.console.panes.lesson_panel import LessonPanel
-from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
+from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
 from swarmtui.console.view import View
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import run_captured
@@ -99,7 +99,7 @@ class LessonApp(ConsoleApp):
         await self.main_screen.mount(self.panel, after=self.main_screen.status)
         await self.main_screen.mount(self.panel.client, self.panel.keys)
         self._show_pane()
-        self._open_page()
+        self._update_answer_field()
 
     def paint(self) -> None:
         super().paint()
@@ -109,7 +109,9 @@ class LessonApp(ConsoleApp):
     def view(self) -> View:
         view = super().view()
         return (
-            view if self.main_screen.status.shows_health else attrs.evolve(view, picture=without_alarms(view.picture))
+            view
+            if self.main_screen.status.shows_health
+            else attrs.evolve(view, picture=hide_health_warnings(view.picture))
         )
 
     def _hide_distractions(self) -> None:
@@ -157,7 +159,7 @@ class LessonApp(ConsoleApp):
         else:
             panel.is_busy = True
             self.run_worker(self._play_page(course.page.steps))
-        self._open_page()
+        self._update_answer_field()
 
     @property
     def _expects_answer(self) -> bool:
@@ -171,7 +173,7 @@ class LessonApp(ConsoleApp):
         except (CommandFailed, TrioStopped) as error:
             self._turn_page(str(error))
         self.panel.is_busy = False
-        self._open_page()
+        self._update_answer_field()
 
     def _turn_page(self, failure: str = "") -> None:
         self.course.turn(Turn(self._player.figures, self.panel.answer.value.strip(" ."), failure))
@@ -190,7 +192,7 @@ class LessonApp(ConsoleApp):
         if self._is_filtered:
             self.main_screen.panes[self._pane].set_filter(page.filter)
 
-    def _open_page(self) -> None:
+    def _update_answer_field(self) -> None:
         page, answer = self.course.page, self.panel.answer
         answer.display = self._expects_answer and self.course.is_at_newest and not self.panel.is_busy
         answer.placeholder = f"type {page.asks} here"
@@ -204,7 +206,7 @@ class LessonApp(ConsoleApp):
 def show_lesson(app: LessonApp, share: Share | None) -> int | None:
     """Run the application and return its exit code, or None if the lesson should restart."""
     app.share = share
-    hang_up_with_the_terminal()
+    send_sighup_on_terminal_loss()
     app.run()
     signal.alarm(0)  # cancel the forced exit, because the cluster must still be deleted
     return None if app.wants_restart else app.return_code or 0

@@ -42,7 +42,7 @@ def arrange_lesson(needs: Needs, *, shows_story: bool) -> Regions:
     return stacked(Region(0, 0, needs.width, needs.height), [(NODES, nodes), *heights])[0]
 
 
-def without_alarms(picture: Picture) -> Picture:
+def hide_health_warnings(picture: Picture) -> Picture:
     """Return the picture without warnings: managers show their self-reported roles, and the health is unknown."""
     nodes = tuple(
         attrs.evolve(node, condition=NodeCondition.LEADER) if node.condition is NodeCondition.DOUBTED else node

@@ -29,7 +29,7 @@ class OutputFollower:
 
     def follow(self, target: Target, picture: Picture, *more: Target) -> None:
         self.target, self._more = target, more
-        self._book.begin(" ".join(one.name for one in (target, *more)))
+        self._book.reset(" ".join(one.name for one in (target, *more)))
         self._follow_tasks(target, picture, restart=True)
 
     def update(self, picture: Picture) -> None:

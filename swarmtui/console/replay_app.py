@@ -21,7 +21,7 @@ from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.state import ConsoleState
-from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
+from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
 from swarmtui.console.terminal.screen_files import save_screen, screen_text
 
 if TYPE_CHECKING:
@@ -93,13 +93,13 @@ def replay(request: OpenReplay, out: Output, share: Share | None = None) -> int:
         raise CommandFailed(str(error)) from None
     if request.frame is None:
         app.share = share
-        hang_up_with_the_terminal()
+        send_sighup_on_terminal_loss()
         app.run()
         return app.return_code or 0
-    app.replay.read_on(math.inf)
+    app.replay.continue_reading(math.inf)
     damage, reader.damage = reader.damage, ""  # print it afterwards, so that it does not cover the frame
     try:
-        text = asyncio.run(_frame(app, request, request.frame))
+        text = asyncio.run(_render_frame(app, request, request.frame))
     except OSError as error:
         raise CommandFailed(f"cannot write {request.save}: {error.strerror}") from None
     out.show(Line(str(request.save)) if request.save else Document({"frame": text}, text.rstrip("\n")))
@@ -108,7 +108,7 @@ def replay(request: OpenReplay, out: Output, share: Share | None = None) -> int:
     return 0
 
 
-async def _frame(app: ReplayApp, request: OpenReplay, size: tuple[int, int]) -> str:
+async def _render_frame(app: ReplayApp, request: OpenReplay, size: tuple[int, int]) -> str:
     async with app.run_test(size=size) as pilot:  # Textual's way to run without a terminal
         for _ in range(2):  # the first paint gives the panes their sizes
             app.paint()

@@ -16,33 +16,33 @@ def spec_lines(spec: ServiceSpec, *, hides_values: bool) -> list[str]:
     """Return a line for each field that differs from its default."""
     defaults = _fields(ServiceSpec(name=spec.name))
     changed = {field: value for field, value in _fields(spec).items() if value != defaults.get(field)}
-    return [f"{field_name(field)}: {_text(field, value, hides_values)}" for field, value in changed.items()]
+    return [f"{field_name(field)}: {_format_value(field, value, hides_values)}" for field, value in changed.items()]
 
 
 def change_lines(before: ServiceSpec, after: ServiceSpec, *, hides_values: bool) -> list[str]:
     old, new = _fields(before), _fields(after)
     return [
-        f"{field_name(field)}: {_text(field, old.get(field), hides_values)}"
-        f" → {_text(field, new.get(field), hides_values)}"
+        f"{field_name(field)}: {_format_value(field, old.get(field), hides_values)}"
+        f" → {_format_value(field, new.get(field), hides_values)}"
         for field in new | old
         if old.get(field) != new.get(field)
     ]
 
 
 def _fields(spec: ServiceSpec) -> dict[Field, Any]:
-    fields = {field: value for field, value in leaves(service_spec_to_engine(spec)) if not _is_repeated(field)}
+    fields = {field: value for field, value in leaves(service_spec_to_engine(spec)) if not _is_duplicate_option(field)}
     for entry in spec.task_template.container_spec.env:
         if "=" not in entry:  # a read-only console or a recording has only the name
             fields[(*IMPLIED, "Env", entry)] = HIDDEN
     return fields
 
 
-def _is_repeated(field: Field) -> bool:
+def _is_duplicate_option(field: Field) -> bool:
     """Whether the field is an `EngineOptions` entry that duplicates one of Docker's own fields."""
     return field[2:3] == ("EngineOptions",) and ".".join(field[3:5]) in (*SWARM_NAMES, "HostConfig.ExtraHosts")
 
 
-def _text(field: Field, value: Any, hides_values: bool) -> str:
+def _format_value(field: Field, value: Any, hides_values: bool) -> str:
     if hides_values and value is not None and field[:3] == (*IMPLIED, "Env"):
         return HIDDEN
     return value_text(field, value)

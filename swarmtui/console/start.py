@@ -52,16 +52,16 @@ def open_docker_console(request: OpenDockerConsole, share: Share | None = None) 
 
     from swarmtui.console.live.swarm_link import SwarmLink
     from swarmtui.console.swarm_app import SwarmApp
-    from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
+    from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
     from swarmtui.docker_swarm.client import DockerSwarm
 
     swarm = DockerSwarm(request.context, write=request.may_write)
     trio.run(partial(swarm.open, allow_no_leader=True))  # before the screen opens, because ssh may prompt
     gc.disable()
     try:
-        app = SwarmApp(SwarmLink(swarm), on_first_frame=first_frame_shown)
+        app = SwarmApp(SwarmLink(swarm), on_first_frame=finish_startup_gc)
         app.share = share
-        hang_up_with_the_terminal()
+        send_sighup_on_terminal_loss()
         app.run()
         return app.return_code or 0
     finally:
@@ -69,7 +69,7 @@ def open_docker_console(request: OpenDockerConsole, share: Share | None = None) 
         trio.run(swarm.aclose)
 
 
-def first_frame_shown() -> None:
+def finish_startup_gc() -> None:
     """Freeze the objects created during start-up and enable garbage collection."""
     if not gc.isenabled():
         gc.freeze()
@@ -82,7 +82,7 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
     from swarmtui.client.errors import NoCluster
     from swarmtui.console.app import ConsoleApp
     from swarmtui.console.backend import LazyBackend
-    from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
+    from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
 
     async def starting() -> None:
         from swarmtui.commands.framework.output import Failure, Note
@@ -94,7 +94,7 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
         elif notes := [item.text for item in rest.buffer.items if isinstance(item, Failure | Note)]:
             app.call_later(app.notify, " · ".join(notes), severity="warning", timeout=10)
 
-    def link() -> Backend:
+    def make_backend() -> Backend:
         from swarmtui.console.live.cluster_link import ClusterLink
 
         return ClusterLink(directory, role="observer" if watch else "admin", starting=starting if rest else None)
@@ -104,11 +104,13 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
     except NoCluster as error:
         sys.stderr.write(f"swarmtui: {error}\n")
         return error.exit_code
-    app = ConsoleApp(manifest, LazyBackend(link), directory=directory, watch=watch, on_first_frame=first_frame_shown)
+    app = ConsoleApp(
+        manifest, LazyBackend(make_backend), directory=directory, watch=watch, on_first_frame=finish_startup_gc
+    )
     if rest is not None:
         app.developer_keys.up_arguments = rest.project_words
     app.share = share
-    hang_up_with_the_terminal()
+    send_sighup_on_terminal_loss()
     app.run()
     code = app.return_code or finish()
     if code == 0:

@@ -24,7 +24,7 @@ def explain_cluster(facts: Facts) -> Explanation:
     last = next((event for event in reversed(facts.events) if event.kind == "fault" or _is_drain(event)), None)
     since = last.time - REPORT_DELAY_S if last is not None else 0.0
     recent = [event for event in facts.events if event.time >= since]
-    head = f"At {facts.clock(last.time)}: {last.text}. " if last is not None else ""
+    head = f"At {facts.format_time(last.time)}: {last.text}. " if last is not None else ""
     resigned = [event for event in recent if role_of(event) and event.data.get("rule") == "contact-lost"]
     resignation = [f"{describe_election_event(event, facts.events)}." for event in resigned[-1:]]
     answer = [head + _describe_quorum(facts), *resignation]

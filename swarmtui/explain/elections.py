@@ -94,13 +94,13 @@ def describe_win(events: Sequence[Event], term: int) -> str:
     if win is None:
         return ""
     cause = describe_reason(win)
-    if win.data.get("rule") == "timer" and _was_first(win, events):
+    if win.data.get("rule") == "timer" and _timed_out_first(win, events):
         cause += " first"
     voters = [name for name, vote in votes_in(events, term).items() if vote == win.node != name]
     return f"{win.node} won: {cause}" + (f"; {join_names(voters)} voted for it" if voters else "")
 
 
-def _was_first(win: Event, events: Sequence[Event]) -> bool:
+def _timed_out_first(win: Event, events: Sequence[Event]) -> bool:
     """Return whether the winner's election timer was the first to expire."""
     by_timer = (event for event in events if event.time <= win.time and event.data.get("rule") == "timer")
     timeouts = [event for event in by_timer if role_of(event) in ("", "pre-candidate")]
@@ -115,14 +115,14 @@ def describe_lost_terms(won: int, facts: Facts) -> str:
     while votes_in(facts.events, first - 1) and not _leader_of(first - 1, facts):
         first -= 1
     parts = []
-    for cause, group in itertools.groupby(range(first, won), lambda term: _why_lost(term, facts)[0]):
+    for cause, group in itertools.groupby(range(first, won), lambda term: _why_no_winner(term, facts)[0]):
         start, *more = group
         terms = f"terms {start} to {more[-1]}" if more else f"term {start}"
         parts.append(f"{terms} had no winner: {cause}")
     return "; ".join(parts)
 
 
-def _why_lost(term: int, facts: Facts) -> tuple[str, rules.Rule]:
+def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.Rule]:
     """Return why a past term had a candidate but no leader, and the rule to cite."""
     counts = Counter(_known_votes(term, facts).values())
     best, count = counts.most_common(1)[0]
@@ -228,7 +228,7 @@ def explain_term(term: int, facts: Facts) -> Explanation:
         count = f"Including its own, that is {own} of {len(rows)} votes; it needed {majority(len(rows))}."
         if lost := describe_lost_terms(term, facts):
             count += f" Before that, {lost}."
-        elected = f"It was elected at {facts.clock(win.time)}. {_describe_end_of_leadership(win, facts)}"
+        elected = f"It was elected at {facts.format_time(win.time)}. {_describe_end_of_leadership(win, facts)}"
         answer = [f"{describe_win(events, term)}. {count}", elected]
         cited = cited_rules(win)
     cited += [cited_rules(event)[0] for event in refusals]
@@ -280,7 +280,7 @@ def _describe_term_without_win(term: int, votes: Mapping[str, str], facts: Facts
     got = ", ".join(f"{name} got {counts[name]}" for name in natural_order(counts))
     tally = f"{facts.needed} of {len(facts.voters)} votes are needed, and {got}"
     if term < facts.term:
-        cause, rule = _why_lost(term, facts)
+        cause, rule = _why_no_winner(term, facts)
         return f"Nobody won term {term}: {cause}. {tally}.", rule
     late = ", but the votes have not all reached it" if max(counts.values()) >= facts.needed else ""
     return f"Nobody has won term {term} yet: {tally}{late}.", rules.ONE_VOTE
@@ -292,7 +292,7 @@ def _describe_end_of_leadership(win: Event, facts: Facts) -> str:
     later = [event for event in facts.events if event.time > win.time and role_of(event)]
     own = next((event for event in later if event.node == win.node), None)
     if own is not None and _role_before(own, facts.events) == "leader":
-        return f"At {facts.clock(own.time)} {describe_election_event(own, facts.events)}."
+        return f"At {facts.format_time(own.time)} {describe_election_event(own, facts.events)}."
     if (heir := next((event for event in later if role_of(event) == "leader"), None)) is not None:
-        return f"At {facts.clock(heir.time)} {heir.node} took over, in term {heir.term}."
+        return f"At {facts.format_time(heir.time)} {heir.node} took over, in term {heir.term}."
     return "It cannot reach a majority now." if win.node in facts.standings else "It is not responding."

@@ -142,7 +142,9 @@ def _describe_overwrite(index: int, facts: Facts) -> str:
         return ""
     was = [f" (term {term}: {text})" for at, term, text in events[0].data.get("entries", ()) if at == index]
     nodes = join_names(event.node for event in events)
-    return f"{nodes} had a different entry {index}{''.join(was)} and discarded it at {facts.clock(events[0].time)}."
+    return (
+        f"{nodes} had a different entry {index}{''.join(was)} and discarded it at {facts.format_time(events[0].time)}."
+    )
 
 
 def _describe_copy(index: int, entry: Copy, copy: Copy | None, standing: Standing | None) -> str:

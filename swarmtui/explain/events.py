@@ -41,7 +41,7 @@ RULES_BY_SUBTYPE = {
 
 
 def explain_event(event: Event, facts: Facts) -> Explanation:
-    return attrs.evolve(_explain(event, facts), title=f"event {facts.clock(event.time)} {event.node}")
+    return attrs.evolve(_explain(event, facts), title=f"event {facts.format_time(event.time)} {event.node}")
 
 
 def _explain(event: Event, facts: Facts) -> Explanation:

@@ -77,5 +77,5 @@ class Facts:
     def task_name(self, task: Task) -> str:
         return task.name_on(self.node_name(task.node_id))
 
-    def clock(self, moment: float) -> str:
+    def format_time(self, moment: float) -> str:
         return clock_text(moment, milliseconds=True, utc=self.utc)

@@ -22,7 +22,7 @@ def explain_node(name: str, facts: Facts) -> Explanation:
     node = next((node for node in facts.nodes.values() if node.name == name), None)
     if standing is None:
         host_events = [event for event in facts.events if node and event.kind == "host" and event.object == node.id]
-        last = f" At {facts.clock(host_events[-1].time)}: {host_events[-1].text}." if host_events else ""
+        last = f" At {facts.format_time(host_events[-1].time)}: {host_events[-1].text}." if host_events else ""
         answer, cited = [f"{name} is not responding.{last}"], [rules.NODE_DOWN]
     elif standing.role:
         role, rule = _describe_role(name, standing, facts)
@@ -43,7 +43,7 @@ def explain_node(name: str, facts: Facts) -> Explanation:
     runs = [
         list(run) for _, run in itertools.groupby(steps, key=lambda one: one.term if _starts_pre_vote(one) else one)
     ]
-    rows = [_step_row(run[-1], len(run), facts) for run in runs[-STEPS_SHOWN:]]
+    rows = [_history_row(run[-1], len(run), facts) for run in runs[-STEPS_SHOWN:]]
     return Explanation(f"node {name}", answer, cited, ("TIME", "RECENT STEPS"), rows)
 
 
@@ -52,9 +52,9 @@ def _starts_pre_vote(event: Event) -> bool:
     return elections.role_of(event) == "pre-candidate" or event.data.get("what") == "pre-vote asked again"
 
 
-def _step_row(event: Event, times: int, facts: Facts) -> tuple[str, str]:
+def _history_row(event: Event, times: int, facts: Facts) -> tuple[str, str]:
     text = describe_truncations([event]) or elections.describe_election_event(event, facts.events)
-    return facts.clock(event.time), text if times == 1 else f"{text} ({times} times in a row)"
+    return facts.format_time(event.time), text if times == 1 else f"{text} ({times} times in a row)"
 
 
 def _describe_role(name: str, standing: Standing, facts: Facts) -> tuple[str, rules.Rule]:

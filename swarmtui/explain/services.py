@@ -108,22 +108,22 @@ def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
         if is_global:
             why = "chosen: eligible" if placed else f"not eligible: {refused}" if refused else "eligible"
         elif refused or best is None:
-            why = f"{_describe_placed(placed, had)}; no more: {refused}" if placed else f"not eligible: {refused}"
+            why = f"{_describe_placed_tasks(placed, had)}; no more: {refused}" if placed else f"not eligible: {refused}"
         else:
             rank_text = _describe_rank(usage, best, sample, pages, facts.now)
-            why = f"{_describe_placed(placed, had) if placed else 'eligible'}; {rank_text}"
+            why = f"{_describe_placed_tasks(placed, had) if placed else 'eligible'}; {rank_text}"
         rows.append((usage.node.name, *counts, why))
     return rows
 
 
-def _describe_placed(tasks: Sequence[Task], had: PlacementCounts) -> str:
-    def one(task: Task) -> str:
+def _describe_placed_tasks(tasks: Sequence[Task], had: PlacementCounts) -> str:
+    def describe_task(task: Task) -> str:
         if task.id in had:
             return f"{task.name} (it had {had[task.id][0]} own, {had[task.id][1]} in total)"
         return f"{task.name} (rebalanced)" if task.node_hint == task.node_id else task.name
 
     more = f" and {len(tasks) - TASKS_NAMED} more" if len(tasks) > TASKS_NAMED else ""
-    return f"chosen for {', '.join(map(one, tasks[:TASKS_NAMED]))}{more}"
+    return f"chosen for {', '.join(map(describe_task, tasks[:TASKS_NAMED]))}{more}"
 
 
 def _describe_rank(usage: NodeUsage, best: NodeUsage, sample: Task, pages: Sequence[NodeUsage], now: float) -> str:

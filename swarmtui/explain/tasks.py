@@ -104,7 +104,7 @@ def explain_task(task: Task, facts: Facts) -> Explanation:
 
 def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[str, rules.Rule]:
     name, where, status = facts.task_name(task), facts.node_name(task.node_id), task.status
-    node, at = facts.nodes.get(task.node_id), facts.clock(status.timestamp)
+    node, at = facts.nodes.get(task.node_id), facts.format_time(status.timestamp)
     error = f": {status.error}" if status.error else ""
     if status.state.is_terminal:
         return f"{name} ended on {where} at {at} ({status.state.word.lower()}){error}.", rules.DESIRED_STATE

@@ -54,7 +54,7 @@ def refuse_other_cluster(words: Sequence[str], directory: Path | None) -> Answer
         return None  # running the command reports the usage error
     if parsed.help is not None:
         return None
-    if parsed.project or parsed.docker or not _selects_only(parsed, directory):
+    if parsed.project or parsed.docker or not _selects_no_other_cluster(parsed, directory):
         advice = "quit with q and run it in the shell"
         return Answer(
             2, error=f"`{' '.join(words)}` is not available in the console, which acts on one cluster: {advice}"
@@ -62,7 +62,7 @@ def refuse_other_cluster(words: Sequence[str], directory: Path | None) -> Answer
     return None
 
 
-def _selects_only(parsed: Parsed, directory: Path | None) -> bool:
+def _selects_no_other_cluster(parsed: Parsed, directory: Path | None) -> bool:
     place, _ = with_global_options(parsed, Place(None, working_directory(), os.environ))
     if not place.selector and not place.project.paths:
         return True

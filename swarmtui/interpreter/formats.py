@@ -140,7 +140,7 @@ def listing_lines(listing: Listing, form: Format, *, quiet: bool, width: int | N
     if form.style is Style.PLAIN:
         return ["\t".join(row).rstrip("\t") for row in cells]
     headings = [column.heading for column in listing.columns]
-    return table_lines([headings, *cells], _shrinkable(listing.columns), width)
+    return table_lines([headings, *cells], _shrinkable_columns(listing.columns), width)
 
 
 def _template_table(listing: Listing, form: Format) -> list[str]:
@@ -162,7 +162,7 @@ def default_heading(path: Sequence[str]) -> str:
     return re.sub(r"(?<=[a-z])(?=[A-Z])", " ", path[-1] if path else "").upper()
 
 
-def _shrinkable(columns: Sequence[Column]) -> tuple[int, ...]:
+def _shrinkable_columns(columns: Sequence[Column]) -> tuple[int, ...]:
     return tuple(position for position, column in enumerate(columns) if column.shrinks)
 
 
@@ -171,7 +171,7 @@ def table_lines(rows: Sequence[Sequence[str]], shrinkable: Sequence[int], width:
     count = max((len(row) for row in rows), default=0)
     widths = [max((cell_width(row[column]) for row in rows if column < len(row)), default=0) for column in range(count)]
     if width is not None:
-        _shrink(widths, shrinkable, width)
+        _shrink_columns(widths, shrinkable, width)
     lines = []
     for row in rows:
         parts = [_truncate(cell, widths[column]) for column, cell in enumerate(row)]
@@ -183,7 +183,7 @@ def table_lines(rows: Sequence[Sequence[str]], shrinkable: Sequence[int], width:
     return lines
 
 
-def _shrink(widths: list[int], shrinkable: Sequence[int], width: int) -> None:
+def _shrink_columns(widths: list[int], shrinkable: Sequence[int], width: int) -> None:
     """Reduce the widths of the shrinkable columns until the line fits or they reach their minimum."""
     for column in shrinkable:
         total = sum(max(cell + CELL_PADDING, CELL_WIDTH_MIN) for cell in widths[:-1]) + widths[-1]

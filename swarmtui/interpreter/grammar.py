@@ -105,8 +105,10 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
     if words and words[0].startswith("-"):
         flag = words[0].partition("=")[0]
         if reason := find_alternative("", flag):
-            raise UsageProblem(_unsupported(flag, reason))
-        raise UsageProblem(f"no such option: {flag}{_suggest(flag, [one for one in BY_FLAG if one.startswith('--')])}")
+            raise UsageProblem(_unsupported_message(flag, reason))
+        raise UsageProblem(
+            f"no such option: {flag}{_suggestion_text(flag, [one for one in BY_FLAG if one.startswith('--')])}"
+        )
     cluster, form, help_asked = options.get("cluster"), options.get("format"), "help" in options
     project = {one.name: options[one.name] for one in PROJECT_OPTIONS if one.name in options}
     if words[:1] == ["help"]:
@@ -148,7 +150,7 @@ def _find_command(words: list[str]) -> tuple[IndexedCommand | None, list[str]]:
         choices = subcommands(prefix)
         if word not in choices:
             if not prefix and word in COMPOSE_COMMANDS:
-                raise UsageProblem(_unsupported(f"{word} command", COMPOSE_COMMANDS[word]))
+                raise UsageProblem(_unsupported_message(f"{word} command", COMPOSE_COMMANDS[word]))
             what = " ".join(prefix)
             kind = f"unknown {what} command" if prefix else "unknown command"
             raise UsageProblem(f"{kind} {word!r}{_suggest_command(prefix, word, choices)}", prefix)
@@ -170,7 +172,7 @@ def _suggest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str])
     elsewhere = [repr(" ".join(name)) for name in INDEX if word in name[1:]]
     if elsewhere and not prefix:
         return f"; did you mean {' or '.join(elsewhere[:SUGGESTIONS_MAX])}?"
-    return _suggest(word, [choice for choice in choices if _may_suggest(word, (*prefix, choice))])
+    return _suggestion_text(word, [choice for choice in choices if _may_suggest(word, (*prefix, choice))])
 
 
 def _may_suggest(word: str, name: tuple[str, ...]) -> bool:
@@ -183,7 +185,7 @@ def _may_suggest(word: str, name: tuple[str, ...]) -> bool:
     return INDEX[name].risk not in ("fault", "destroys")
 
 
-def _suggest(word: str, choices: Sequence[str]) -> str:
+def _suggestion_text(word: str, choices: Sequence[str]) -> str:
     begun = [choice for choice in choices if len(word) >= 2 and choice.startswith(word)]
     close = did_you_mean(word, begun, repr, cutoff=0) if len(begun) == 1 else did_you_mean(word, choices, repr)
     return f"; {close}" if close else ""
@@ -209,7 +211,7 @@ def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | N
     try:
         context = _click_command(command).make_context(command.words, list(words))
     except click.NoSuchOption as error:
-        raise UsageProblem(_no_such_option(command, error), command.name) from None
+        raise UsageProblem(_unknown_option_message(command, error), command.name) from None
     except click.UsageError as error:
         text = _lower_first(error.format_message())
         if rest_parameter is not None and not after and text.startswith("got unexpected"):
@@ -279,11 +281,11 @@ def _takes_next_word(word: str, options: Mapping[str, IndexedParameter]) -> bool
     return any(with_value) and not any(with_value[:-1])
 
 
-def _unsupported(word: str, reason: str) -> str:
+def _unsupported_message(word: str, reason: str) -> str:
     return f"Docker's {word} is not supported: {reason}"
 
 
-def _no_such_option(command: IndexedCommand, error: click.NoSuchOption) -> str:
+def _unknown_option_message(command: IndexedCommand, error: click.NoSuchOption) -> str:
     if BY_FLAG.get(error.option_name) in DOCKER_OPTIONS:
         return f"{error.option_name} goes before the command: {PROGRAM} --docker CONTEXT [--write] {command.words}"
     reason = command.foreign.get(error.option_name) or find_alternative(command.words, error.option_name)
@@ -297,7 +299,7 @@ def _no_such_option(command: IndexedCommand, error: click.NoSuchOption) -> str:
             example = f"{PROGRAM} {command.words} -- {' '.join(values)}"
             text = f"{text.rstrip('.')}; put -- before a value that starts with a dash: {example}"
         return text
-    return _unsupported(error.option_name, reason)
+    return _unsupported_message(error.option_name, reason)
 
 
 def _parse_format_option(text: str | None, help_words: Sequence[str]) -> Format:

@@ -100,12 +100,12 @@ class LiveProgress:
         elif rows != self._drawn:
             # Clearing first would flicker, and in the top row tmux would copy each frame to its history.
             lines = "".join(f"{self._colourise(row)}{_CLEAR_LINE}\n" for row in rows)
-            self._write(f"{self._cursor_to_top()}{lines}{_CLEAR_BELOW}")
+            self._write(f"{self._cursor_to_top_sequence()}{lines}{_CLEAR_BELOW}")
         self._drawn = [] if progress.done else rows
 
     def erase(self) -> None:
         if self._drawn:
-            self._write(self._cursor_to_top() + _CLEAR_BELOW)
+            self._write(self._cursor_to_top_sequence() + _CLEAR_BELOW)
             self._drawn = []
 
     def redraw(self) -> None:
@@ -129,7 +129,7 @@ class LiveProgress:
     def _project_rows(self, progress: ProjectProgress, height: int) -> list[_Row]:
         lines, elapsed_s = progress.lines, self._clock() - self._began
         room = len(lines) if progress.done else height - 2  # the heading and the cursor take a row each
-        shown = lines if len(lines) <= room else _most_urgent(lines, max(0, room - 1))
+        shown = lines if len(lines) <= room else _most_urgent_lines(lines, max(0, room - 1))
         spinner = "-" if progress.done else self._spinner[int(elapsed_s / SPINNER_STEP_S) % len(self._spinner)]
         name_width = max((len(line.name) for line in lines), default=0)
         state_width = max((len(line.state) for line in lines), default=0)
@@ -149,7 +149,7 @@ class LiveProgress:
         colour = _COLOURS.get(mark, "") if self._colours and mark is not None else ""
         return f"{colour}{text}{_RESET}" if colour else text
 
-    def _cursor_to_top(self) -> str:
+    def _cursor_to_top_sequence(self) -> str:
         """Return the escape sequence that moves the cursor to the top of the block, allowing for rewrapped lines."""
         columns = self._size().columns
         count = sum(max(1, -(-sum(map(_cell_width, text)) // columns)) for text, _ in self._drawn)
@@ -175,7 +175,7 @@ def _slot_rows(progress: Progress, height: int) -> list[_Row]:
     return rows
 
 
-def _most_urgent(lines: Sequence[ProgressLine], count: int) -> list[ProgressLine]:
+def _most_urgent_lines(lines: Sequence[ProgressLine], count: int) -> list[ProgressLine]:
     """Return the `count` most urgent lines, in their original order."""
     chosen = set(sorted(lines, key=lambda line: _BY_URGENCY.index(line.mark))[:count])
     return [line for line in lines if line in chosen]

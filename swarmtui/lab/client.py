@@ -70,5 +70,5 @@ class Client:
     def with_outcome(self, outcome: Outcome) -> list[Request]:
         return [request for request in self.requests if request.outcome is outcome]
 
-    def waiting_for(self, node: str) -> list[Request]:
+    def pending_requests(self, node: str) -> list[Request]:
         return [request for request in self.with_outcome(Outcome.PENDING) if request.node == node]

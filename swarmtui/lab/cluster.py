@@ -49,7 +49,7 @@ class Cluster:
         """Return a summary of the nodes and the number of messages in flight, for comparing two runs."""
         return " ".join([str(len(self.in_flight)), *(node.outline() for node in self.nodes.values())])
 
-    def obstacle(self, source: str, target: str) -> str:
+    def why_undeliverable(self, source: str, target: str) -> str:
         """Return why a message cannot arrive now, or ""."""
         if self.nodes[target].core is None:
             return f"{target} is down"
@@ -60,15 +60,15 @@ class Cluster:
         self.in_flight[self._sent] = message
         return self._sent
 
-    def lose(self, message: AnyMessage, cause: str) -> str:
+    def drop_message(self, message: AnyMessage, cause: str) -> str:
         self.events.append(Event(Kind.LOST, text=cause, message=message))
         return f"The {describe(message)[0]} from {message.source} never reaches {message.target} ({cause})."
 
     def deliver(self, number: int) -> str:
         """Deliver a message, and return a sentence about what its receiver did."""
         message = self.in_flight.pop(number)
-        if cause := self.obstacle(message.source, message.target):
-            return self.lose(message, cause)
+        if cause := self.why_undeliverable(message.source, message.target):
+            return self.drop_message(message, cause)
         self.events.append(Event(Kind.DELIVERED, message=message))
         node = self.nodes[message.target]
         receipt = Receipt(node.running, message)
@@ -77,7 +77,7 @@ class Cluster:
 
     def crash(self, node: Node, text: str) -> None:
         node.crash()
-        for request in self.client.waiting_for(node.id):
+        for request in self.client.pending_requests(node.id):
             request.outcome = Outcome.UNKNOWN
         self.note(Kind.FAULT, node.id, text)
 
@@ -89,18 +89,18 @@ class Cluster:
                 node.feed(event)
             while (effects := node.running.drain()) or node.sync():
                 for effect in effects:
-                    self._carry_out(node, effect)
+                    self._perform_effect(node, effect)
                 done += effects
         except InvariantViolation as error:  # a real node would crash on this error too
             self.judge.record(error, node)
             self.crash(node, f"stops, because its check '{error.rule}' failed")
         return done
 
-    def _carry_out(self, node: Node, effect: Effect) -> None:
+    def _perform_effect(self, node: Node, effect: Effect) -> None:
         match effect:
             case Send(message):
-                if cause := self.obstacle(message.source, message.target):
-                    self.lose(message, cause)
+                if cause := self.why_undeliverable(message.source, message.target):
+                    self.drop_message(message, cause)
                 else:
                     self.enqueue(message)
             case Write():
@@ -117,11 +117,11 @@ class Cluster:
             case Accepted(ticket):
                 self.client.note_entry(ticket, effect.first_index, effect.term)
             case Refused(ticket) | ReadRefused(ticket):
-                self._answer(self.client.requests[ticket], Outcome.REFUSED)
+                self._answer_request(self.client.requests[ticket], Outcome.REFUSED)
             case ReadReady(ticket):
                 request = self.client.requests[ticket]
                 request.value = node.value
-                self._answer(request, Outcome.ANSWERED)
+                self._answer_request(request, Outcome.ANSWERED)
                 with self.judge.checking(node, request) as observer:
                     observer.check_read(node, request.floor, node.value_index)
 
@@ -137,12 +137,12 @@ class Cluster:
                 if write.term == entry.term:
                     observer.acknowledged = max(observer.acknowledged, entry.index)
                     self.client.last_acknowledged = write
-                    self._answer(write, Outcome.ACKNOWLEDGED)
+                    self._answer_request(write, Outcome.ACKNOWLEDGED)
                 else:
-                    self._answer(write, Outcome.REFUSED)
+                    self._answer_request(write, Outcome.REFUSED)
         node.feed(Applied(node.machine.index))
 
-    def _answer(self, request: Request, outcome: Outcome) -> None:
+    def _answer_request(self, request: Request, outcome: Outcome) -> None:
         request.outcome = outcome
         if outcome is Outcome.REFUSED:
             text = f"refuses x={request.value}" if request.is_write else "refuses the read"

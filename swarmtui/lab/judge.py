@@ -67,28 +67,28 @@ class Judge:
             self.violations.setdefault(Harm.WRITE_LOST, Violation(Harm.WRITE_LOST, detail))
 
     def record(self, error: InvariantViolation, node: Node) -> None:
-        violation = self._describe(error, node)
+        violation = self._to_violation(error, node)
         if violation.harm is Harm.ENTRY_LOST and Harm.WRITE_LOST in self.violations:
             return  # a lost write is already a lost entry
         if violation.harm is not Harm.OTHER or not self.violations:  # ignore mere consequences of earlier violations
             self.violations.setdefault(violation.harm, violation)
 
-    def _describe(self, error: InvariantViolation, node: Node) -> Violation:
+    def _to_violation(self, error: InvariantViolation, node: Node) -> Violation:
         match error.rule, error.operands:
             case "one leader in a term", {"term": term, "one": one, "other": other}:
                 return Violation(Harm.TWO_LEADERS, f"{one} and {other} both won the election (Election Safety).", term)
             case "a leader has all that is committed", {"term": term, "index": int(index)}:
-                harm, lost = self._loss(node, index)
+                harm, lost = self._describe_loss(node, index)
                 return Violation(harm, f"{node.id} leads term {term} without {lost} (Leader Completeness).")
             case "the same entry is applied everywhere", _:
-                harm, lost = self._loss(node, node.machine.index)
+                harm, lost = self._describe_loss(node, node.machine.index)
                 return Violation(harm, f"{node.id} applied another entry in place of {lost} (State Machine Safety).")
             case "a read is not stale", {"acknowledged_before": int(index)}:
                 newer = f"the write at index {index} completed before the read began"
                 return Violation(Harm.STALE_READ, f"{node.id} answered x={node.value}, but {newer} (linearizability).")
         return Violation(Harm.OTHER, f"{node.id} failed the check '{error.rule}'.")
 
-    def _loss(self, node: Node, index: int) -> tuple[Harm, str]:
+    def _describe_loss(self, node: Node, index: int) -> tuple[Harm, str]:
         """Describe what the node lacks up to `index`: an acknowledged write, or else the entry at that index."""
         for write in self._client.with_outcome(Outcome.ACKNOWLEDGED):
             held = [(entry.term, entry.data) for entry in node.running.entries(write.index, write.index)]

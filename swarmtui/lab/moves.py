@@ -38,16 +38,16 @@ def perform(cluster: Cluster, move: str) -> str:
     return sentence
 
 
-def natural_move(cluster: Cluster) -> str:
+def default_next_move(cluster: Cluster) -> str:
     """Return the move that would happen next without interference, or "" if it would change nothing."""
     if cluster.in_flight:
         return f"deliver {message_name(cluster, next(iter(cluster.in_flight)))}"
     working = [node for node in cluster.nodes.values() if node.core and not node.is_stalled]
     for node in sorted(working, key=lambda node: (-node.running.log.last_term, -node.running.log.last)):
-        peers = [peer for peer in working if not cluster.obstacle(node.id, peer.id)]
+        peers = [peer for peer in working if not cluster.why_undeliverable(node.id, peer.id)]
         has_majority = node.running.members.quorum.reached({peer.id for peer in peers})
         if node.is_leader:
-            has_reads = any(not request.is_write for request in cluster.client.waiting_for(node.id))
+            has_reads = any(not request.is_write for request in cluster.client.pending_requests(node.id))
             if (has_reads and has_majority) or any(_lags_behind(peer, node) for peer in peers if peer is not node):
                 return f"timeout {node.id}"
         elif has_majority and not any(peer.is_leader for peer in peers):
@@ -95,10 +95,10 @@ def _deliver(cluster: Cluster, word: str) -> str:
 
 def _drop(cluster: Cluster, word: str) -> str:
     if word != "all":
-        return cluster.lose(cluster.in_flight.pop(_find_message(cluster, word)), "dropped")
+        return cluster.drop_message(cluster.in_flight.pop(_find_message(cluster, word)), "dropped")
     messages, cluster.in_flight = cluster.in_flight, {}
     for message in messages.values():
-        cluster.lose(message, "dropped")
+        cluster.drop_message(message, "dropped")
     return f"Dropped {counted(len(messages), 'message')}."
 
 

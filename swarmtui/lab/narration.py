@@ -51,7 +51,9 @@ def describe(message: AnyMessage) -> tuple[str, str]:
         case AppendReply():
             name = "AppendEntries reply"
             fields = (
-                f"success=true matchIndex={message.match}" if message.accepted else f"success=false{_hint(message)}"
+                f"success=true matchIndex={message.match}"
+                if message.accepted
+                else f"success=false{_describe_conflict_hint(message)}"
             )
         case ReadReply():
             name, fields = "ReadIndex reply", f"readIndex={message.index}" if message.index else "refused"
@@ -77,7 +79,7 @@ def summary(message: AnyMessage) -> str:
     return describe(message)[0]
 
 
-def _hint(reply: AppendReply) -> str:
+def _describe_conflict_hint(reply: AppendReply) -> str:
     """Describe the follower's last entry that may still match the leader's log. A reply to an older term has none."""
     return f" hint={reply.conflict_index}/t{reply.conflict_term}" if reply.conflict_index else ""
 
@@ -113,28 +115,30 @@ class Receipt:
         refusal = next((one.why for one in effects if isinstance(one, Narrate) and one.what.endswith("refused")), None)
         match message:
             case VoteRequest():
-                yield self._vote(message, refusal)
+                yield self._describe_vote_request(message, refusal)
             case VoteReply():
-                yield self._vote_reply(message)
+                yield self._describe_vote_reply(message)
             case Append():
                 yield (
-                    f"rejects the AppendEntries: {refusal}" if refusal else self._append(message, effects, last_on_disk)
+                    f"rejects the AppendEntries: {refusal}"
+                    if refusal
+                    else self._describe_append(message, effects, last_on_disk)
                 )
             case AppendReply():
-                yield self._append_reply(message)
+                yield self._describe_append_reply(message)
             case ReadReply(index=0):
                 yield f"gets no read index: {message.why}"
             case ReadReply():
                 yield f"may answer the read once it has applied index {message.index}"
             case _:
-                yield self._read_request(effects)
+                yield self._describe_read_request(effects)
         if core.log.commit > self.commit:
             reason = "a majority has that entry" if core.role.kind is Role.LEADER else "the leader has done so"
             if isinstance(message, Append) and core.log.commit > message.previous_index + len(message.entries):
                 reason += " and an earlier AppendEntries showed that their logs match that far"
             yield f"commits up to index {core.log.commit}, because {reason}"
 
-    def _vote(self, request: VoteRequest, refusal: Why | None) -> str:
+    def _describe_vote_request(self, request: VoteRequest, refusal: Why | None) -> str:
         if refusal:
             return f"denies {request.source} its vote: {'it already ' if refusal.rule == 'voted' else ''}{refusal}"
         waits = "" if self.core.hard_state_is_durable else " (the reply waits for the disk)"
@@ -145,7 +149,7 @@ class Receipt:
             return f"{vote}, whose log is long enough, although it ends in an older term"
         return f"{vote}: votedFor names no other node, and {request.source}'s log is at least as up-to-date as its own"
 
-    def _vote_reply(self, reply: VoteReply) -> str:
+    def _describe_vote_reply(self, reply: VoteReply) -> str:
         role, voters = self.core.role, len(self.core.members.voters)
         if self.role is not Role.CANDIDATE:
             return "ignores the reply, because its election is over"
@@ -154,7 +158,7 @@ class Receipt:
             return f"counts {reply.source}'s {answer}: {sum(role.votes.values())} of {voters} votes is not a majority"
         return f"has a majority with {reply.source}'s vote, so it becomes leader and appends a no-op entry"
 
-    def _append(self, append: Append, effects: Sequence[Effect], last_on_disk: int) -> str:
+    def _describe_append(self, append: Append, effects: Sequence[Effect], last_on_disk: int) -> str:
         matches = f"its log matches the leader's at index {append.previous_index}"
         if not append.entries:
             return f"accepts the heartbeat, because {matches}"
@@ -169,7 +173,7 @@ class Receipt:
             return f"replaces its log from index {index} on, because that entry conflicts with the leader's{waits}"
         return f"appends entry {index}{waits or f', because {matches}'}"
 
-    def _append_reply(self, reply: AppendReply) -> str:
+    def _describe_append_reply(self, reply: AppendReply) -> str:
         peer = self.core.progress.get(reply.source)
         if peer is None:
             return "ignores the reply, because it is not the leader"
@@ -187,7 +191,7 @@ class Receipt:
             return f"{raised}, but that entry is from an earlier term, so counting its replicas cannot commit it"
         return f"{raised}, but does not yet know that a majority has that entry"
 
-    def _read_request(self, effects: Sequence[Effect]) -> str:
+    def _describe_read_request(self, effects: Sequence[Effect]) -> str:
         for effect in effects:
             if isinstance(effect, Send) and isinstance(reply := effect.message, ReadReply):
                 return f"replies with its commitIndex, {reply.index}" if reply.index else f"refuses: {reply.why}"

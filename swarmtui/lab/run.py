@@ -154,7 +154,7 @@ class Run:
         return [at for at, step in enumerate(self.script.steps) if step.caption]
 
     @property
-    def followed(self) -> int:
+    def scripted_moves(self) -> int:
         """How many moves were played before the run left the script."""
         pairs = zip(self.steps[: self.position], self.script.steps, strict=False)
         differences = (at for at, (made, scripted) in enumerate(pairs) if made.move != scripted.move)
@@ -168,20 +168,20 @@ class Run:
     @property
     def caption(self) -> str:
         """The caption of the last move's page, or "" if the run has left the script."""
-        if not self.position or self.followed < self.position:
+        if not self.position or self.scripted_moves < self.position:
             return ""
         return self.script.caption_at(self.page_start)
 
     @property
     def is_at_end(self) -> bool:
         """Whether the script has no further page."""
-        upcoming = [step.move for step in self.script.steps[self.followed : self.followed + 1]]
-        return not upcoming or (upcoming == ["rewind"] and bool(self.played[self.followed - 1].violations))
+        upcoming = [step.move for step in self.script.steps[self.scripted_moves : self.scripted_moves + 1]]
+        return not upcoming or (upcoming == ["rewind"] and bool(self.played[self.scripted_moves - 1].violations))
 
     def next_page(self) -> None:
         """Return to the script if the run has left it, and play to the end of the next page."""
-        if self.page_starts and self.followed < len(self.script.steps):
-            self.go_to(self.followed)
+        if self.page_starts and self.scripted_moves < len(self.script.steps):
+            self.go_to(self.scripted_moves)
             self.steps = list(self.script.steps)
         self.go_to(next((at for at in self.page_starts if at > self.position), len(self.steps)))
 

@@ -41,8 +41,8 @@ def child(rate: float, seconds: float, report: Path) -> None:
     gc.disable()  # as `open_console` does
 
     from swarmtui.console.app import ConsoleApp
-    from swarmtui.console.start import first_frame_shown
-    from swarmtui.console.terminal.hangup import hang_up_with_the_terminal
+    from swarmtui.console.start import finish_startup_gc
+    from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
     from tests.console.fake_cluster import ScriptedCluster
 
     class BusyCluster(ScriptedCluster):
@@ -70,8 +70,8 @@ def child(rate: float, seconds: float, report: Path) -> None:
             self.made = made
 
     cluster = BusyCluster()
-    hang_up_with_the_terminal()  # exit together with the parent
-    app = ConsoleApp(cluster.manifest, cluster, now=time.time, on_first_frame=first_frame_shown)
+    send_sighup_on_terminal_loss()  # exit together with the parent
+    app = ConsoleApp(cluster.manifest, cluster, now=time.time, on_first_frame=finish_startup_gc)
     app.run()
     used_kb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     report.write_text(json.dumps({"cpu": cluster.cost, "events": cluster.made, "rss_kb": used_kb}))

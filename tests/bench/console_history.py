@@ -14,7 +14,7 @@ import statistics
 import time
 from functools import partial
 
-from swarmtui.console.start import first_frame_shown
+from swarmtui.console.start import finish_startup_gc
 from tests.console.scenes import scripted
 
 JUMPS = 40
@@ -26,7 +26,7 @@ async def measure(rate: int, seconds: int) -> None:
     dice = random.Random(1)
     async with app.run_test(size=(160, 48)) as pilot:
         await cluster.wait_until_started()
-        first_frame_shown()
+        finish_startup_gc()
         cluster.open()
         for tenth in range(seconds * 10):
             for _ in range(rate // 10):

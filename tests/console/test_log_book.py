@@ -227,7 +227,7 @@ def test_a_filter_requires_all_words() -> None:
 
 def test_output_of_several_tasks_is_merged_by_time() -> None:
     book = OutputBook()
-    book.begin("web")
+    book.reset("web")
     book.label("a", "web.1@n1", 0)
     book.add(OutputLines("a", (OutputLine(1.0, "stdout", "one"), OutputLine(3.0, "stderr", "three"))))
     book.add(OutputLines("b", (OutputLine(2.0, "stdout", "two"),), missing=""))

@@ -8,7 +8,7 @@ import re
 import attrs
 
 from swarmtui.console.panes.story import Story
-from swarmtui.console.panes.write_pane import seconds_of
+from swarmtui.console.panes.write_pane import graph_seconds
 from swarmtui.console.view import View
 
 
@@ -73,13 +73,13 @@ def test_the_graph_shows_an_outage_up_to_now_after_a_leader_came_and_went(observ
         cluster.apply_command("kill", name)
     for _ in range(6):
         cluster.step(1.0)
-    seconds = seconds_of(observed.picture())
+    seconds = graph_seconds(observed.picture())
     assert all(second.is_outage for second in seconds[-5:])
     cluster.apply_command("heal")
     cluster.elect(cluster.managers)
     for _ in range(3):
         cluster.step(1.0, writes=1)
-    assert not seconds_of(observed.picture())[-1].is_outage
+    assert not graph_seconds(observed.picture())[-1].is_outage
 
 
 def test_the_story_drops_whole_steps_and_truncates_none(observed):

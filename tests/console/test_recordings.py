@@ -48,7 +48,7 @@ def record(path: Path, stream: list[TimedObservation], start: int = 0) -> Record
 
 def loaded_replay(reader: RecordingReader) -> Replay:
     replay = Replay(reader, lambda: 0.0)
-    replay.read_on(math.inf)
+    replay.continue_reading(math.inf)
     return replay
 
 
@@ -151,7 +151,7 @@ def test_a_recording_too_long_for_memory_plays_to_its_end_and_opens_anywhere(tmp
     stream += [timed_event(stream[-1][0] + second, f"event {second}.") for second in range(1, 900)]
     reader = record(tmp_path / "a.rec", stream)
     replay = Replay(reader, itertools.count(0, 50).__next__)
-    replay.read_on(math.inf)
+    replay.continue_reading(math.inf)
     with pytest.raises(NoSuchMoment, match="--at"):
         replay.go_to("event 890.")
     with pytest.raises(NoSuchMoment, match=r"expected a time such as 14:02:11$"):

@@ -23,13 +23,13 @@ def _restore_gc():
 
 def test_the_first_frame_freezes_objects_and_enables_garbage_collection():
     gc.disable()
-    start.first_frame_shown()
+    start.finish_startup_gc()
     assert gc.isenabled()
     assert gc.get_freeze_count() > 0
 
 
 def test_nothing_is_frozen_if_garbage_collection_was_never_disabled():
-    start.first_frame_shown()
+    start.finish_startup_gc()
     assert gc.get_freeze_count() == 0
 
 

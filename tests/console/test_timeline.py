@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from swarmtui.console.history import timeline as timeline_module
 from swarmtui.console.history.reorder_buffer import ReorderBuffer, TimedObservation
 from swarmtui.console.history.timeline import Timeline
-from swarmtui.console.history.typed_time import seconds_to
+from swarmtui.console.history.typed_time import parse_time_offset
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import EventSeen, MarkSeen
 from swarmtui.objects.events import Event
@@ -120,7 +120,7 @@ def test_events_before_and_after_a_clock_change_can_be_reached() -> None:
     )
     moment, steps = 0.0, []
     while (moment := timeline.next_event(moment, 1)) is not None:
-        steps.append((timeline.clock(moment), timeline.at(moment)[1].text))
+        steps.append((timeline.wall_time(moment), timeline.at(moment)[1].text))
     assert steps == [(5000, "a"), (5001, "b"), (1400, "c"), (1401, "d")]
 
 
@@ -142,7 +142,7 @@ def test_a_full_timeline_forgets_its_beginning(monkeypatch: pytest.MonkeyPatch) 
     [("-30s", -30), ("+1m30s", 90), ("0:02", 60), ("23:59:30", -90), ("00:01:02.5", 2.5), ("n1 leader", None)],
 )
 def test_typed_times_resolve_to_the_nearest_moment(text: str, seconds: float | None) -> None:
-    assert seconds_to(text, 10 * 86_400 + 60, utc=True) == seconds
+    assert parse_time_offset(text, 10 * 86_400 + 60, utc=True) == seconds
 
 
 def test_a_picture_is_incomplete_while_a_follower_is_ahead_of_its_leader() -> None:

@@ -3,7 +3,7 @@
 import random
 from contextlib import suppress
 
-from swarmtui.lab.moves import InvalidMove, natural_move
+from swarmtui.lab.moves import InvalidMove, default_next_move
 from swarmtui.lab.run import Run
 
 
@@ -13,7 +13,7 @@ def make_random_move(run: Run, rng: random.Random) -> None:
         node, other = rng.sample(list(cluster.nodes), 2)
         message = rng.choice([*cluster.in_flight] or [0])
         weights = {
-            natural_move(cluster) or "settle": 10,
+            default_next_move(cluster) or "settle": 10,
             f"deliver {message}": 20,
             f"drop {message}": 3,
             f"duplicate {message}": 2,

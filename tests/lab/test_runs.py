@@ -10,7 +10,7 @@ import attrs
 import pytest
 
 from swarmtui.lab.client import Outcome
-from swarmtui.lab.moves import natural_move
+from swarmtui.lab.moves import default_next_move
 from swarmtui.lab.rules import RULES
 from swarmtui.lab.run import Run
 from swarmtui.lab.screen.keys import draw_keys
@@ -249,7 +249,7 @@ def test_random_moves_violate_nothing_and_the_cluster_recovers(seeds):
             run.make(f"sync {id}" if node.core else f"restart {id}")
         if cluster.separated:
             run.make("heal")
-        while move := natural_move(cluster):
+        while move := default_next_move(cluster):
             run.make(move)
         assert not run.violations, run.text()
         assert len({node.machine.digest for node in cluster.nodes.values()}) == 1, run.text()
@@ -272,7 +272,7 @@ def test_sentences_explain_where_commit_index_differs_from_figure_2():
     for move in f"{votes}, read n1, deliver n1>n2, deliver n1>n3, deliver n2>n1".split(", "):
         run.make(move)
     while "n3 accepts the heartbeat" not in " ".join(screen_lines(run)):
-        run.make(natural_move(run.cluster))
+        run.make(default_next_move(run.cluster))
     assert "an earlier AppendEntries showed" in caption(run)
     run.make("crash n3")
     run.make("restart n3")

@@ -17,16 +17,16 @@ KEPT = Path(__file__).parents[1] / "data" / "recording-1.rec"
 
 def test_the_recording_replays_its_partition_and_failover() -> None:
     replay = Replay(RecordingReader(KEPT), lambda: 0.0)
-    replay.read_on(math.inf)
+    replay.continue_reading(math.inf)
     assert not replay.reader.damage
     first = replay.hold().picture
     assert (first.quorum.health, len(first.nodes), first.service("web").running) == (QuorumHealth.HEALTHY, 6, 3)
     old = first.leadership.name
 
-    replay.leap(1)
+    replay.jump_to_landmark(1)
     assert replay.hold().event.text == "before the cut"
     assert "put colour = green" in str(replay.hold().log.nodes[old].lines)
-    replay.leap(1)
+    replay.jump_to_landmark(1)
     assert replay.hold().picture.node(old).condition is NodeCondition.DOUBTED
     replay.go_to("lost contact")
     assert replay.hold().picture.node(old).condition is NodeCondition.FOLLOWER

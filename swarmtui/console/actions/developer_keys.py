@@ -60,22 +60,22 @@ class DeveloperKeys:
             "rollback": self.rollback,
             "scale": self.scale,
             "shell": self.shell,
-            "as_in_k9s": self.as_in_k9s,
-            "restart_hint": self.restart_hint,
+            "as_in_k9s": self.run_k9s_shortcut,
+            "restart_hint": self.show_restart_hint,
             "browse": self.browse,
-            "previous": self.previous,
-            "wrap": self.wrap,
-            "follow": self.follow,
-            "full_screen": self.full_screen,
-            "layout": self.layout,
+            "previous": self.show_last_exited_output,
+            "wrap": self.toggle_wrap,
+            "follow": self.toggle_follow,
+            "full_screen": self.toggle_full_screen,
+            "layout": self.switch_layout,
         }
 
-    def _variables(self) -> dict[str, str]:
+    def _target_variables(self) -> dict[str, str]:
         return target_variables(self._screen.target, self._state.live_picture())
 
     def _selected_service(self) -> ServiceRow | None:
         """Return the selected service or the selected task's service. Notify the user if there is none."""
-        service = self._state.live_picture().service(self._variables().get("SERVICE", ""))
+        service = self._state.live_picture().service(self._target_variables().get("SERVICE", ""))
         if service is None:
             self._app.notify("select a service or task first (pane 2 or 3)")
         return service
@@ -111,23 +111,23 @@ class DeveloperKeys:
         elif word and alive:
             self._dispatcher.submit(Invocation(("exec", word, "--", *SHELL), shown=f"exec {word} -- $SHELL"))
         else:
-            service = self._variables()["SERVICE"]
+            service = self._target_variables()["SERVICE"]
             self._app.notify(f"{target.name} is not running; :run {service} sh opens a shell with its environment")
 
-    def as_in_k9s(self) -> None:
+    def run_k9s_shortcut(self) -> None:
         current_pane = self._screen.current_pane
         if isinstance(current_pane, StreamPane):
-            self.follow()
+            self.toggle_follow()
         elif current_pane is self._screen.task_list:
             self.shell()
         else:
             self.scale()
 
-    def restart_hint(self) -> None:
+    def show_restart_hint(self) -> None:
         self._app.notify("R restarts it: keys that change something are upper case")
 
     async def run_custom(self, key: CustomKey) -> None:
-        variables = self._variables()
+        variables = self._target_variables()
         if missing := [name for name in key.variables if name not in variables]:
             self._app.notify(f"{key.shown} needs ${missing[0]}: select something that has one")
         elif key.built_in is not None:
@@ -145,7 +145,7 @@ class DeveloperKeys:
     def browse(self) -> None:
         if not (service := self._selected_service()):
             return
-        if address := self._variables().get("ADDRESS") or service.address:
+        if address := self._target_variables().get("ADDRESS") or service.address:
             self._app.run_worker(self._browse(f"http://{address}/"))
         else:
             self._app.notify(f"{service.name} has no published port")
@@ -156,7 +156,7 @@ class DeveloperKeys:
         else:
             await copy_text(self._app, url, url, "no browser found: ")
 
-    def previous(self) -> None:
+    def show_last_exited_output(self) -> None:
         target = self._screen.target
         if target is None:
             self._app.notify(self._screen.why_no_target)
@@ -165,21 +165,21 @@ class DeveloperKeys:
         else:
             self._app.notify(f"{target.name} has no previous attempt")
 
-    def wrap(self) -> None:
+    def toggle_wrap(self) -> None:
         if not self._screen.output_view.display:
             self._screen.show_pane(OUTPUT)
         self._screen.output_view.toggle_wrap()
 
-    def follow(self) -> None:
+    def toggle_follow(self) -> None:
         current_pane = self._screen.current_pane
         pane = current_pane if isinstance(current_pane, StreamPane) else self._screen.output_view
         pane.follow(not pane.following)
 
-    def full_screen(self) -> None:
+    def toggle_full_screen(self) -> None:
         self._screen.is_full = not self._screen.is_full
         self._screen.show_pane(self._screen.active)
 
-    def layout(self) -> None:
+    def switch_layout(self) -> None:
         with_nodes = Layout.SWARM if self._screen.is_swarm else Layout.RAFT
         layout = with_nodes if self._screen.pane_layout is Layout.SERVICES else Layout.SERVICES
         self._screen.use_layout(layout)

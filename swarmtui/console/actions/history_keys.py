@@ -13,7 +13,7 @@ from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.history.journals import prepend_journals
 from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.model.observations import EventSeen
-from swarmtui.console.terminal.screen_files import free_names
+from swarmtui.console.terminal.screen_files import unused_paths
 
 GO_TO, MARK = "@", "m"  # the prompt characters
 RECORDING_SUFFIX = ".rec"
@@ -34,19 +34,19 @@ class HistoryKeys:
         self._marked_at = 0.0
 
     def hold(self) -> None:
-        self._move(self._state.travel.toggle)
+        self._move_view(self._state.travel.toggle)
 
     def step(self, direction: int) -> None:
-        self._move(partial(self._state.travel.step, direction, self._context.screen.event_stream.filter))
+        self._move_view(partial(self._state.travel.step, direction, self._context.screen.event_stream.filter))
 
-    def leap(self, direction: int) -> None:
-        self._move(partial(self._state.travel.leap, direction))
+    def jump_to_landmark(self, direction: int) -> None:
+        self._move_view(partial(self._state.travel.jump_to_landmark, direction))
 
     def go_to(self) -> None:
         again = f"; enter: {self._last_typed}" if self._last_typed else ""
         self._prompt(GO_TO, f"14:02:11, -30s, +2m, or text to find in events{again}")
 
-    def marker(self) -> None:
+    def prompt_for_marker(self) -> None:
         # Place the marker at the time of this key press, not when its title is entered.
         self._marked_at = self._state.travel.ends if self._state.held is None else self._state.held.moment
         self._prompt(MARK, "marker title")
@@ -58,7 +58,7 @@ class HistoryKeys:
             self._app.notify("marker set; { and } jump between markers")
         elif text or self._last_typed:
             self._last_typed = text or self._last_typed
-            self._move(partial(self._state.travel.go_to, self._last_typed))
+            self._move_view(partial(self._state.travel.go_to, self._last_typed))
 
     def record(self, name: str = "") -> None:
         self._state.drain()
@@ -67,14 +67,14 @@ class HistoryKeys:
                 self._state.recorder.stop()
                 self._app.notify(f"recording saved; play it with: swarmtui replay {path}")
             else:
-                (free,) = free_names(self._state.model.manifest.name, self._state.now(), (RECORDING_SUFFIX,))
+                (free,) = unused_paths(self._state.model.manifest.name, self._state.now(), (RECORDING_SUFFIX,))
                 self._state.recorder.start(Path(os.path.expanduser(name)) if name else free, self._state.now())
                 self._app.notify(f"recording to {self._state.recorder.path}; m sets a marker, ctrl+r stops recording")
         except RecordingError as error:
             self._app.notify(str(error), severity="error")
         self._context.paint()
 
-    def _move(self, move: Callable[[], None]) -> None:
+    def _move_view(self, move: Callable[[], None]) -> None:
         self._state.drain()
         self._waiting_move = None
         if self._state.held is None and self._wants_journals and not self._reads_journals:
@@ -95,4 +95,4 @@ class HistoryKeys:
             await asyncio.sleep(0.001)
         self._reads_journals, self._wants_journals = False, not journals  # retry next time if the host did not respond
         if self._waiting_move is not None and self._state.held is not None:
-            self._move(self._waiting_move)
+            self._move_view(self._waiting_move)

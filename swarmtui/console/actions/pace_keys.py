@@ -33,9 +33,9 @@ class PaceKeys:
             )
         elif not self._is_sending:
             self._is_sending = True
-            self._app.run_worker(self._send(), group="commands", exit_on_error=False)
+            self._app.run_worker(self._send_pace(), group="commands", exit_on_error=False)
 
-    async def _send(self) -> None:
+    async def _send_pace(self) -> None:
         sent = None
         try:
             while sent != self._wanted:

@@ -25,9 +25,9 @@ class TextKeys:
         self._app, self._screen, self._view, self._prompt = context.app, context.screen, context.view, prompt
         self.handlers: dict[str, Callable[[], None]] = {
             "search": self.search,
-            "next": self.next,
-            "previous": self.previous,
-            "select": self.select,
+            "next": self.go_to_next_hit,
+            "previous": self.go_to_previous_hit,
+            "select": self.toggle_selection,
             "copy": self.copy,
             "copy_pane": self.copy_pane,
         }
@@ -40,15 +40,15 @@ class TextKeys:
         pane = self._screen.panes[self._screen.active]
         pane.search = text or pane.search
         # Search a stream backwards, starting at its newest row.
-        self._jump(pane, -1 if isinstance(pane, StreamPane) else 1, may_stay=True)
+        self._jump_to_hit(pane, -1 if isinstance(pane, StreamPane) else 1, may_stay=True)
 
-    def next(self) -> None:
-        self._jump(self._focused_pane(), 1)
+    def go_to_next_hit(self) -> None:
+        self._jump_to_hit(self._focused_pane(), 1)
 
-    def previous(self) -> None:
-        self._jump(self._focused_pane(), -1)
+    def go_to_previous_hit(self) -> None:
+        self._jump_to_hit(self._focused_pane(), -1)
 
-    def select(self) -> None:
+    def toggle_selection(self) -> None:
         self._focused_pane().toggle_selection()
 
     def copy(self) -> None:
@@ -70,7 +70,7 @@ class TextKeys:
         self._screen.set_focus(pane)
         return pane
 
-    def _jump(self, pane: ListPane, direction: int, *, may_stay: bool = False) -> None:
+    def _jump_to_hit(self, pane: ListPane, direction: int, *, may_stay: bool = False) -> None:
         if not pane.search:
             self._app.notify("no search yet: ctrl+f starts one")
             return

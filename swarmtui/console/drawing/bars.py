@@ -34,7 +34,7 @@ def key_row(hints: Sequence[KeyHint], last: Sequence[KeyHint], width: int, advis
     hints = list(hints[: KEYS_MAX - len(last)])
 
     def fits(gap: int) -> bool:
-        return _length([*hints, *last]) + gap * (len(hints) + len(last)) + (advised in hints) <= width
+        return _hints_width([*hints, *last]) + gap * (len(hints) + len(last)) + (advised in hints) <= width
 
     while hints and not fits(1):
         hints.pop()
@@ -44,7 +44,7 @@ def key_row(hints: Sequence[KeyHint], last: Sequence[KeyHint], width: int, advis
             pen.write(f" {shown} ", "key-fill").write(f"{word} ", "good-fill").skip(gap)
         else:
             pen.write(f" {shown} ", "key").write(word).skip(gap)
-    pen.to(width - _length(last) - gap * len(last))
+    pen.to(width - _hints_width(last) - gap * len(last))
     for shown, word in last:
         pen.write(f" {shown} ", "key").write(word, "quiet").skip(gap)
     return pen.line()
@@ -55,5 +55,5 @@ def clicked_key(line_to_click: Line) -> str:
     return next((text.strip() for text, ink in line_to_click[-2:] if ink in ("key", "key-fill")), "")
 
 
-def _length(hints: Sequence[KeyHint]) -> int:
+def _hints_width(hints: Sequence[KeyHint]) -> int:
     return sum(len(shown) + len(word) + 2 for shown, word in hints)

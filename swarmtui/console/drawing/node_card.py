@@ -100,17 +100,17 @@ def word_rows(words: Sequence[Span], width: int, rows: int) -> list[Line]:
         return []
     lines: list[list[Span]] = [[]]
 
-    def used() -> int:
+    def used_width() -> int:
         return length_of(lines[-1]) + len(lines[-1])
 
     for position, word in enumerate(words):
         if word == NEW_ROW:
             lines += [[]] * (len(lines) < rows)
             continue
-        if lines[-1] and used() + length_of([word]) > width:
+        if lines[-1] and used_width() + length_of([word]) > width:
             if len(lines) == rows:
                 left = sum(later != NEW_ROW for later in words[position:])
-                while len(lines[-1]) > 1 and used() + len(f"+{left}") > width:
+                while len(lines[-1]) > 1 and used_width() + len(f"+{left}") > width:
                     lines[-1].pop()
                     left += 1
                 text, ink = lines[-1][0]

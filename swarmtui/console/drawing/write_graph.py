@@ -24,7 +24,7 @@ class Second:
 
 
 def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
-    columns, steps = _stretched(seconds, width), len(BARS) - 1
+    columns, steps = _stretch_to_width(seconds, width), len(BARS) - 1
     scale = max([SCALE_MIN, *(second.writes or 0 for second in columns if not second.is_outage)])
     lines = []
     for row in reversed(range(rows)):
@@ -43,7 +43,7 @@ def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
 
 def leader_row(seconds: Sequence[Second], width: int) -> Line:
     """Draw the row that shows which node led at each time."""
-    columns = _stretched(seconds, width)
+    columns = _stretch_to_width(seconds, width)
     cells: list[Span] = []
     for (leader, term), run in groupby(columns, _leadership):
         length = len(list(run))
@@ -62,7 +62,7 @@ def seconds_shown(seconds: int, width: int) -> int:
     return width // -(-width // seconds) if width > 0 else 0
 
 
-def _stretched(seconds: Sequence[Second], width: int) -> list[Second]:
+def _stretch_to_width(seconds: Sequence[Second], width: int) -> list[Second]:
     """Repeat each second for the same number of columns, so that the graph keeps its shape as it scrolls."""
     cells = -(-width // len(seconds))
     return [second for second in seconds for _ in range(cells)][-width:] if width > 0 else []

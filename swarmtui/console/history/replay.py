@@ -16,7 +16,7 @@ import attrs
 from swarmtui.client.recording_file import RecordingError, RecordingReader
 from swarmtui.console.history.recorder import read_observations
 from swarmtui.console.history.travel import NoSuchMoment, Travel
-from swarmtui.console.history.typed_time import seconds_to
+from swarmtui.console.history.typed_time import parse_time_offset
 from swarmtui.console.model.fold import Model
 from swarmtui.console.view import TimeView
 
@@ -40,7 +40,7 @@ class Replay(Travel):
         self._played_at: float | None = None
         self._observations = read_observations(reader)
         while not self.is_read and not self.timeline.is_complete:
-            self._read()
+            self._read_batch()
         self.show(self.timeline.begins if self.timeline.is_complete else self.ends)
         if at:
             self._read_up_to(at)
@@ -50,7 +50,7 @@ class Replay(Travel):
     def ends(self) -> float:
         return self.timeline.ends or self.reader.began
 
-    def _read(self) -> None:
+    def _read_batch(self) -> None:
         try:
             some = list(islice(self._observations, READ_AT_ONCE))
         except RecordingError as error:
@@ -64,23 +64,23 @@ class Replay(Travel):
     def _read_up_to(self, text: str) -> None:
         with contextlib.suppress(ValueError):  # `go_to` reports the invalid time later
             looked = start = self.hold().moment
-            seconds = seconds_to(text, start, utc=self._utc)
+            seconds = parse_time_offset(text, start, utc=self._utc)
             while not self.is_read:
                 if self.timeline.next_event(looked, 1, text) if seconds is None else self.ends > start + seconds:
                     return
                 looked = self.ends
-                self._read()
+                self._read_batch()
                 self.timeline.forget()
 
-    def read_on(self, seconds: float) -> None:
+    def continue_reading(self, seconds: float) -> None:
         """Continue reading the file for at most `seconds`."""
         until = time.monotonic() + seconds
         self.timeline.forget(keep_from=self.hold().moment)
         while not self.is_read and not self.timeline.is_full and time.monotonic() < until:
-            self._read()
+            self._read_batch()
 
     def tick(self) -> None:
-        self.read_on(READ_S)
+        self.continue_reading(READ_S)
         if self._played_at is not None:
             now = self._now()
             moment = min(self.ends, self.hold().moment + max(0.0, now - self._played_at) * self.speed)

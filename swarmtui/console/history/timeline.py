@@ -1,6 +1,6 @@
 """Stores observations and rebuilds the state at any time from the nearest earlier checkpoint.
 
-A *moment* is a time in seconds since the epoch that never decreases, even if the clock is set back. `Timeline.clock`
+A *moment* is a time in seconds since the epoch that never decreases, even if the clock is set back. `Timeline.wall_time`
 converts it to wall-clock time.
 """
 
@@ -157,7 +157,7 @@ class Timeline:
         """Convert the current wall-clock time to a moment."""
         return now + self._shift
 
-    def clock(self, moment: float) -> float:
+    def wall_time(self, moment: float) -> float:
         """Convert a moment to the wall-clock time that was shown then."""
         return moment - self._chunks[self._chunk_index(moment)].shift
 
@@ -183,15 +183,15 @@ class Timeline:
         markers = (mark for mark in self.landmarks if mark.event.kind == MARKER)
         found = [mark.moment for mark in row_filter(words).select(markers, lambda mark: (MARKER, mark.event.text))]
         for chunk in self._chunks[self._chunk_index(moment) :: direction]:
-            if (nearest := self._nearest(chunk.event_moments(words), moment, direction)) is not None:
+            if (nearest := self._nearest_moment(chunk.event_moments(words), moment, direction)) is not None:
                 found.append(nearest)
                 break
-        return self._nearest(found, moment, direction)
+        return self._nearest_moment(found, moment, direction)
 
     def next_landmark(self, moment: float, direction: int) -> float | None:
-        return self._nearest([mark.moment for mark in self.landmarks], moment, direction)
+        return self._nearest_moment([mark.moment for mark in self.landmarks], moment, direction)
 
-    def _nearest(self, moments: list[float], moment: float, direction: int) -> float | None:
+    def _nearest_moment(self, moments: list[float], moment: float, direction: int) -> float | None:
         beyond = (other for other in moments if (other - moment) * direction > 0 and other >= self.begins)
         return min(beyond, default=None) if direction > 0 else max(beyond, default=None)
 

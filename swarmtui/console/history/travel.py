@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from swarmtui.console.history.packed import gc_suspended
 from swarmtui.console.history.timeline import MARKER, Timeline
-from swarmtui.console.history.typed_time import seconds_to
+from swarmtui.console.history.typed_time import parse_time_offset
 from swarmtui.console.model.fold import Model
 from swarmtui.console.view import HeldView, TimeView
 from swarmtui.objects.events import Event
@@ -64,7 +64,7 @@ class Travel:
             model, event = self.timeline.at(moment)
             model.reuse_rows_of(self.held.model if self.held else self._live)
             self.held = HeldView(
-                model, moment, self.timeline.clock(moment), event if is_past else None, is_past=is_past
+                model, moment, self.timeline.wall_time(moment), event if is_past else None, is_past=is_past
             )
         return self.held
 
@@ -73,7 +73,7 @@ class Travel:
         found = self.timeline.next_event(self.hold().moment, direction, words)
         self._show_found(found, direction, f"event matching {words!r}" if words else "event")
 
-    def leap(self, direction: int) -> None:
+    def jump_to_landmark(self, direction: int) -> None:
         found = self.timeline.next_landmark(self.hold().moment, direction)
         self._show_found(found, direction, "election, fault or marker")
 
@@ -86,7 +86,7 @@ class Travel:
         """Move to a typed time, or else to the nearest event that matches the text."""
         held = self.hold()
         try:
-            seconds = seconds_to(text, held.picture.now, utc=self._utc)
+            seconds = parse_time_offset(text, held.picture.now, utc=self._utc)
         except ValueError as error:
             raise NoSuchMoment(str(error)) from error
         if seconds is None:
@@ -111,7 +111,7 @@ class Travel:
 
     def mark(self, title: str, moment: float) -> Event:
         """Set a marker and return its event."""
-        event = Event(self.timeline.clock(moment), "you", 0, MARKER, title[:MARKER_LETTERS_MAX] or "here")
+        event = Event(self.timeline.wall_time(moment), "you", 0, MARKER, title[:MARKER_LETTERS_MAX] or "here")
         self.timeline.add_landmark(moment, event)
         return event
 
@@ -121,8 +121,8 @@ class Travel:
         length = max(ends - begins, 0.001)
         marks = (mark for mark in timeline.landmarks if mark.moment >= begins)
         return TimeView(
-            begins=timeline.clock(begins),
-            ends=timeline.clock(ends),
+            begins=timeline.wall_time(begins),
+            ends=timeline.wall_time(ends),
             place=(held.moment - begins) / length,
             landmarks=tuple(((mark.moment - begins) / length, mark.event.kind) for mark in marks),
             is_past=held.is_past,

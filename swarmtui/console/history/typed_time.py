@@ -10,7 +10,7 @@ from swarmtui.objects.quantities import parse_duration_s
 _TIME_OF_DAY = re.compile(r"(\d\d?):(\d\d)(?::(\d\d)(?:\.(\d{1,6}))?)?")
 
 
-def seconds_to(text: str, shown: float, *, utc: bool = False) -> float | None:
+def parse_time_offset(text: str, shown: float, *, utc: bool = False) -> float | None:
     """Return the seconds from `shown` to the typed time, or None if the text does not look like a time.
 
     A time of day means its nearest occurrence. Raises ValueError for an invalid time.

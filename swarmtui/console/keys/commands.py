@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import attrs
 
-from swarmtui.console.model.faults import sides_of
+from swarmtui.console.model.faults import complete_sides
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceState, TaskRow
@@ -184,7 +184,7 @@ def question_for(
     elif effect.loses_quorum:
         lines.append(effect.text)
     if verb == "partition" and any(map(picture.node, invocation.words[1:])):
-        sides = sides_of(parse_sides(invocation.words[1:]), [node.name for node in picture.nodes])
+        sides = complete_sides(parse_sides(invocation.words[1:]), [node.name for node in picture.nodes])
         lines.extend(side_sentence(side, picture) for side in sides)
     lines.extend(_ending_lines(effect))
     way_back = UNDO.get(invocation.words[0], undo) or "not possible"

@@ -33,11 +33,11 @@ class Dialog(SteadyModalScreen[T]):
 
 @lru_cache(maxsize=128)  # a dialog is painted several times as it opens
 def _shaded_line(line: tuple[Segment, ...], shade: Color, filters: tuple[LineFilter, ...]) -> Strip:
-    return Strip([Segment(text, _shaded(style, shade, filters)) for text, style, _ in line])
+    return Strip([Segment(text, _shaded_style(style, shade, filters)) for text, style, _ in line])
 
 
 @lru_cache(maxsize=1024)
-def _shaded(style: Style | None, shade: Color, filters: tuple[LineFilter, ...]) -> Style | None:
+def _shaded_style(style: Style | None, shade: Color, filters: tuple[LineFilter, ...]) -> Style | None:
     segments = list(BackgroundScreen.process_segments([Segment("", style)], shade))
     for one in filters:  # for example the NO_COLOR filter
         segments = one.apply(segments, shade)

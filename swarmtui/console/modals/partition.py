@@ -66,13 +66,13 @@ class Partition(Dialog[Invocation | None]):
         return Invocation(("partition", *(argument_for(self.ends[name]) for name in one)))
 
     def _update_labels(self) -> None:
-        def part(names: list[str]) -> str:
+        def side_markup(names: list[str]) -> str:
             labels = (f"[reverse] {name} [/]" if name == self.names[self.at] else f" {name} " for name in names)
             return "  ".join(labels) or f" no {self.kind} "
 
         one = [name for name in self.names if name in self.left]
         two = [name for name in self.names if name not in self.left]
-        self.query_one("#sides", Label).update(f"{part(one)}  [b]╳[/b]  {part(two)}")
+        self.query_one("#sides", Label).update(f"{side_markup(one)}  [b]╳[/b]  {side_markup(two)}")
         sentences = (
             [side_sentence(side, self.picture) if side else "" for side in (one, two)]
             if self.kind == "node"

@@ -19,7 +19,7 @@ def fault_rows(faults: Iterable[FaultReport]) -> tuple[FaultRow, ...]:
             fault.id,
             fault.kind,
             _GLYPHS.get(fault.kind, "!"),
-            _text(fault),
+            _describe_fault(fault),
             fault.since,
             fault.until,
             fault.nodes,
@@ -31,7 +31,7 @@ def fault_rows(faults: Iterable[FaultReport]) -> tuple[FaultRow, ...]:
     )
 
 
-def _text(fault: FaultReport) -> str:
+def _describe_fault(fault: FaultReport) -> str:
     """Describe a fault by its effect (`n1 killed`) instead of its command (`kill n1`)."""
     if fault.kind in _DONE:
         return f"{' '.join(fault.nodes)} {_DONE[fault.kind]}"
@@ -52,7 +52,7 @@ def cut_pairs(links: Mapping[str, tuple[LinkFault, ...]], now: float) -> set[fro
     return {frozenset((node, fault.peer_id)) for node, fault in cuts if fault.until is None or fault.until > now}
 
 
-def sides_of(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tuple[tuple[str, ...], ...]:
+def complete_sides(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tuple[tuple[str, ...], ...]:
     """Complete the groups of a partition as the `partition` command does.
 
     Nodes that are not named join the last group, or form the second group if only one is given.

@@ -119,12 +119,12 @@ class Model:
                         )
                     if before is None or quiet_for > QUIET_S or _condition_may_differ(before, mark):
                         self._record_lane(known, now)
-                    self._after_mark(known, mark.time)
+                    self._on_mark(known, mark.time)
                     if before is not None and before.heard != mark.heard:
                         self._record_state(now)
             case observations.EventSeen(event):
                 self.events.add(event)
-                self._after_event(event)
+                self._on_event(event)
             case observations.RecordsSeen(_, change):
                 self._apply_records(change, now)
             case observations.NodeLinked(node, report):
@@ -137,7 +137,7 @@ class Model:
                     self._record_lane(known, now)
                     if not known.is_manager:  # a manager's history is rebuilt from its election events instead
                         known.lane.backfill(report.started_at, NodeCondition.WORKER, 0)
-                    self._after_mark(known, now)
+                    self._on_mark(known, now)
             case observations.NodeLost(node, reason, refused):
                 if (known := self._node(node)) is not None:
                     was_known_dead = known.condition(now).is_dead
@@ -182,7 +182,7 @@ class Model:
     def _node(self, name: str) -> NodeKnowledge | None:
         return self.nodes.get(name) or self.nodes.get(self.names.get(name, ""))
 
-    def _after_mark(self, node: NodeKnowledge, moment: float) -> None:
+    def _on_mark(self, node: NodeKnowledge, moment: float) -> None:
         mark = node.mark
         assert mark is not None
         if mark.raft_role == "leader":
@@ -194,7 +194,7 @@ class Model:
     def _record_lane(self, node: NodeKnowledge, now: float) -> None:
         node.lane.record(now, self.situation(now).conditions[node.name], node.term)
 
-    def _after_event(self, event: Event) -> None:
+    def _on_event(self, event: Event) -> None:
         self.reasons.add_event(event)
         if is_truncation(event):
             self.log.record_truncation(event.node, event.data.get("entries", ()))
@@ -221,7 +221,7 @@ class Model:
             )
         for record in change.records:
             if isinstance(record, Task):
-                self._extend_path(record)
+                self._record_task_state(record)
         for node in self.records.stored(Node):
             if (known := self.nodes.get(self.names.get(node.id, ""))) is not None:
                 known.availability, known.stored = node.spec.availability, node.status.state
@@ -243,7 +243,7 @@ class Model:
                 if known is not None and known.availability is not Availability.DRAIN:
                     self.incidents.open_drain(known.name, node.updated_at or now, self.state(now))
 
-    def _extend_path(self, task: Task) -> None:
+    def _record_task_state(self, task: Task) -> None:
         letter = services.path_letter(task.status.state)
         path = self._paths.get(task.id, "")
         if not path.endswith(letter):
@@ -309,7 +309,7 @@ class Model:
         situation = self.situation(now)
         table = self._service_table(situation)
         connection, connection_since, connection_reason = situation.connection
-        facts = facts_of(situation, self.records.everything(), faults.pace_of(self.host))
+        facts = facts_of(situation, self.records.all_records(), faults.pace_of(self.host))
         if isinstance(situation, SwarmSituation):
             banner = situation.banner
         else:

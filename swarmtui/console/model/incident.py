@@ -49,11 +49,11 @@ class Incident:
     moved: dict[str, float] = attrs.field(factory=dict)
     closed: bool = False  # whether measuring has ended
 
-    def is_one_step_with(self, later: Incident) -> bool:
+    def should_merge_with(self, later: Incident) -> bool:
         is_one_command = bool(self.command_id) and self.command_id == later.command_id
         return self.verb == later.verb and (is_one_command or abs(later.began - self.last_fault_at) < SAME_STEP_S)
 
-    def followed_by(self, later: Incident) -> Incident:
+    def merge_later(self, later: Incident) -> Incident:
         """Merge a later incident into this one. Durations are still measured from the start of this one."""
         is_alike = later.verb == self.verb
         return attrs.evolve(

@@ -148,10 +148,10 @@ class Incidents:
             subject=subject,
             command_id=command_id,
         )
-        if isinstance(current, Incident) and current.is_one_step_with(opened):
-            opened = current.followed_by(opened)
+        if isinstance(current, Incident) and current.should_merge_with(opened):
+            opened = current.merge_later(opened)
         elif (outage := self._outage_at(began)) is not None:
-            opened = outage.followed_by(opened)
+            opened = outage.merge_later(opened)
         self.current = opened
         self._outage = None if situation.quorum.held else opened
 
@@ -181,7 +181,7 @@ class Incidents:
                 del kept[min(kept)]
         if current is None or current.closed:
             return
-        banner = self._measure(current, situation)
+        banner = self._update_and_build_banner(current, situation)
         self._record_banner(current, banner)
         if isinstance(current, Drain):  # a replacement task may take long to become healthy
             current.closed = banner.settled or now - current.began > incident.SHOWN_FOR_S
@@ -212,9 +212,9 @@ class Incidents:
         """Return the current banner, or None if nothing happened recently. This does not change any state."""
         if self.current is None:
             return None
-        banner = self._measure(copy.copy(self.current), state.situation)
+        banner = self._update_and_build_banner(copy.copy(self.current), state.situation)
         return banner if state.now - banner.since <= incident.SHOWN_FOR_S else None
 
-    def _measure(self, current: Incident | Recovery | Drain, situation: Situation) -> Banner:
+    def _update_and_build_banner(self, current: Incident | Recovery | Drain, situation: Situation) -> Banner:
         current.record_leaders(self._leaderships.since(current.began))
         return current.banner(situation)

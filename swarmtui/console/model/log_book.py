@@ -239,13 +239,13 @@ class LogBook:
 
     def rows(self, nodes: Sequence[str], voters: Sequence[str], leader: str, top: int, count: int) -> list[LogRow]:
         """Return up to `count` rows from index `top` downwards, each with one cell for each of `nodes`."""
-        order, commit = _leader_first(nodes, leader), self._commit
+        order, commit = _leader_first(nodes, leader), self._highest_commit
         bottom = max(self.first, top - count + 1, 1)
         return [self._row(index, nodes, voters, order, commit) for index in range(top, bottom - 1, -1)]
 
     def texts(self, nodes: Sequence[str], leader: str, top: int, count: int) -> Iterator[tuple[int, int, str]]:
         """Yield the index, term and text of the known entries that `rows` would show."""
-        order, commit = _leader_first(nodes, leader), self._commit
+        order, commit = _leader_first(nodes, leader), self._highest_commit
         logs = [self.nodes[name] for name in order if name in self.nodes]
         for index in range(top, max(0, top - count), -1):
             for log in logs:
@@ -254,7 +254,7 @@ class LogBook:
                     break
 
     @property
-    def _commit(self) -> int:
+    def _highest_commit(self) -> int:
         return max((log.commit for log in self.nodes.values()), default=0)
 
     def conflicts(self, nodes: Sequence[str], leader: str) -> list[LogRow]:
@@ -264,16 +264,16 @@ class LogBook:
             texts |= {
                 (index, log.lines[index][0]): log.lines[index][2] for index in log.uncommitted if index > log.commit
             }
-        order, first, commit = _leader_first(nodes, leader), self.first, self._commit
+        order, first, commit = _leader_first(nodes, leader), self.first, self._highest_commit
         rows = []
         for (index, term), text in sorted(texts.items()):
-            shown = self._entry(index, order, committed=index <= commit)
+            shown = self._entry_to_show(index, order, committed=index <= commit)
             differs = shown[0] != term if shown else (index, term) in self._deleted
             if differs and index >= first:
-                rows.append(self._conflict(index, term, text, nodes))
+                rows.append(self._conflict_row(index, term, text, nodes))
         return rows
 
-    def _conflict(self, index: int, term: int, text: str, nodes: Sequence[str]) -> LogRow:
+    def _conflict_row(self, index: int, term: int, text: str, nodes: Sequence[str]) -> LogRow:
         _, deleted_by = self._deleted.get((index, term), ("", ()))
         holders = [name for name in nodes if self._cell(name, index, None).term == term]
         cells = dict.fromkeys(deleted_by, Cell("deleted", term)) | dict.fromkeys(holders, Cell("held", term))
@@ -294,7 +294,7 @@ class LogBook:
     def _row(
         self, index: int, nodes: Sequence[str], voters: Sequence[str], order: Sequence[str], commit: int
     ) -> LogRow:
-        shown = self._entry(index, order, committed=index <= commit)
+        shown = self._entry_to_show(index, order, committed=index <= commit)
         cells, holders = [], 0
         for name in nodes:
             cell = self._cell(name, index, shown[0] if shown else None)
@@ -314,7 +314,7 @@ class LogBook:
             voters=len(voters),
         )
 
-    def _entry(self, index: int, order: Sequence[str], *, committed: bool) -> tuple[int, str, str] | None:
+    def _entry_to_show(self, index: int, order: Sequence[str], *, committed: bool) -> tuple[int, str, str] | None:
         """Return the entry to show: the committed one if there is one, else the first found on the nodes in `order`."""
         logs = [self.nodes[name] for name in order if name in self.nodes]
         if committed:

@@ -46,7 +46,7 @@ def _node_row(
         availability=node.availability,
         cut_off=node.name in situation.cut_off_nodes,
         since=node.condition_since(condition),
-        reason=_why(node, condition),
+        reason=_condition_reason(node, condition),
         address=node.address,
         pid=node.pid,
         tasks=tasks,
@@ -64,7 +64,7 @@ def _votes(node: NodeKnowledge, situation: Situation, leaderships: Leaderships) 
     return frozenset((*voters, *leaderships.votes(node.name, node.term)))
 
 
-def _why(node: NodeKnowledge, condition: NodeCondition) -> str:
+def _condition_reason(node: NodeKnowledge, condition: NodeCondition) -> str:
     if node.disk:
         return node.disk
     if condition.is_dead and node.power is not None and node.power.text:

@@ -38,7 +38,7 @@ class OutputBook:
         self._labels: dict[str, tuple[str, int]] = {}
         self._unfinished: dict[tuple[str, str], tuple[OutputRow, str]] = {}  # partial lines, by (task ID, stream)
 
-    def begin(self, target: str) -> None:
+    def reset(self, target: str) -> None:
         """Clear the output for a new `target`, which is the name of a node, task or service."""
         self.rows.clear()
         self.missing.clear()

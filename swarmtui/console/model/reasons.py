@@ -60,7 +60,7 @@ class Reasons:
             recent = (event for event in self._events if event.time > of.began - HEARD_LATE_S)
             reasons.insert(0, describe_truncations(recent))
         elif facts.leader and (isinstance(of, Incident) or not banner.settled):
-            reasons.append(_why_waiting(of, facts))
+            reasons.append(_why_not_replaced(of, facts))
         return attrs.evolve(banner, why=tuple(filter(None, reasons)))
 
     def _election_banner(self, win: Event | None, facts: Facts) -> Banner | None:
@@ -77,7 +77,7 @@ def _election_reasons(win: Event, facts: Facts) -> list[str]:
     return list(filter(None, (describe_lost_terms(win.term, facts), describe_win(facts.events, win.term))))
 
 
-def _why_waiting(of: Incident | Drain, facts: Facts) -> str:
+def _why_not_replaced(of: Incident | Drain, facts: Facts) -> str:
     """Explain why the first task that has not been replaced is still waiting."""
     name = next((name for name in of.slots if name not in of.moved), "")
     old = facts.tasks.get(of.slots[name]) if name else None

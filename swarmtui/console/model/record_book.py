@@ -35,7 +35,7 @@ class RecordBook:
             self._sorted[cls.TABLE] = tuple(table[id] for id in sorted(table))
         return self._sorted[cls.TABLE]
 
-    def everything(self) -> tuple[Record, ...]:
+    def all_records(self) -> tuple[Record, ...]:
         if EVERYTHING not in self._sorted:
             self._sorted[EVERYTHING] = tuple(chain.from_iterable(table.values() for table in self._tables.values()))
         return self._sorted[EVERYTHING]

@@ -62,7 +62,7 @@ class Recovery:
         if whole and self.whole_after_s is None and not self.closed:
             self.whole_after_s = max(0.001, now - self.began)
         cut_off = self._cut_off_text(situation)
-        parts = [f"{self.subject} → {cut_off or self._return_text()}"]
+        parts = [f"{self.subject} → {cut_off or self._describe_returned_nodes()}"]
         if self.leader_after:
             parts.append(
                 f"{self.leader_after} leads term {self.term_after} after {format_duration(self.leader_after_s or 0.0)}"
@@ -84,7 +84,7 @@ class Recovery:
         term = dict(situation.leadership.claims).get(names[0])
         return f"{names[0]} is still cut off" + (f" and believes it leads term {term}" if term else "")
 
-    def _return_text(self) -> str:
+    def _describe_returned_nodes(self) -> str:
         if not self.nodes:
             after_s = self.whole_after_s
             return "reconnecting" if after_s is None else f"reconnected after {format_duration(after_s)}"

@@ -42,7 +42,7 @@ class RowFilter:
             return list(rows)
         found = [(row, "\n".join(columns_of(row)).lower()) for row in rows]
         for word, is_wanted in self._words:
-            hits = self._hits(word, [text for _, text in found])
+            hits = self._match_word(word, [text for _, text in found])
             found = [pair for pair, is_hit in zip(found, hits, strict=True) if is_hit == is_wanted]
         return [row for row, _ in found]
 
@@ -57,7 +57,7 @@ class RowFilter:
                         return found.start()
         return 0
 
-    def _hits(self, word: str, texts: list[str]) -> list[bool]:
+    def _match_word(self, word: str, texts: list[str]) -> list[bool]:
         plain = word.lower()
         if pattern := self._patterns.get(word):
             with self._time_limited(word):

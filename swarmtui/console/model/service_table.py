@@ -69,7 +69,7 @@ class _Entry:
         return compute_standings([self.service], self.tasks, self.context.nodes)[0]
 
     @cached_property
-    def _ends(self) -> list[TaskExit]:
+    def _task_exits(self) -> list[TaskExit]:
         return list_exits(*self._standing[:2])
 
     @cached_property
@@ -93,17 +93,17 @@ class _Entry:
     @cached_property
     def _steady_row(self) -> ServiceRow:
         """The row to show while there is no crash loop."""
-        return self._checked_row(None, math.inf)
+        return self._diagnosed_row(None, math.inf)
 
-    def _checked_row(self, host: HostReport | None, now: float) -> ServiceRow:
+    def _diagnosed_row(self, host: HostReport | None, now: float) -> ServiceRow:
         worst = next(iter(diagnose_services([self._standing], host, now)), None)
-        return _with_trouble(self._base_row, *self._standing[:2], worst, now)
+        return _row_with_trouble(self._base_row, *self._standing[:2], worst, now)
 
     def row(self, host: HostReport | None, now: float) -> ServiceRow:
         if self.context.outages.is_down:
             return attrs.evolve(self._base_row, state=ServiceState.STOPPED, text="stopped with swarmtui down")
-        if (host is not None and self._base_row.ports) or (self._ends and crash_loop(self._ends, now)):
-            return self._checked_row(host, now)
+        if (host is not None and self._base_row.ports) or (self._task_exits and crash_loop(self._task_exits, now)):
+            return self._diagnosed_row(host, now)
         return self._steady_row
 
 
@@ -150,7 +150,7 @@ class ServiceTable:
         return tuple(entry.row(host, now) for entry in self._entries.values() if entry.service is not None)
 
 
-def _with_trouble(
+def _row_with_trouble(
     row: ServiceRow, service: Service, own: Sequence[Task], trouble: Trouble | None, now: float
 ) -> ServiceRow:
     if trouble is not None:

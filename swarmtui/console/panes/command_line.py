@@ -116,12 +116,12 @@ class CommandLine(Horizontal):
         line.action_cursor_right()
 
     def action_older(self) -> None:
-        self._recall(-1)
+        self._step_through_history(-1)
 
     def action_newer(self) -> None:
-        self._recall(1)
+        self._step_through_history(1)
 
-    def _recall(self, step: int) -> None:
+    def _step_through_history(self, step: int) -> None:
         if self.sign != ":" or not self.history:
             return
         self._at = min(len(self.history), max(0, self._at + step))

@@ -60,7 +60,7 @@ class EventStream(StreamPane):
     def chosen(self) -> Event | None:
         return None if self.chosen_row is None else self.events[self.chosen_row]
 
-    def empty(self) -> str:
+    def empty_text(self) -> str:
         return "no events since the console opened"
 
     def row(self, position: int, width: int) -> Line:
@@ -72,4 +72,4 @@ class EventStream(StreamPane):
         pen.field(event.kind, 8, KIND_INKS.get(event.kind, "")).skip()
         if (repeats := self._repeats.get(id(event), 1)) > 1:
             pen.write(f"×{repeats} ", "strong")
-        return pen.field(self.shifted(event_text(event)), pen.room).line()
+        return pen.field(self.apply_scroll(event_text(event)), pen.room).line()

@@ -50,7 +50,7 @@ class FramedPane(LineWidget):
 
     @on(events.Click)
     def _pick_clicked_pane(self, event: events.Click) -> None:
-        if event.y == self.size.height - 1 and (hit := self.drawn_up_to(event.x, event.y)):
+        if event.y == self.size.height - 1 and (hit := self.spans_before_click(event.x, event.y)):
             for number, name in self.hidden_tabs:
                 if hit[-1][0].strip() in (name, f"<{number}>"):
                     self.post_message(self.Picked(number))

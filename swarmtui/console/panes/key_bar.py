@@ -67,8 +67,8 @@ class KeyBar(LineWidget):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         always = (EXPLAIN, *ALWAYS) if self.shows_raft else ALWAYS
-        last = [entry for key in always if all(entry := self._entry(key, key.bar, view))]
-        entries = [entry for entry in dict.fromkeys(self._entries(view)) if all(entry) and entry not in last]
+        last = [entry for key in always if all(entry := self._key_hint(key, key.bar, view))]
+        entries = [entry for entry in dict.fromkeys(self._key_hints(view)) if all(entry) and entry not in last]
         return [key_row(entries, last, width, self._suggested_key(entries, view))]
 
     def _suggested_key(self, entries: Sequence[KeyHint], view: View) -> KeyHint | None:
@@ -80,19 +80,19 @@ class KeyBar(LineWidget):
 
     def on_click(self, event: events.Click) -> None:
         """Simulate the key whose name or label was clicked."""
-        shown = clicked_key(self.drawn_up_to(event.x, event.y))
+        shown = clicked_key(self.spans_before_click(event.x, event.y))
         if shown and event.button == LEFT_BUTTON and event.chain == 1:  # a double click would pause and resume
             names = {key.shown: key.key for key in KEYS if key.bar}
             names |= {custom.shown: custom.key for custom in self.custom_keys}
             self.app.simulate_key("down" if shown == ARROWS else names.get(shown, shown))
 
-    def _entries(self, view: View) -> Iterator[KeyHint]:
+    def _key_hints(self, view: View) -> Iterator[KeyHint]:
         """Yield the keys to offer, the most useful first."""
         target = self.target
         if self.is_searching:
-            yield from (self._entry(key, key.bar, view) for key in SEARCH_KEYS)
+            yield from (self._key_hint(key, key.bar, view) for key in SEARCH_KEYS)
         if view.picture.faults:
-            yield self._entry(HEAL, HEAL.bar, view)
+            yield self._key_hint(HEAL, HEAL.bar, view)
         yield from ((custom.shown, custom.label) for custom in self.custom_keys if custom.built_in is None)
         if self.is_output or target is None:
             if self.has_rows:
@@ -100,19 +100,21 @@ class KeyBar(LineWidget):
             elif not self.is_output:
                 yield "0", "nodes"
             pane_keys = OUTPUT_PANE_KEYS if self.is_output else LIST_PANE_KEYS
-            yield from (self._entry(key, key.bar, view) for key in (pane_keys))
+            yield from (self._key_hint(key, key.bar, view) for key in (pane_keys))
             return
         is_named = False
         keys_by_kind = TARGET_KEYS if view.picture.can.injects_faults else SWARM_TARGET_KEYS
         for key in (*(keys_by_kind)[target.kind], *ANY_TARGET_KEYS):
-            shown, word = self._entry(key, key_label(key.id, key.bar, target, view) if key.changes else key.bar, view)
+            shown, word = self._key_hint(
+                key, key_label(key.id, key.bar, target, view) if key.changes else key.bar, view
+            )
             if key.id == "service.browse":
                 word = key_label(key.id, word, target, view)
             if shown and word and not is_named:
                 word, is_named = f"{word} {shorten(one_line(target.name), 14)}", True
             yield shown, word
 
-    def _entry(self, key: Key, word: str, view: View) -> KeyHint:
+    def _key_hint(self, key: Key, word: str, view: View) -> KeyHint:
         return shown_key(key, self.custom_keys), word if key.is_offered(watch=view.watch, can=view.picture.can) else ""
 
 

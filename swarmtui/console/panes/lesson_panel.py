@@ -36,7 +36,7 @@ class _Lines(LineWidget):
 
 class _Keys(_Lines):
     def on_click(self, event: events.Click) -> None:
-        shown = clicked_key(self.drawn_up_to(event.x, event.y))
+        shown = clicked_key(self.spans_before_click(event.x, event.y))
         if key := KEY_OF_SHOWN.get(shown, shown):
             self.app.simulate_key(key)
 
@@ -69,7 +69,7 @@ class LessonPanel(Vertical):
             self.answer.styles.offset = (2, len(caption) - 2)
             self.text.put(caption, view)
             self.client.put(client, view)
-            self.keys.put([key_row(self._key_hints(), self._last_hints(), width)], view)
+            self.keys.put([key_row(self._key_hints(), self._right_edge_hints(), width)], view)
 
     def _caption(self, width: int) -> list[Line]:
         lesson, page = self._course.lesson, self._course.page
@@ -112,7 +112,7 @@ class LessonPanel(Vertical):
             onward = "reset" if page.plays is course.lesson.reset else "run it"
         return [("PgDn", onward), ("PgUp", "back")]
 
-    def _last_hints(self) -> list[KeyHint]:
+    def _right_edge_hints(self) -> list[KeyHint]:
         if self.answer.has_focus:
             return []
         return [("q", "quit")] if self.is_automatic else [("?", "help"), ("q", "quit")]

@@ -77,7 +77,7 @@ class LineWidget(Widget):
         if self.view is not None:
             self.show(self.view)
 
-    def drawn_up_to(self, x: int, y: int) -> Line:
+    def spans_before_click(self, x: int, y: int) -> Line:
         """Return the spans of line `y` up to and including the one at `x`, to find what a click hit."""
         return spans_up_to(self._lines[y], x) if 0 <= y < len(self._lines) else ()
 
@@ -113,13 +113,15 @@ class LineWidget(Widget):
         segments = []
         for text, ink in line:
             base = style if ink.startswith("frame") else ground  # the cursor's highlight excludes the frame
-            segments.append(Segment(to_ascii(text) if self.ascii else text, base + self._ink(ink) if ink else base))
+            segments.append(
+                Segment(to_ascii(text) if self.ascii else text, base + self._style_for(ink) if ink else base)
+            )
         return Strip(segments)
 
     def _line_style(self, cursor: bool, style: Style) -> Style:
-        return style + self._ink("cursor") if cursor and self.is_current_pane else style
+        return style + self._style_for("cursor") if cursor and self.is_current_pane else style
 
-    def _ink(self, name: str) -> Style:
+    def _style_for(self, name: str) -> Style:
         style = self._inks.get(name)
         if style is None:
             style = style_of(name, self.app.theme_variables, has_256_colours=has_256_colours(self.app))

@@ -105,7 +105,7 @@ class ListPane(FramedPane, can_focus=True):
     def row(self, position: int, width: int) -> Line:
         raise NotImplementedError
 
-    def empty(self) -> str:
+    def empty_text(self) -> str:
         """Return the text to show when there are no rows."""
         return "nothing here yet"
 
@@ -146,7 +146,7 @@ class ListPane(FramedPane, can_focus=True):
         inner = width - FRAME_CELLS - MARGIN
         lines = [self.header(inner)] if self.has_header else []
         if not self.count:
-            empty_rows = textwrap.wrap(self._empty_text(view), inner - 1)
+            empty_rows = textwrap.wrap(self._placeholder_text(view), inner - 1)
             lines += [Pen(inner).skip().write(row, "quiet").line() for row in empty_rows]
         selected = self.selection()
         for position in range(self.top, min(self.count, self.top + self.window)):
@@ -167,10 +167,10 @@ class ListPane(FramedPane, can_focus=True):
         picture = view.picture
         return self.NEEDS_RECORDS and (picture.connection is Connection.CONNECTING or not picture.has_records)
 
-    def _empty_text(self, view: View) -> str:
+    def _placeholder_text(self, view: View) -> str:
         if self.is_unknown(view):
             return "not known yet"
-        return f"nothing matches /{self.filter}   esc shows all" if self.filter else self.empty()
+        return f"nothing matches /{self.filter}   esc shows all" if self.filter else self.empty_text()
 
     def _clamp_position(self) -> None:
         """Clamp the cursor and the scroll position to the current rows."""
@@ -228,7 +228,7 @@ class ListPane(FramedPane, can_focus=True):
         self.shift = max(0, self.shift + steps * SHIFT_LETTERS)
         self.redraw()
 
-    def shifted(self, text: str) -> str:
+    def apply_scroll(self, text: str) -> str:
         """Apply the horizontal scroll offset to a row's last field."""
         return text[self.shift :]
 
@@ -253,7 +253,7 @@ class ListPane(FramedPane, can_focus=True):
         if self.top <= position < min(self.count, self.top + self.window):
             self.select_row(position)
         elif self.SORTS and self.has_header and event.y == self._head - 1:
-            spans = self.drawn_up_to(event.x, event.y)
+            spans = self.spans_before_click(event.x, event.y)
             if spans and (title := spans[-1][0].strip()).isalpha():  # ignore gaps and truncated titles
                 self.sorting.choose(title)
                 self._after_sort()

@@ -56,7 +56,7 @@ def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> Lo
     cell = box_width(max((node.term for node in managers), default=0))
     room = boxes_width - labels - NOTE_WIDTH - WORDS_GAP * bool(words_width)
     indexes = shown_indexes(book, managers, end, room, cell)
-    columns = [_column(book, picture, index) for index in indexes]
+    columns = [_boxes_at_index(book, picture, index) for index in indexes]
     rows: list[BoxRow] = []
     for side in picture.sides:  # in the same order as the cards
         on_side = ((at, node) for at, node in enumerate(managers) if node.name in side)
@@ -101,7 +101,7 @@ def _log_rows(book: LogBook, picture: Picture, top: int, count: int) -> list[Log
     return book.rows([node.name for node in picture.managers], picture.voters, picture.leadership.name, top, count)
 
 
-def _column(book: LogBook, picture: Picture, index: int) -> list[Box]:
+def _boxes_at_index(book: LogBook, picture: Picture, index: int) -> list[Box]:
     (row,) = _log_rows(book, picture, index, 1)
     managers = picture.managers
     boxes = [_box(cell, row, node) for cell, node in zip(row.cells, managers, strict=True)]

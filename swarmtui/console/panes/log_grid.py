@@ -167,7 +167,7 @@ class LogGrid(StreamPane):
             return self._book.tail_ranges(self._answering, self.window + FOLLOWED_MARGIN)
         return self._book.missing_ranges(self._answering, self._bottom_index, self.window)
 
-    def empty(self) -> str:
+    def empty_text(self) -> str:
         return "no entries yet"
 
     # ------------------------------------------------------------------------------------------------------- draw

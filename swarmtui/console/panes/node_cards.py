@@ -35,7 +35,7 @@ def card_of(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_select
         standing = STANDINGS.get(condition, Standing.FOLLOWER)
     else:
         standing = Standing.DEAD if condition.is_dead else Standing.UNKNOWN
-    source = _linked_to(node, picture)
+    source = _followed_node(node, picture)
     since = picture.leadership.since or 0.0
     is_recent = source is not None and (
         source.condition is NodeCondition.CANDIDATE or picture.now - since < VOTES_SHOWN_S
@@ -43,11 +43,11 @@ def card_of(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_select
     return Card(
         name=one_line(node.name),
         standing=standing,
-        role=_role(node, standing, picture, room[0]),
+        role=_role_text(node, standing, picture, room[0]),
         term=node.term if node.is_manager else 0,
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
         votes=tuple(name in node.votes for name in picture.voters) if node.votes else (),
-        note=_note(node, picture),
+        note=_status_note(node, picture),
         tasks=_card_words(node, picture, *room),
         follows="" if source is None else one_line(source.name),
         link_label=f"voted for {one_line(source.name)}"
@@ -57,7 +57,7 @@ def card_of(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_select
     )
 
 
-def _linked_to(node: NodeRow, picture: Picture) -> NodeRow | None:
+def _followed_node(node: NodeRow, picture: Picture) -> NodeRow | None:
     """Return the leader that reaches this node, or the candidate that has its vote."""
     if not node.condition.answers:
         return None
@@ -70,7 +70,7 @@ def _linked_to(node: NodeRow, picture: Picture) -> NodeRow | None:
     return None
 
 
-def _note(node: NodeRow, picture: Picture) -> Span | None:
+def _status_note(node: NodeRow, picture: Picture) -> Span | None:
     if not node.condition.answers:
         form = "{} ago" if node.condition.is_dead else "for {}"
         return ("" if node.since is None else form.format(elapsed(picture.now - node.since))), "quiet"
@@ -84,7 +84,7 @@ def _note(node: NodeRow, picture: Picture) -> Span | None:
     return ("has no vote", "quiet") if node.condition is NodeCondition.WORKER else None
 
 
-def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
+def side_caption(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
     """Return why this side has no leader if it is too small to elect one, otherwise ""."""
     voters = sum(node.name in picture.voters and node.condition.answers for node in side)
     is_cut_off = len(picture.sides) > 1 and any(node.cut_off for node in side)
@@ -95,7 +95,7 @@ def caption_of(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
     return next((text for text in texts if len(text) <= width and voters), texts[-1])
 
 
-def _role(node: NodeRow, standing: Standing, picture: Picture, width: int) -> str:
+def _role_text(node: NodeRow, standing: Standing, picture: Picture, width: int) -> str:
     """Return the role line of a card. The term "pre-vote" is replaced with plainer words."""
     look = LOOKS[node.condition]
     word = look.word
@@ -108,15 +108,15 @@ def _role(node: NodeRow, standing: Standing, picture: Picture, width: int) -> st
 def _card_words(node: NodeRow, picture: Picture, width: int, rows: int) -> tuple[Span, ...]:
     """Lay out a card's tasks in rows with headings. If space is short, omit the heading `runs` first."""
     groups, before = _task_groups(node, picture), [[word] for word in availability_words(node)]
-    lines = before + [row for heading, names in groups for row in _headed_rows(heading, names, width)]
+    lines = before + [row for heading, names in groups for row in _rows_with_heading(heading, names, width)]
     if len(lines) > rows or any(_width(line) > width for line in lines):
         if len(before) + len(groups) != rows:
             return *availability_words(node), *task_words(node, picture)
-        lines = before + [_one_row(heading, names, width) for heading, names in groups]
+        lines = before + [_fit_on_one_row(heading, names, width) for heading, names in groups]
     return tuple(word for line in lines for word in (NEW_ROW, *line))[1:]
 
 
-def _headed_rows(heading: Span, names: Sequence[Span], width: int) -> list[list[Span]]:
+def _rows_with_heading(heading: Span, names: Sequence[Span], width: int) -> list[list[Span]]:
     rows: list[list[Span]] = [[]]
     for name in names:
         if rows[-1] and _width([heading, *_with_commas([*rows[-1], name])]) > width:
@@ -129,7 +129,7 @@ def _headed_rows(heading: Span, names: Sequence[Span], width: int) -> list[list[
     return [[heading, *_with_commas(row)] for row in rows]
 
 
-def _one_row(heading: Span, names: Sequence[Span], width: int) -> list[Span]:
+def _fit_on_one_row(heading: Span, names: Sequence[Span], width: int) -> list[Span]:
     words = [heading, *_with_commas(names)]
     if heading == RUNS and _width(words) > width:
         words = words[1:]

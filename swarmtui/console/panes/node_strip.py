@@ -15,7 +15,7 @@ from swarmtui.console.layouts import TALL
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.panes.framed_pane import FramedPane
-from swarmtui.console.panes.node_cards import availability_words, caption_of, card_of, task_words
+from swarmtui.console.panes.node_cards import availability_words, card_of, side_caption, task_words
 from swarmtui.console.panes.node_table import node_table
 from swarmtui.console.view import View
 
@@ -68,18 +68,18 @@ class NodeStrip(FramedPane, can_focus=True):
         super().show(view)
 
     @property
-    def _selected(self) -> str:
+    def _highlighted_name(self) -> str:
         return self.chosen if self.is_current_pane else ""
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         picture = view.picture
         self._places, self._cursor_line = {}, None
         if height == 1:
-            return [self._line("nodes", picture.nodes, picture, width, 0, with_tasks=False)]
+            return [self._draw_line("nodes", picture.nodes, picture, width, 0, with_tasks=False)]
         sides = _nodes_with_cards(picture, width)
-        return self._cards(sides, picture, width, height) if sides else self._table(picture, width, height)
+        return self._draw_cards(sides, picture, width, height) if sides else self._draw_table(picture, width, height)
 
-    def _cards(self, sides: Sequence[Sequence[NodeRow]], picture: Picture, width: int, height: int) -> list[Line]:
+    def _draw_cards(self, sides: Sequence[Sequence[NodeRow]], picture: Picture, width: int, height: int) -> list[Line]:
         names = [node.name for side in sides for node in side]
         workers = [node for node in picture.nodes if node.name not in names]
         self._names = (*names, *(node.name for node in workers))
@@ -87,7 +87,8 @@ class NodeStrip(FramedPane, can_focus=True):
         spare = max(0, height - CARD_ROWS - 1 - bool(workers))
         room = text_width(card_width), min(spare, TASK_ROWS)
         cards = [
-            [card_of(node, picture, room, is_selected=node.name == self._selected) for node in side] for side in sides
+            [card_of(node, picture, room, is_selected=node.name == self._highlighted_name) for node in side]
+            for side in sides
         ]
         wrapped = (word_rows(card.tasks, *room) for side in cards for card in side if card.tasks)
         task_rows = min(spare, max(map(len, wrapped), default=0))
@@ -95,13 +96,15 @@ class NodeStrip(FramedPane, can_focus=True):
         self._places = {
             name: Region(x, top, card_width, CARD_ROWS + task_rows) for name, x in zip(names, columns, strict=True)
         }
-        captions = [caption_of(side, picture, card_width * len(side)) for side in sides]
+        captions = [side_caption(side, picture, card_width * len(side)) for side in sides]
         lines = [*[()] * top, *cluster_rows(cards, width, task_rows, captions)]
         return (
-            [*lines, self._line("workers", workers, picture, width, len(lines), with_tasks=True)] if workers else lines
+            [*lines, self._draw_line("workers", workers, picture, width, len(lines), with_tasks=True)]
+            if workers
+            else lines
         )
 
-    def _table(self, picture: Picture, width: int, height: int) -> list[Line]:
+    def _draw_table(self, picture: Picture, width: int, height: int) -> list[Line]:
         rows, count = max(1, height - TABLE_EDGES), len(self._names)
         if self.chosen:
             at = self._names.index(self.chosen)
@@ -111,15 +114,17 @@ class NodeStrip(FramedPane, can_focus=True):
         self._places = {node.name: Region(0, y, width, 1) for y, node in enumerate(shown, 2)}
         self._cursor_line = self._places[self.chosen].y if self.chosen else None
         detail = [(f" {self.top + 1}–{self.top + rows} of {count} ", "quiet")] if count > rows else []
-        return self.in_frame(node_table(shown, picture, width - 3, self._selected), (width, height), "Nodes", 0, detail)
+        return self.in_frame(
+            node_table(shown, picture, width - 3, self._highlighted_name), (width, height), "Nodes", 0, detail
+        )
 
-    def _line(
+    def _draw_line(
         self, title: str, nodes: Sequence[NodeRow], picture: Picture, width: int, y: int, *, with_tasks: bool
     ) -> Line:
         """Draw the nodes on one line, starting at the selected node if it would otherwise not fit."""
         pen = Pen(width).write(f" {title} ", "quiet")
         room = pen.room // len(nodes) if with_tasks else 0
-        entries = [_entry(node, picture, room, is_selected=node.name == self._selected) for node in nodes]
+        entries = [_node_spans(node, picture, room, is_selected=node.name == self._highlighted_name) for node in nodes]
         at = next((at for at, node in enumerate(nodes) if node.name == self.chosen), 0)
         first = at if sum(map(length_of, entries[: at + 1])) > pen.room - len(" +99") else 0
         for position in range(first, len(nodes)):
@@ -170,7 +175,7 @@ def _nodes_with_cards(picture: Picture, width: int) -> list[list[NodeRow]]:
     return []
 
 
-def _entry(node: NodeRow, picture: Picture, room: int, *, is_selected: bool) -> list[Span]:
+def _node_spans(node: NodeRow, picture: Picture, room: int, *, is_selected: bool) -> list[Span]:
     """Draw a node's name, its condition if that is unusual, and as many tasks as fit in `room`."""
     look, name = LOOKS[node.condition], one_line(node.name)
     spans = [(" ", ""), (f" ▸ {name} ", "title-focus") if is_selected else (f" {name}", "strong")]

@@ -57,11 +57,11 @@ class OutputView(StreamPane):
         found = row_filter(self.filter).select(book.rows, _columns)
         self._line_count = len(found)
         newest = found[max(0, len(found) - self.size.height) :] if self.following and not self.filter else found
-        room = self._room
+        room = self._text_width
         self.rows = [
             (row, number, piece)
             for row in newest
-            for number, piece in enumerate(wrapped(row.text, room) if self.wraps else (self.shifted(row.text),))
+            for number, piece in enumerate(wrapped(row.text, room) if self.wraps else (self.apply_scroll(row.text),))
         ]
         return len(self.rows)
 
@@ -88,19 +88,19 @@ class OutputView(StreamPane):
                 offset -= len(self.rows[position][2])
                 position += 1
         else:
-            self.shift = max(0, offset - self._room // 2) if offset >= self._room - SHIFT_LETTERS else 0
+            self.shift = max(0, offset - self._text_width // 2) if offset >= self._text_width - SHIFT_LETTERS else 0
         self.jump_to(position)
 
     @property
-    def _room(self) -> int:
-        return max(TEXT_WIDTH_MIN, self.size.width - FRAME_CELLS - MARGIN - self._prefix)
+    def _text_width(self) -> int:
+        return max(TEXT_WIDTH_MIN, self.size.width - FRAME_CELLS - MARGIN - self._prefix_width)
 
     @property
     def _shows_time(self) -> bool:
         return self.size.width >= TIME_FROM_WIDTH
 
     @property
-    def _prefix(self) -> int:
+    def _prefix_width(self) -> int:
         return PREFIX_WIDTH + len("12:01:07 ") * self._shows_time + self._labels
 
     @property
@@ -125,7 +125,7 @@ class OutputView(StreamPane):
         left_out = [(f" {counted(self._left_out, 'task')} not shown ", "warn")] if self._left_out else []
         return [*left_out, *super().detail()]
 
-    def empty(self) -> str:
+    def empty_text(self) -> str:
         if self.view is not None and self.view.time is not None and self.view.time.speed is not None:
             return "recordings do not include task output"
         return one_line(self._missing[0]) if self._missing else f"no output from {self._target or 'any task'} yet"
@@ -133,11 +133,11 @@ class OutputView(StreamPane):
     def row(self, position: int, width: int) -> Line:
         row, number, text = self.rows[position]
         start = self.shift + sum(len(piece) for _, _, piece in self.rows[position - number : position])
-        pen, spans = Pen(width), coloured(row, start, start + len(text))
+        pen, spans = Pen(width), coloured_spans(row, start, start + len(text))
         if position == self.chosen_row:
             pen.write(*self.pointer(position))
         if number and position != self.top:
-            return pen.to(self._prefix).spans(spans).line()
+            return pen.to(self._prefix_width).spans(spans).line()
         pen.to(1).write(f"{clock_text(row.time, utc=self._utc)} " * self._shows_time, "quiet")
         pen.write(fit_name(row.label, self._labels), service_ink(row.ink))
         return pen.write("! " if row.error else "  ", "error").spans(spans).line()
@@ -161,7 +161,7 @@ def wrapped(text: str, width: int) -> tuple[str, ...]:
     return tuple(pieces) or ("",)
 
 
-def coloured(row: OutputRow, start: int, end: int) -> list[Span]:
+def coloured_spans(row: OutputRow, start: int, end: int) -> list[Span]:
     spans = []
     for first, last, ink in _colour_runs(row.coloured):
         first, last = max(first, start), min(last, end)

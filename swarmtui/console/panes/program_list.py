@@ -34,13 +34,13 @@ def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *,
     ):
         pen.field(marks, STATE_WIDTH, "warn")
     else:
-        pen.field(_state(service, picture), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink)
+        pen.field(_state_text(service, picture), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink)
     if with_usage and (usage := usage_values(picture.tasks_by_service[service.name], picture)):
         pen.number(usage["cpu"][0], 5, "quiet").number(usage["memory"][0], 7, "quiet")
     return pen.line()
 
 
-def _state(service: ServiceRow, picture: Picture) -> str:
+def _state_text(service: ServiceRow, picture: Picture) -> str:
     if service.trouble is not None:
         code = next((task.exit_code for task in picture.tasks_by_service[service.name]), None)
         return f"exit {code}" if code and not service.running else str(service.trouble.kind.value)

@@ -32,7 +32,7 @@ STATE_LOOKS = {
 }
 
 
-def look_of(service: ServiceRow) -> tuple[str, str]:
+def service_look(service: ServiceRow) -> tuple[str, str]:
     """Return a service's glyph and colour: red if it needs attention, amber if tasks are temporarily missing."""
     glyph, ink = STATE_LOOKS[service.state]
     return glyph, "warn" if service.is_short and ink != "bad" else ink
@@ -89,7 +89,7 @@ class ServiceList(ListPane):
     def chosen(self) -> ServiceRow | None:
         return self.services[self.chosen_row] if self.chosen_row is not None else None
 
-    def empty(self) -> str:
+    def empty_text(self) -> str:
         if self.view is not None and not self.view.picture.can.is_local:
             return "no services"
         return "no services   :service create adds one, U deploys the project file"
@@ -119,7 +119,7 @@ class ServiceList(ListPane):
 
     def row(self, position: int, width: int) -> Line:
         service = self.services[position]
-        glyph, ink = look_of(service)
+        glyph, ink = service_look(service)
         assert self.view is not None
         picture, pen = self.view.picture, Pen(width).write(*self.pointer(position))
         if not self._is_table:
@@ -143,7 +143,7 @@ class ServiceList(ListPane):
         write_columns(pen, self._columns, values)
         if marks := picture.traffic_summary(picture.tasks_by_service[service.name]):
             pen.write(f"{marks} ", "warn")
-        return pen.field(self.shifted(one_line(service.text)), pen.room, ink).line()
+        return pen.field(self.apply_scroll(one_line(service.text)), pen.room, ink).line()
 
     def _write_names(self, pen: Pen, stack: Span, service: Span) -> Pen:
         if longest := self._longest["stack"]:

@@ -13,7 +13,7 @@ from swarmtui.console.model.picture import Connection, Picture
 from swarmtui.console.model.services import ServiceState, shorten_error
 from swarmtui.console.panes.badge import badge
 from swarmtui.console.panes.line_widget import LineWidget
-from swarmtui.console.panes.time_bar import past_span
+from swarmtui.console.panes.time_bar import history_label
 from swarmtui.console.view import View
 from swarmtui.util.durations import clock_text, elapsed
 
@@ -30,7 +30,7 @@ class StatusLine(LineWidget):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         picture = view.picture
-        pen, corner = _name_pen(view, width), _corner(view, shows_live=self.shows_raft)
+        pen, corner = _draw_cluster_name(view, width), _corner_spans(view, shows_live=self.shows_raft)
         if not self.shows_health and picture.connection is Connection.LIVE:
             return [header_row(pen.line(), [_leader_clause(picture)] if picture.leadership.name else [], corner, width)]
         trouble = None if self.shows_raft else trouble_badge(view, width)
@@ -50,15 +50,19 @@ def trouble_badge(view: View, width: int) -> Span | None:
     if service.trouble is not None and service.trouble.kind is Kind.FAILED and (error := next(errors, "")):
         text = f"{service.name} failed: {shorten_error(error)}"
     span = one_line(f" ✗ {text} "), "bad-fill"
-    return span if length_of([span, *_corner(view, shows_live=False)]) < _name_pen(view, width).room else None
+    return (
+        span
+        if length_of([span, *_corner_spans(view, shows_live=False)]) < _draw_cluster_name(view, width).room
+        else None
+    )
 
 
-def _name_pen(view: View, width: int) -> Pen:
+def _draw_cluster_name(view: View, width: int) -> Pen:
     name = shorten(view.picture.name, width // (NAME_SHARE if view.picture.can.is_local else CONTEXT_SHARE))
     return Pen(width).write(f" {name} ", "strong")
 
 
-def _corner(view: View, *, shows_live: bool) -> list[Span]:
+def _corner_spans(view: View, *, shows_live: bool) -> list[Span]:
     picture, spans = view.picture, []
     if not picture.host_answers and picture.host_reason and picture.connection is not Connection.DOWN:
         spans.append((" ? host silent ", "warn"))
@@ -78,7 +82,7 @@ def connection_span(view: View) -> Span | None:
     """Return the label for a past, held, slowed or disconnected view, or None if it is live at full speed."""
     picture = view.picture
     if view.time is not None and view.time.is_past:
-        return past_span(view, view.time)
+        return history_label(view, view.time)
     if view.held_at is not None:
         behind = f" · {view.behind:,} behind" if view.behind else ""
         behind = behind if view.answers else " · nodes unreachable"

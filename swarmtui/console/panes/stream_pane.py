@@ -50,9 +50,9 @@ class StreamPane(ListPane):
             top, cursor = self.find(self._top_key), self.find(self._cursor_key)
             self.top = self.top if top is None else top
             self.cursor = self.cursor if cursor is None else cursor
-        self._anchor()
+        self._remember_position()
 
-    def _anchor(self) -> None:
+    def _remember_position(self) -> None:
         self.cursor = max(0, min(self.cursor, self.count - 1))
         self._scroll_into_view(self.cursor if self._has_cursor else None)
         if self.count:
@@ -78,7 +78,7 @@ class StreamPane(ListPane):
         else:
             self.top += rows
             self.following = self.top >= self.count - self.window
-        self._anchor()
+        self._remember_position()
         self.redraw()
 
     def action_home(self) -> None:

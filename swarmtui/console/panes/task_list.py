@@ -52,17 +52,17 @@ class TaskList(ListPane):
         settings = (self.filter, self.sorting.order, self.with_past, self._shows_all, self.window, kept)
         if (inputs := (picture.tasks, picture.usage, settings)) != self._loaded:
             self._loaded = inputs
-            self._arrange(picture)
+            self._filter_and_sort(picture)
         return len(self.tasks)
 
-    def _why(self, task: TaskRow) -> str:
+    def _reason_text(self, task: TaskRow) -> str:
         """Return the task's reason. Docker's errors are not shortened, so that they can be looked up."""
         return one_line(task.why if self._is_swarm else shorten_error(task.why))
 
     def _columns_of(self, task: TaskRow) -> tuple[str, ...]:
-        return task.name, task.node, task.version, task_look(task)[1], self._why(task)
+        return task.name, task.node, task.version, task_look(task)[1], self._reason_text(task)
 
-    def _arrange(self, picture: Picture) -> None:
+    def _filter_and_sort(self, picture: Picture) -> None:
         tasks = (task for task in picture.tasks if self.with_past or not task.past)
         self.tasks = row_filter(self.filter).select(tasks, self._columns_of)
         spare = self._tasks_to_hide()
@@ -99,7 +99,7 @@ class TaskList(ListPane):
             spans += [(" a", "key"), (f" {self._left_out:,} more exited ", "quiet")]
         return spans
 
-    def empty(self) -> str:
+    def empty_text(self) -> str:
         return "no tasks"
 
     def header(self, width: int) -> Line:
@@ -151,7 +151,7 @@ class TaskList(ListPane):
         if marks := picture.traffic_summary([task]):
             pen.write(f"{marks} ", "warn")
         why_ink = "warn" if task.error and not task.past else "quiet"
-        return pen.field(self.shifted(self._why(task)), pen.room, why_ink).line()
+        return pen.field(self.apply_scroll(self._reason_text(task)), pen.room, why_ink).line()
 
     def _name_width(self, width: int) -> int:
         longest = max(8, self._longest["name"] + len("└ "))

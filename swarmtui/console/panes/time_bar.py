@@ -68,7 +68,7 @@ def track_line(time: TimeView, width: int, *, utc: bool) -> Line:
     return pen.spans((text * len(list(run)), ink) for (text, ink), run in groupby(cells)).write(end, "quiet").line()
 
 
-def past_span(view: View, time: TimeView) -> Span:
+def history_label(view: View, time: TimeView) -> Span:
     """Return the header label for a view of the past or a replay."""
     clock = clock_text(view.now, utc=view.utc)
     if time.speed is None:

@@ -24,11 +24,11 @@ class WritePane(FramedPane):
         picture = view.picture
         inputs = int(picture.now), picture.outages, picture.leaders, width, height
         if inputs != self._drawn[0]:
-            self._drawn = inputs, self._graph(picture, width, height)
+            self._drawn = inputs, self._draw_graph(picture, width, height)
         return self._drawn[1]
 
-    def _graph(self, picture: Picture, width: int, height: int) -> list[Line]:
-        seconds, outage = seconds_of(picture), _last_outage(picture)
+    def _draw_graph(self, picture: Picture, width: int, height: int) -> list[Line]:
+        seconds, outage = graph_seconds(picture), _last_outage_legend(picture)
         rate = "?" if seconds[-1].writes is None else f"{seconds[-1].writes:,}"  # the value of the last bar
         if height == 1:
             pen = Pen(width).write(" writes  ", "quiet")
@@ -42,7 +42,7 @@ class WritePane(FramedPane):
         return self.in_frame([((" ", ""), *row) for row in rows], (width, height), title, detail=detail)
 
 
-def seconds_of(picture: Picture) -> list[Second]:
+def graph_seconds(picture: Picture) -> list[Second]:
     """Return the last complete seconds, oldest first. An outage that has just begun is shown in the last one."""
     last = int(picture.now) - 1
     seconds = []
@@ -53,7 +53,7 @@ def seconds_of(picture: Picture) -> list[Second]:
     return seconds
 
 
-def _last_outage(picture: Picture) -> list[Span]:
+def _last_outage_legend(picture: Picture) -> list[Span]:
     """Return the legend for the newest gap in the graph."""
     began, ended = max(picture.outages, key=lambda outage: outage[0], default=(0.0, 0.0))
     if ended is None:

@@ -26,30 +26,30 @@ def leave_on_signals(leave: Callable[[int], object]) -> Callable[[], None]:
     if threading.current_thread() is not threading.main_thread():
         return lambda: None  # only the main thread can set handlers; tests may use another
 
-    def left(number: int, frame: FrameType | None) -> None:
+    def on_signal(number: int, frame: FrameType | None) -> None:
         signal.alarm(LEAVE_SECONDS)  # SIGALRM has no handler, so it kills the process
         leave(number)
 
-    before = {number: signal.signal(number, left) for number in (signal.SIGTERM, signal.SIGHUP)}
+    before = {number: signal.signal(number, on_signal) for number in (signal.SIGTERM, signal.SIGHUP)}
 
-    def forget() -> None:
+    def restore_handlers() -> None:
         for number, handler in before.items():
             signal.signal(number, handler)
 
-    return forget
+    return restore_handlers
 
 
-def hang_up_with_the_terminal() -> None:
+def send_sighup_on_terminal_loss() -> None:
     """Send SIGHUP to this process if a failed write kills Textual's writer thread."""
     others = threading.excepthook
 
-    def ended(problem: threading.ExceptHookArgs) -> None:
+    def on_thread_exception(problem: threading.ExceptHookArgs) -> None:
         if isinstance(problem.exc_value, OSError) and problem.thread is not None and problem.thread.name == WRITER:
             os.kill(os.getpid(), signal.SIGHUP)
         else:
             others(problem)
 
-    threading.excepthook = ended
+    threading.excepthook = on_thread_exception
 
 
 WRITER = "textual-output"  # the name of Textual's writer thread

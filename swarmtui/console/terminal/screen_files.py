@@ -37,7 +37,7 @@ def save_screen(app: App[Any], path: Path) -> None:
         file.write(content)
 
 
-def free_names(cluster: str, moment: float, suffixes: tuple[str, ...] = SUFFIXES) -> list[Path]:
+def unused_paths(cluster: str, moment: float, suffixes: tuple[str, ...] = SUFFIXES) -> list[Path]:
     """Return unused paths such as `demo-20261218-140211.svg`, one per suffix, adding a number if necessary."""
     stem = f"{cluster}-{time.strftime('%Y%m%d-%H%M%S', time.localtime(moment))}"
     stems = itertools.chain([stem], (f"{stem}-{number}" for number in itertools.count(2)))

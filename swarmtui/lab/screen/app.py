@@ -22,11 +22,11 @@ from swarmtui.console.modals.text import TextPage
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.share.app import ShareableApp
 from swarmtui.console.terminal.hangup import leave_on_signals
-from swarmtui.console.terminal.screen_files import free_names
+from swarmtui.console.terminal.screen_files import unused_paths
 from swarmtui.console.theme_switcher import ThemeSwitcher
 from swarmtui.console.theming import VARIABLE_DEFAULTS
 from swarmtui.lab.challenges import CHALLENGES
-from swarmtui.lab.moves import InvalidMove, message_name, natural_move
+from swarmtui.lab.moves import InvalidMove, default_next_move, message_name
 from swarmtui.lab.rules import RULES
 from swarmtui.lab.run import Run
 from swarmtui.lab.screen.keys import HELP, KEY_OF_SHOWN, KEYS, draw_keys
@@ -54,7 +54,7 @@ class Canvas(LineWidget):
     async def on_click(self, event: events.Click) -> None:
         if action := self.block.action_at(event.x, event.y):
             await self.app.run_action(action)
-        elif self.id == "keys" and (shown := clicked_key(self.drawn_up_to(event.x, event.y))):
+        elif self.id == "keys" and (shown := clicked_key(self.spans_before_click(event.x, event.y))):
             self.app.simulate_key(KEY_OF_SHOWN[shown])
 
     async def on_mouse_scroll_down(self) -> None:
@@ -112,7 +112,7 @@ class LabApp(ShareableApp):
         super().__init__()
         self.lab = View(run)
         self.speaks_ascii = needs_ascii()
-        self.theme_switcher = ThemeSwitcher(self, self.say)
+        self.theme_switcher = ThemeSwitcher(self, self.show_notice)
         self.saved: dict[Path, str] = {}
 
     def get_theme_variable_defaults(self) -> dict[str, str]:
@@ -138,9 +138,9 @@ class LabApp(ShareableApp):
 
     def notify(self, message: str, **options: object) -> None:
         """Show a Textual notification, such as a warning about a broken theme, as a plain lab notice."""
-        self.say(message)
+        self.show_notice(message)
 
-    def say(self, notice: str) -> None:
+    def show_notice(self, notice: str) -> None:
         self.lab.notice, self.lab.other_run = notice, None
         self.redraw()
 
@@ -150,7 +150,7 @@ class LabApp(ShareableApp):
                 canvas.redraw()
 
     @contextmanager
-    def changing(self, *, pause: bool = False, is_stepping: bool = True) -> Iterator[Run]:
+    def updating_run(self, *, pause: bool = False, is_stepping: bool = True) -> Iterator[Run]:
         """Redraw after the block. A new violation or an invalid move pauses the run."""
         lab = self.lab
         lab.notice, lab.other_run, lab.is_stepping = "", None, is_stepping
@@ -167,7 +167,7 @@ class LabApp(ShareableApp):
     # ---- selecting ----
 
     def action_cursor(self, rows: int) -> None:
-        with self.changing():
+        with self.updating_run():
             self.lab.cursor += rows
 
     def action_click_message(self, number: int) -> None:
@@ -177,7 +177,7 @@ class LabApp(ShareableApp):
             self.action_cursor(list(self.lab.run.cluster.in_flight).index(number) - self.lab.cursor)
 
     def action_select_node(self, id: str) -> None:
-        with self.changing() as run:
+        with self.updating_run() as run:
             if id in run.cluster.nodes:
                 self.lab.node = id
 
@@ -188,12 +188,12 @@ class LabApp(ShareableApp):
     # ---- moves ----
 
     def action_move(self, move: str) -> None:
-        with self.changing() as run:
+        with self.updating_run() as run:
             run.make(move)
 
     def action_message(self, verb: str) -> None:
         if self.lab.message is None:
-            self.say("No messages are in flight. Press t to expire the selected node's timer.")
+            self.show_notice("No messages are in flight. Press t to expire the selected node's timer.")
         else:
             self.action_move(f"{verb} {message_name(self.lab.run.cluster, self.lab.message)}")
 
@@ -214,7 +214,7 @@ class LabApp(ShareableApp):
     # ---- playing ----
 
     def action_toggle_running(self) -> None:
-        with self.changing():
+        with self.updating_run():
             self.lab.is_running = not self.lab.is_running
 
     def run_one_move(self) -> None:
@@ -223,26 +223,26 @@ class LabApp(ShareableApp):
         if not self.lab.is_running or len(self.screen_stack) != 1:
             return
         if remaining := len(run.steps) - run.position:
-            with self.changing(pause=remaining == 1):
+            with self.updating_run(pause=remaining == 1):
                 run.go_to(run.position + 1)
-        elif move := natural_move(run.cluster):
+        elif move := default_next_move(run.cluster):
             self.action_move(move)
 
     def action_step(self, moves: int) -> None:
-        with self.changing(pause=True) as run:
+        with self.updating_run(pause=True) as run:
             run.go_to(run.position + moves)
 
     def action_start(self) -> None:
-        with self.changing(pause=True, is_stepping=False) as run:
+        with self.updating_run(pause=True, is_stepping=False) as run:
             run.go_to(0)
 
     def action_next_page(self) -> None:
-        with self.changing(pause=True, is_stepping=False) as run:
+        with self.updating_run(pause=True, is_stepping=False) as run:
             run.next_page()
-            self.lab.is_stepping = run.followed < run.position
+            self.lab.is_stepping = run.scripted_moves < run.position
 
     def action_previous_page(self) -> None:
-        with self.changing(pause=True, is_stepping=False) as run:
+        with self.updating_run(pause=True, is_stepping=False) as run:
             run.previous_page()
 
     # ---- rules, scenes and files ----
@@ -250,7 +250,7 @@ class LabApp(ShareableApp):
     def action_rule(self) -> None:
         script = self.lab.run.script
         if script.challenge:
-            self.say(f"This challenge is always played without {script.without}.")
+            self.show_notice(f"This challenge is always played without {script.without}.")
         elif script.without:
             self._switch_off("")
         elif script.rule:
@@ -261,11 +261,11 @@ class LabApp(ShareableApp):
 
     def _switch_off(self, rule: str | None) -> None:
         if rule is not None:
-            with self.changing(pause=True, is_stepping=self.lab.is_stepping) as run:
+            with self.updating_run(pause=True, is_stepping=self.lab.is_stepping) as run:
                 self.lab.other_run = run.switch_off(rule)
 
     def action_hint(self) -> None:
-        with self.changing(is_stepping=self.lab.is_stepping) as run:
+        with self.updating_run(is_stepping=self.lab.is_stepping) as run:
             if run.challenge:
                 self.lab.hint = (self.lab.hint + 1) % (len(run.challenge.hints) + 1)
 
@@ -287,22 +287,22 @@ class LabApp(ShareableApp):
 
     def action_save(self) -> None:
         run = self.lab.run
-        [path] = free_names(run.script.challenge or "run", time.time(), (".lab",))
+        [path] = unused_paths(run.script.challenge or "run", time.time(), (".lab",))
         try:
             with path.open("x", encoding="utf-8") as file:
                 file.write(run.text())
         except OSError as error:
-            self.say(f"Cannot save {path}: {error.strerror}")
+            self.show_notice(f"Cannot save {path}: {error.strerror}")
         else:
             self.saved[path] = run.text()
-            self.say(f"Saved. Open it with: swarmtui lab {path}")
+            self.show_notice(f"Saved. Open it with: swarmtui lab {path}")
 
     def _may_discard(self, key: str) -> bool:
         """Warn once before an unsaved solution is lost."""
         run, warning = self.lab.run, f"Your answer is not saved. Press s to save it, or {key} again to discard it."
         if not run.solved_in or self.lab.notice == warning or run.text() in (run.script.text(), *self.saved.values()):
             return True
-        self.say(warning)
+        self.show_notice(warning)
         return False
 
     def action_theme(self) -> None:

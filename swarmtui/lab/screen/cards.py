@@ -67,7 +67,7 @@ def _votes(node: Node) -> tuple[str, ...]:
 def _followed_node(node: Node, cluster: Cluster) -> Node | None:
     """Return the leader that this node follows, or the candidate that it voted for, if they can reach each other."""
     source = cluster.nodes.get(node.core.role.leader or node.core.vote) if node.core else None
-    if source is None or source is node or cluster.obstacle(node.id, source.id):
+    if source is None or source is node or cluster.why_undeliverable(node.id, source.id):
         return None
     return source if source.running.term == node.running.term and _votes(source) else None
 

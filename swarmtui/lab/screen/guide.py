@@ -30,7 +30,7 @@ def draw_guide(view: View, width: int, rows_max: int) -> Block:
 def _title(run: Run) -> str:
     if run.challenge:
         return "Challenge"
-    if not run.page_starts or run.followed < run.position:
+    if not run.page_starts or run.scripted_moves < run.position:
         return "Your moves"
     page = sum(start < run.position for start in run.page_starts)
     return f"Page {page}/{len(run.page_starts)}" if page else "Scene"
@@ -55,7 +55,7 @@ def _next_key_hint(view: View) -> list[Span]:
         key, text = "PgDn", "continues this run"
     elif run.is_at_end:
         key, text = ("o", "goes back to where the rule matters") if run.script.rule else ("m", "opens another scene")
-    elif run.followed < run.position:
+    elif run.scripted_moves < run.position:
         key, text = "PgDn", "undoes your moves and continues the scene"
     elif not run.position:
         key, text = "PgDn", "begins"

@@ -31,7 +31,7 @@ def draw_messages(view: View, width: int, height: int) -> Block:
     """Draw past events, oldest first, then as many messages in flight as fit, and the fields of the selected one."""
     run, in_flight, room = view.run, view.run.cluster.in_flight, width - FRAME_CELLS
     selected = None if view.is_paging else view.message
-    fields = [] if selected is None else _fields(in_flight[selected], room, height // 3)
+    fields = [] if selected is None else _field_lines(in_flight[selected], room, height // 3)
     rows_max = height - FRAME_CELLS - 1 - len(fields)
     numbers, count = list(in_flight), max(1, rows_max - 1 - rows_max // 3)
     first = 0 if selected is None else max(0, min(numbers.index(selected) - count // 2, len(numbers) - count))
@@ -83,7 +83,7 @@ def _in_flight_row(message: AnyMessage, width: int, *, is_selected: bool) -> Row
     return attrs.evolve(row, text=f"▸ {row.text}", ink="title-focus") if is_selected else row
 
 
-def _fields(message: AnyMessage, width: int, rows_max: int) -> list[Line]:
+def _field_lines(message: AnyMessage, width: int, rows_max: int) -> list[Line]:
     text = " ".join(describe(message))
     rows = textwrap.wrap(text, width - 1, max_lines=min(FIELD_ROWS_MAX, rows_max), placeholder=" …")
     return [((f" {row}", PLAIN),) for row in rows]

@@ -2,7 +2,7 @@
 
 from xml.etree import ElementTree
 
-from swarmtui.console.terminal.screen_files import free_names
+from swarmtui.console.terminal.screen_files import unused_paths
 
 
 def test_a_key_saves_picture_and_text_and_overwrites_nothing(ui, tmp_path, monkeypatch):
@@ -29,4 +29,4 @@ def test_a_key_saves_picture_and_text_and_overwrites_nothing(ui, tmp_path, monke
 
 
 def test_a_file_name_that_cannot_be_checked_counts_as_free():
-    assert len(free_names("x" * 300, 0.0)) == 2  # an unreadable directory fails in the same way
+    assert len(unused_paths("x" * 300, 0.0)) == 2  # an unreadable directory fails in the same way
