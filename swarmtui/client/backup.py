@@ -109,7 +109,7 @@ async def _receive_pieces(state: ReplicatedState, name: str, stale: bool) -> Asy
     """Yield a manager's state in pieces. There is no overall timeout, but a stall raises NotReached."""
     call = StreamState(stale=stale)
     answers = state.connections.stream(name, call)
-    # The first piece also waits for the quorum.
+    # The manager confirms with a quorum before it sends the first piece, so allow extra time.
     timeout_s = PIECE_TIMEOUT_S if stale else PIECE_TIMEOUT_S + call.timeout_s
     while True:
         with trio.move_on_after(timeout_s) as waiting:

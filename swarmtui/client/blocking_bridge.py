@@ -49,7 +49,7 @@ class _BlockingBridge:
 
     def call(self, work: Callable[[], Awaitable[Any]]) -> Any:
         for lost, fence in self._locks.held.items():
-            if lost.is_set():  # a thread cannot be cancelled, so its next call is the first chance to stop it
+            if lost.is_set():  # a thread cannot be cancelled, so report the lost lock on its next call
                 raise LockLost(fence.name, "its lease was revoked or could not be renewed")
         job = self.thread.start(work)
         try:

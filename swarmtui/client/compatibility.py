@@ -26,7 +26,7 @@ from swarmtui.wire.host_calls import MakeNode, PowerNode
 
 RELEASES_FILE = Path(__file__).with_name("releases.json")
 OLDER_CLUSTER = "older-cluster"  # the `rule` of the Refused error
-RECHECK_S = 1.0  # how long a cluster that was found up to date is assumed to stay so
+RECHECK_S = 1.0  # how long a successful version check is cached
 
 OPTIONAL = frozenset(
     {
@@ -69,7 +69,7 @@ class VersionCheck:
 def unsupported(request: object, version: str) -> list[str]:
     """Return the names of the features that the request needs and this version lacks."""
     if version == FIRST_RELEASE and _starts_node(request):
-        # That release's nodes load their launcher from the installed package, and cannot run a newer one.
+        # Nodes of the first release load their launcher from the installed package, and cannot run a newer one.
         return ["starting a node after a newer version is installed"]
     return sorted(set(_unknown_names(request, schema_of(version))))
 

@@ -35,7 +35,7 @@ from swarmtui.storage.files import replace_file
 CLUSTER_VARIABLE = "SWARMTUI_CLUSTER"
 DEFAULT_NAME = "demo"
 DIRECTORY_DELETED = "the current directory no longer exists; change to another one"
-CLUSTERS_MAX = 1_000  # registration files read
+CLUSTERS_MAX = 1_000  # the most registration files that are read
 
 
 @attrs.frozen
@@ -196,7 +196,7 @@ def _may_hold_cluster(directory: Path) -> bool:
 
 
 def _refuse_nearer_cluster_file(start: Path, cluster: Path) -> None:
-    """Raise NoCluster if a cluster.toml is nearer than the cluster, since that file describes a different one."""
+    """Raise NoCluster if a cluster.toml, which describes another cluster, is closer to `start` than `cluster` is."""
     for base in takewhile(lambda base: base != cluster.parent, (start, *start.parents)):
         file = base / CLUSTER_FILE_NAME
         if os.path.isfile(file) and file.stat().st_uid == os.getuid():

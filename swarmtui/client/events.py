@@ -22,7 +22,7 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import GetStatus, NodeReport, Observe
 from swarmtui.wire.rpc import CallFailed
 
-HOST = ""  # the host's name as a source
+HOST = ""  # the source name that stands for the host process
 RETRY_S = 0.25
 HOST_TIMEOUT_S = 1.0  # for the host's buffered events
 BUFFER_EVENTS = 1_000
@@ -46,9 +46,9 @@ async def merged_events(
             yield event
     if not follow or end <= began:
         return
-    # Each source's events are in sequence, so its last one wins.
+    # Events are in order, so this keeps each source's highest sequence number.
     last = {_source_of(cluster, event): event.seq for event in buffered}
-    # A node that did not answer at first may send these again.
+    # Remember the journalled events, because a node that answers late may send them again.
     seen = {(event.node, event.seq, event.time) for event in journalled}
     send, receive = trio.open_memory_channel[Event](BUFFER_EVENTS)
     scope = trio.CancelScope()

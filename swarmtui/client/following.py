@@ -37,7 +37,7 @@ class Backoff:
 
 
 async def follow_records(cluster: Connections, call: WatchRecords) -> AsyncIterator[RecordsChanged]:
-    """Yield one manager's changes until it fails or loses contact with the quorum. The caller then calls again.
+    """Yield one manager's changes until it fails or loses contact with the quorum. Call this again to continue.
 
     Raises NoHost or NoCluster if the cluster is stopped or deleted.
     """

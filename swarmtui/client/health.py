@@ -34,7 +34,7 @@ OUTPUT_TIMEOUT_S = 3.0  # for reading that output; a paused node never answers
 
 @attrs.frozen
 class Snapshot:
-    """The cluster's state at one time. `off` has the IDs of nodes that are not running, which the host knows first."""
+    """The cluster's state at one time. `off` has the IDs of the nodes that the host reports as not running."""
 
     nodes: Mapping[str, Node]
     tasks: Sequence[Task]
@@ -104,7 +104,7 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
     services = _select_services([one for one in read.records if isinstance(one, Service)], names)
     if found := {service.name: why for service in services if (why := why_unhealthy(service, snapshot))}:
         return found
-    # A program need not use its port, so only new tasks are expected to begin listening.
+    # Some programs never listen on their port, so wait only for recently started tasks.
     new = [task for task in snapshot.tasks if _is_younger(task, LISTEN_TIMEOUT_S, snapshot)]
     silent = await silent_tasks([(one, [t for t in new if t.service_id == one.id]) for one in services], accepts)
     found = {one.task.service_name: f"{one.task.name} is not listening on port {one.port}" for one in silent}

@@ -50,10 +50,10 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import Consistency
 
 PREFIX = "locks/"
-TTL_MIN_S = 6.0  # the shortest default lease, and so the time for which a killed holder keeps the lock
-GRACE_S = 2.0  # for the body to exit before the lease expires
+TTL_MIN_S = 6.0  # the minimum default TTL; a killed holder keeps the lock this long
+GRACE_S = 2.0  # the time that the `async with` body gets to exit before the lease expires
 RENEWALS = 5  # per TTL
-ELECTIONS = 2  # that a lease must outlast, each taking up to two election timeouts
+ELECTIONS = 2  # a lease must outlast this many elections, of up to two election timeouts each
 RETRY_S = 0.1  # while there is no leader or no quorum
 POLL_INTERVAL_S = 2.0  # a waiter also polls, because the manager that it watches may be partitioned
 RELEASE_TIMEOUT_S = 3.0  # for releasing the lock; after that the lease is left to expire
@@ -66,7 +66,7 @@ BLOCKED = (
 
 
 def default_ttl_s(election_timeout_s: float, grace_s: float = GRACE_S) -> float:
-    """Return the default TTL: just before a renewal, enough is left for two elections and the grace period."""
+    """Return a default TTL that outlasts the renewal interval, two elections and the grace period."""
     wanted_s = (ELECTIONS * 2 * election_timeout_s + grace_s) / (1 - 1 / RENEWALS)
     return min(max(TTL_MIN_S, wanted_s), LEASE_TTL_MAX_S)
 

@@ -24,7 +24,7 @@ from swarmtui.objects.records import KeyValue
 from swarmtui.wire.key_calls import GetKeys, KeyRows
 from swarmtui.wire.node_calls import Consistency, GetKey
 
-BATCH_MAX = 256  # a thousand concurrent reads make a few calls, which keeps the client and the manager busy at once
+BATCH_MAX = 256  # keys per call; several smaller calls let the client and the manager work in parallel
 TIMEOUT_S = 2.0  # for one manager to confirm a batch
 
 

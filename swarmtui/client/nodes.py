@@ -30,7 +30,7 @@ ROLE_TIMEOUT_S = 30.0  # for a role change to complete, or a new node to become 
 LEADER_TIMEOUT_S = 3.0  # for an election to finish
 QUORUM_TIMEOUT_S = 1.0  # before reporting a missing quorum, since managers may be starting
 
-# For each node state that is not running, the command that ends it.
+# The command that brings a node back from each state.
 _START_COMMANDS = {"stopped": "start", "down": "start", "paused": "resume"}
 
 

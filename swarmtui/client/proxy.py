@@ -73,7 +73,7 @@ class Proxy:
         setattr(self, name, bridged)
         return bridged
 
-    if not TYPE_CHECKING:  # a type checker would accept any misspelt attribute
+    if not TYPE_CHECKING:  # hidden from type checkers, which would otherwise accept any attribute
         __getattr__ = _find
 
 

@@ -79,7 +79,7 @@ def assess_quorum(
     leader = leading.leader_id
     following = {id for id, one in by_id.items() if one.leader_id == leader and one.term == term}
     heard = frozenset(({leader} | following) & voters)
-    reachable = max(needed, len(heard))  # the leader has a majority, even if some of it did not answer this client
+    reachable = max(needed, len(heard))  # a leader implies a majority, even if not all of it answered
     return QuorumAssessment(Quorum(len(voters), needed, reachable, True), leader, term, heard)
 
 

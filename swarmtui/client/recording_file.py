@@ -22,7 +22,7 @@ from swarmtui.version import __version__
 
 RECORDING_FORMAT = 1  # increase only if older readers would misread a file; they skip unknown lines and fields
 GZIP = 16 + zlib.MAX_WBITS
-READ_BYTES = 4096  # at a time, which decompress to at most 4 MB
+READ_BYTES = 4096  # per read; this much decompresses to at most 4 MB
 LINE_BYTES_MAX = 32 * 1024 * 1024
 
 

@@ -64,7 +64,7 @@ class ReplicatedState:
         def answers() -> Awaitable[list[Records]]:
             return HedgedRequest(self.connections, lambda name: self.read_one(name, call), _is_fresh).answers()
 
-        # If the cluster turns out to be in slow motion, the first timeout was too short.
+        # The first attempt may reveal that the cluster is in slow motion. If so, retry with a longer timeout.
         pace = self.connections.clock.factor
         found = await answers()
         if not found and (self.connections.clock.factor > pace or await self.connections.reach_any(FIRST_CONNECTION_S)):

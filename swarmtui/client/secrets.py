@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 V = TypeVar("V", bound=Secret | Config)
 Data = bytes | bytearray | str
 
-SERVICES_PER_TRANSACTION_MAX = 20  # services updated in one transaction
+SERVICES_PER_TRANSACTION_MAX = 20
 
 
 class Values(Generic[V]):

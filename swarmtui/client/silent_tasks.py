@@ -20,7 +20,7 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 LISTEN_TIMEOUT_S = 10.0  # for a program to start listening
 CONNECT_TIMEOUT_S = 1.0
 HANG_UP_S = 0.05
-PROBED_TASKS_MAX = 100  # tasks probed; more would add no information
+PROBED_TASKS_MAX = 100
 
 
 @attrs.frozen
@@ -71,9 +71,9 @@ async def accepts(port: int) -> bool:
 
 
 def _ports_to_probe(service: Service, task: Task) -> tuple[SilentTask, set[int]] | None:
-    """Return the report for a silent task and the ports to probe, or None if the task need not listen.
+    """Return the ports to probe and the SilentTask to report if all are closed, or None if the task need not listen.
 
-    One open port is enough, since the others may be optional, such as a debugger's.
+    One open port is enough, because the others may be optional.
     """
     published = service.spec.endpoint_spec.ports
     port = task.status.port

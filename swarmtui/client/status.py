@@ -25,13 +25,13 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.host_calls import HostReport, NodePower, Power, PublishedPort
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeReport, Records
 
-if TYPE_CHECKING:  # importing it loads TLS and cryptography, which commands on a Docker swarm do not need
+if TYPE_CHECKING:  # the import is slow (TLS), and commands on a Docker swarm do not need it
     from swarmtui.client.routing.connections import Connections
 
 STATUS_TIMEOUT_S = 0.3  # once the leader is known
 NO_LEADER_TIMEOUT_S = 1.3  # while the leader is undetermined
 NO_ANSWER_TIMEOUT_S = 5.0  # while nothing has answered; on a busy machine handshakes can take seconds
-NEXT_ANSWER_S = 0.1  # after each answer, because late answers tend to arrive together
+NEXT_ANSWER_S = 0.1  # extra wait after each answer, because late answers tend to arrive together
 OBJECTS_TIMEOUT_S = 2.0  # for listing the records, of which there may be many
 
 _POWERED_OFF = {
@@ -120,7 +120,7 @@ class _Responses:
 
     @property
     def assessment(self) -> QuorumAssessment:
-        """The leader and quorum. If the host answered, it decides which nodes are off: a starting node refuses too."""
+        """The leader and quorum. The host's report of stopped nodes takes precedence over refused connections."""
         off = {id for id, power in self.powers.items() if power.power is not Power.RUNNING}
         managers = [node.id for node in self.manifest.managers]
         return assess_quorum(self.reports.values(), managers, off if self.host else self.refused, self.refused)
@@ -142,7 +142,7 @@ async def _ask_all_nodes(cluster: Connections) -> _Responses:
 
         async def ask_node(node: NodeEntry) -> None:
             try:
-                # Connect first, because the request alone would give up on the connection sooner.
+                # Connect separately, to allow more time than the request's own connection timeout.
                 await cluster.link(node.name).caller(NO_ANSWER_TIMEOUT_S)
                 answer = await cluster.ask(node.name, GetStatus(), NO_ANSWER_TIMEOUT_S)
             except ClientError as error:

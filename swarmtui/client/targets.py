@@ -70,7 +70,7 @@ class ServiceTarget:
 
 Target = NodeTarget | TaskTarget | ServiceTarget
 EVERY_KIND: tuple[Kind, ...] = tuple(Kind)
-LISTED_NAMES_MAX = 20  # names listed in an error message
+LISTED_NAMES_MAX = 20  # the most names that an error message lists
 
 
 class NoSuchTarget(Refused):
@@ -177,12 +177,12 @@ def ends_named_by(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
 
 
 def resolve_heal_target(argument: str, view: Names, named: Mapping[str, End]) -> End:
-    """Resolve an argument of `heal`. A target `named` by a fault works even if it was removed or no manager answers."""
+    """Resolve an argument of `heal`. Targets in `named` (from current faults) resolve without a lookup."""
     return named[argument] if argument in named and not means_node(argument, view) else resolve_end(argument, view)
 
 
 def means_node(argument: str, view: Names) -> bool:
-    """Whether an end of a fault refers to a node, regardless of which services exist."""
+    """Whether this argument of a network fault refers to a node, whichever services exist."""
     nodes = node_names(view)
     if argument in (*NODE_ROLES, *nodes.values()) or argument.startswith(f"{Kind.NODE}{KIND_SEPARATOR}"):
         return True
@@ -242,7 +242,7 @@ def live_tasks(view: Names, target: ServiceTarget | TaskTarget) -> list[Task]:
 
 
 def live_task(view: Names, target: TaskTarget) -> Task:
-    """Return the target's task or, if that has no process, an earlier task of the named slot that is still stopping."""
+    """Return the target's task. If it has no process, return an earlier task of its slot that is still stopping."""
     return target.task if has_process(target.task) else next(iter(live_tasks(view, target)), target.task)
 
 

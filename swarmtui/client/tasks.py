@@ -30,7 +30,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, SignalTask, TaskOutput
 
 REPORT_TIMEOUT_S = 0.8
-REPORTED_WITHIN_S = 5.0  # for the managers to learn that a task has ended
+REPORTED_WITHIN_S = 5.0  # how long to wait for the managers to learn that a task has ended
 
 SignalAction = Literal["kill", "stop", "pause", "resume"]
 
@@ -76,7 +76,7 @@ class Tasks:
         try:
             target = resolve(task, names, (Kind.TASK, Kind.SERVICE))
         except NoSuchTarget:
-            # In `Task.name`, a global service's task is named by node ID.
+            # The argument may be a `Task.name`, which for a global service contains a node ID.
             target = TaskTarget(await self.inspect(task), "")
         assert not isinstance(target, NodeTarget)
         await signal_target(self._state, names, target, action)
@@ -110,7 +110,7 @@ async def signal_target(
 
 async def _signal(connections: Connections, task: Task, action: SignalAction) -> None:
     node = _assigned_node(task)
-    # A paused node would send the signal later, on resuming.
+    # Check that the node responds, because a paused node would deliver the signal when it resumes.
     if await connections.report(node, REPORT_TIMEOUT_S) is None:
         raise NotReached(connections.link(node).name, "it is not responding")
     answer = await connections.ask(node, SignalTask(task.id, action))

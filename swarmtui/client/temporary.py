@@ -117,7 +117,7 @@ async def _read_reply(owner: trio.Process) -> StartReply:
 
 
 async def _release(owner: trio.Process) -> str:
-    """Make the owner remove the cluster, wait for that, and return the error, if any."""
+    """Tell the owner process to remove the cluster, wait until it has, and return its error, if any."""
     assert owner.stdin is not None
     assert owner.stdout is not None
     async with owner.stdin, owner.stdout:

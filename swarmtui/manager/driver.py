@@ -54,7 +54,7 @@ class Driver:
             yield Batch(self, tuple(group), Transaction(operations=_merge_operations(group)))
 
     def on_outcome(self, batch: Batch, verdict: Verdict | None, moment: Moment) -> list[Narration]:
-        """Pass a batch's outcome to the loop (see `ControlLoop.on_outcome`), and return the narrations to log."""
+        """Pass a batch's outcome to `ControlLoop.on_outcome`, and return the events to log."""
         self._in_flight -= 1
         done = verdict is Verdict.DONE
         narrations: list[Narration] = []

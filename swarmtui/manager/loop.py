@@ -156,7 +156,7 @@ class _ManagerRunner:
                 began = self._leadership.now()
 
     def _perform_effects(self, nursery: trio.Nursery) -> None:
-        """Perform the dispatcher's effects and the membership requests, and log the narrations."""
+        """Carry out the dispatcher's effects and the membership requests, and log the pending events."""
         for effect in self._manager.effects(self._moment()):
             self._perform(effect, nursery)
         for request in self._manager.take_membership_requests():

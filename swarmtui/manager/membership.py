@@ -77,7 +77,7 @@ MembershipRequest = AddMember | RemoveMember | MoveMember
 
 @attrs.frozen
 class Refusal:
-    """Why Raft refused a request: a fixed `rule` such as "quorum", and the details in `reason`."""
+    """Why Raft refused a request. `rule` is a code such as "quorum", and `reason` has the details."""
 
     rule: str
     reason: str

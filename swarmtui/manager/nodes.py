@@ -17,7 +17,7 @@ from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.store import Change, Store
 
 ORPHANED_AFTER_S = 24 * 3600.0
-ENDS_MAX = (OPERATIONS_MAX - 1) // 2  # `end_task` pairs per transaction, leaving room for one more guard
+ENDS_MAX = (OPERATIONS_MAX - 1) // 2  # tasks ended per transaction; each takes two operations
 
 
 def is_down(node: Node | None) -> bool:

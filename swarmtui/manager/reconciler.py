@@ -20,7 +20,7 @@ from swarmtui.objects.operations import Operation, Verdict
 from swarmtui.objects.records import Cluster
 from swarmtui.store import Change, Store
 
-BATCH_SIZE = 200  # keys, or slots of one service, between two pauses
+BATCH_SIZE = 200  # keys or slots to process before yielding to other tasks
 PENDING_OPERATIONS_MAX = 300  # per loop; applying more at once would delay the managers' heartbeats
 RETRY_FIRST_S = 0.02
 RETRY_MAX_S = 1.0

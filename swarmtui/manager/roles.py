@@ -42,7 +42,7 @@ HANDOVER_PAUSE_FIRST_S = 5.0  # after the second failed handover; doubles with e
 HANDOVER_PAUSE_MAX_S = 30.0
 POLL_INTERVAL_S = 1.0  # how often to recheck a change in progress or a node that is not ready
 TRANSIENT_RULES = frozenset({"own-term", "in-flight", "transfer", "leader-leaves", "wrong-term", "not-leader"})
-"""Refusals that resolve by themselves. All others last until the cluster changes."""
+"""Refusal codes for temporary conditions. Other refusals last until the cluster changes."""
 
 
 @attrs.define
@@ -51,7 +51,7 @@ class _RefusalHistory:
 
     reason: str
     times: int = 0
-    handovers: int = 0  # attempts by this leader to hand over and leave
+    handovers: int = 0  # how often this leader has tried to transfer its leadership
 
 
 class RoleManager(Reconciler):
@@ -67,7 +67,7 @@ class RoleManager(Reconciler):
         self._unsent: list[MembershipRequest] = []
         self._refused: dict[str, _RefusalHistory] = {}
         self._not_before: dict[str, float] = {}
-        self._waiting_for: dict[str, str] = {}  # the last wait logged for each node, to avoid repeating it
+        self._waiting_for: dict[str, str] = {}  # the last "waiting" message logged for each node
         self.narrations: list[Narration] = []
 
     # ---- inputs

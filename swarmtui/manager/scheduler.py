@@ -33,10 +33,10 @@ from swarmtui.placement.node_usage import (
 from swarmtui.store import Change, Store
 
 TASKS_PER_DECISION = OPERATIONS_MAX // 2
-"""Each assignment may need one guard."""
+"""Each task takes up to two operations: its assignment and a check of its node's version."""
 
 TaskCounts = Mapping[str, tuple[int, int]]
-"""For each task ID, how many tasks its node had when it was chosen: (of the same service, in total)."""
+"""Maps a task ID to its node's load when it was chosen: (tasks of the same service, all tasks)."""
 
 
 class Scheduler(ControlLoop):
@@ -74,7 +74,7 @@ class Scheduler(ControlLoop):
             self._retry_unplaced()
             return
         if task.id in self._pending_keys and not task.node_id:
-            return  # keep counting the task on the node that its pending assignment chose
+            return  # an assignment is pending, so the task stays counted on the chosen node
         self._usage.put(task)
         if isinstance(before, Task):
             if (

@@ -19,7 +19,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.store import Store
 
 ENDED_BY_ITSELF = frozenset({TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED})
-"""Terminal states that the cluster did not ask for. SHUTDOWN is a requested stop, and ORPHANED an unknown fate."""
+"""The states of a task that ended on its own, which excludes SHUTDOWN and ORPHANED."""
 
 
 FAILURE_RESET_S = 10.0
@@ -36,7 +36,7 @@ def has_ended(task: Task) -> bool:
 
 
 def died_with_its_node(task: Task) -> bool:
-    """Whether the task was lost in a restart of its node that was too quick for the node to be marked Down."""
+    """Whether the task was lost because its node restarted before being marked Down."""
     return task.status.state is TaskState.FAILED and task.status.error == NODE_WAS_RESTARTED
 
 
@@ -80,7 +80,7 @@ def slot_tasks(store: Store, key: SlotKey) -> Sequence[Task]:
 
 
 def preferred_node(store: Store, task: Task) -> str:
-    """Return the ID of the node that a rebalance chose, or that has a container for the task to reuse, or else ""."""
+    """Return the ID of the node that a rebalance chose or that has a reusable container, or "" if there is none."""
     if task.node_hint or not keeps_container(task):
         return task.node_hint
     last = max((one for one in slot_tasks(store, slot_key(task)) if one.node_id), key=creation_order, default=None)
@@ -141,7 +141,7 @@ def why_ended(task: Task) -> str:
 
 
 def task_name(task: Task, node: Node | None = None) -> str:
-    """Return the task's name for use in a sentence: `web.2`, or `agent on n3` where lists show `agent.n3`."""
+    """Return the task's name for messages, such as `web.2`, or `agent on n3` for a global service."""
     if task.slot:
         return task.name
     return f"{task.service_name} on {node.name if node is not None else task.node_id}"

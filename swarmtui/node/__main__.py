@@ -37,7 +37,7 @@ def main(arguments: list[str]) -> int:
 
     logging.basicConfig(format="%(asctime)s %(levelname)s %(name)s %(message)s", level=logging.INFO, stream=sys.stderr)
     gc.freeze()
-    gc.set_threshold(10_000, 100, 50)  # a young collection takes a few ms; a full one runs every 50 M allocations
+    gc.set_threshold(10_000, 100, 50)  # collect garbage rarely: a full collection once per 50 M allocations
     try:
         run(directory, launcher)
     except CannotStart as error:

@@ -51,7 +51,7 @@ class ManagerAddresses:
         return SessionEnded(session, reason, term=term, index=index, managers=self._announced)
 
     def to_dial(self, side: Members | None) -> dict[str, str]:
-        """Return the addresses to dial, by node ID: the members if this node is one, otherwise every known manager."""
+        """Return the addresses to dial, keyed by node ID. A Raft member dials the members, other nodes all managers."""
         if side is None:
             return dict(self._announced)
         logged = side.addresses()

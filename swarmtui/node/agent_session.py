@@ -16,7 +16,7 @@ import trio
 from swarmtui.agent.session import SessionLost
 from swarmtui.objects.dispatch import DispatchMessage, SessionEnded
 
-INBOX_MAX = 1_000  # unread messages for the agent; the session ends beyond this
+INBOX_MAX = 1_000  # the session ends if more messages than this are unread
 
 
 class NodeAgentSession:
@@ -91,7 +91,7 @@ class AgentConnector:
         return self._send(via, message)
 
     def is_for_local_agent(self, via: str, message: DispatchMessage) -> bool:
-        """Whether a message from the peer `via` is for the local agent, rather than from that peer's own agent."""
+        """Whether a message from the peer `via` is addressed to the local agent."""
         return via == self._via and message.session == self._session_id
 
     def _choose_manager(self) -> str:

@@ -43,7 +43,7 @@ from swarmtui.wire.rpc import CallRejected
 from swarmtui.wire.rules import NO_QUORUM, NOT_A_MANAGER
 from swarmtui.wire.task_calls import EnterTask, SignalTask, TaskOutput
 
-REACHABLE_WITHIN_S = 1.5  # a non-leader counts a peer as reachable for this long, or for two election timeouts
+REACHABLE_WITHIN_S = 1.5  # a silent peer still counts as reachable for this long, or two election timeouts
 
 
 @attrs.define
@@ -214,7 +214,7 @@ class Answers:
         )
 
     def reachable(self) -> list[str]:
-        """Return the IDs of the reachable voters: by Raft's count on a leader, otherwise by recent traffic."""
+        """Return the IDs of the reachable voters. A leader asks Raft; other nodes go by recent traffic."""
         if self.manager is None:
             return []
         status = self.manager.consensus.status()
@@ -259,10 +259,10 @@ class Answers:
         return node_calls.Records(store.index, store.term, bool(why), records, node=self.node.id)
 
     async def _get_keys(self, call: GetKeys) -> KeyRows:
-        """Return the keys' rows with an attestation, if the client checks the quorum, or else confirm the read here."""
+        """Return the keys' rows. For a quorum read, attach an attestation; otherwise confirm the read here."""
         _check_count(len(call.keys), KEYS_PER_CALL_MAX, "keys")
         if call.asked:
-            # There is no await between these two lines, so the attestation describes the state of the rows.
+            # Do not await between these two lines: the attestation and the rows must come from the same state.
             attestation = self._attest(call)
             rows = self._key_rows(call, "")
             # A leader without a quorum, or with unapplied entries, knows that the client would reject its attestation.

@@ -16,7 +16,7 @@ from swarmtui.storage.journal import Journal, Timed
 from swarmtui.wire.node_calls import Mark
 
 WRITE_DELAY_S = 0.05  # the delay after an event, so that journal writes do not slow down an election
-MANAGER_INTERVAL_S, WORKER_INTERVAL_S = 0.5, 2.0  # between marks; readers take a much longer gap for an outage
+MANAGER_INTERVAL_S, WORKER_INTERVAL_S = 0.5, 2.0  # between Raft state summaries; a long gap looks like an outage
 LOG_LINES_MAX = 12  # only the newest entries are journalled, which bounds the cost under load
 
 
@@ -67,6 +67,6 @@ class NodeJournal:
         if before is None or (before.term, before.last, before.commit) != (mark.term, mark.last, mark.commit):
             first = max(before.commit if before else 0, mark.last - LOG_LINES_MAX) + 1
             yield mark.time, log_lines(core, store, first, mark.last, mark.commit)
-        if core.members.current != self._members:  # the report lists the voters
+        if core.members.current != self._members:  # the membership changed, so the last report is outdated
             self._members = core.members.current
             yield from self._full_report()

@@ -43,7 +43,7 @@ from swarmtui.store import Frozen, Store
 from swarmtui.store.snapshot import MalformedSnapshot, read_snapshot
 from swarmtui.stretched_clock import NODE_CLOCK
 
-READ_ONLY_RESERVE_SHARE = 1 / 8  # of the last log segment, kept for votes while the directory is read-only
+READ_ONLY_RESERVE_SHARE = 1 / 8  # the part of the last log segment that is kept for votes on a read-only disk
 DISK_CHECK_INTERVAL_S = 5.0
 GENESIS_LAST_INDEX = 1
 CLIENTS_FIRST_S = 0.02  # how long a new leader serves waiting clients before it starts its loops
@@ -146,11 +146,11 @@ class ManagerSide:
         self._log_worker = log_worker
         self._started = NODE_CLOCK.now()
         self._role_since = trio.current_time()
-        self._has_followed = False  # if it has followed another leader, this is not a cold start
+        self._has_followed = False  # whether this node has followed another leader since it started
         self._disk_problem = ""  # low free space or missing permissions; "" if the disk is fine
         restored = recovered.storage.restored
         self._campaigns_first = self._is_first_at_genesis(restored)
-        # The core owns them now and must be able to free them.
+        # Drop this reference to the recovered entries, so that the core can free them.
         recovered.storage.restored = attrs.evolve(restored, entries=())
         self._gaps: trio.MemorySendChannel[float] | None = None
         self._on_status_change: Callable[[], None] = lambda: None  # called when the Raft status may have changed
@@ -228,7 +228,7 @@ class ManagerSide:
 
         def follow() -> None:
             heartbeat_s, early = raft.heartbeat_s * NODE_CLOCK.beat_share, raft.hurry and NODE_CLOCK.factor == 1
-            # With stopped timers, a delayed notice would never be sent.
+            # While timers are stopped, a delayed commit notice would never be sent.
             notice_s = 0.0 if NODE_CLOCK.is_stopped else commit_notice_s
             core.options = attrs.evolve(
                 core.options, heartbeat_s=heartbeat_s, early_pre_vote=early, commit_notice_s=notice_s
@@ -282,7 +282,7 @@ class ManagerSide:
             try:
                 self._gaps.send_nowait(NODE_CLOCK.now())
             except trio.WouldBlock:
-                return  # earlier gaps are still queued, so this one adds nothing
+                return  # the queue is full of earlier suspension notices
 
     # ---- effects ----
 

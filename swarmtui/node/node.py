@@ -55,7 +55,7 @@ from swarmtui.wire.responder import Responder, answer_calls
 
 GAP_CHECK_INTERVAL_S = 0.25
 TRANSFER_TIMEOUTS = 2  # election timeouts to wait for a leadership transfer at shutdown
-TRANSFER_MESSAGES = 5  # in sequence: the last entries, their reply, TimeoutNow, the vote request, this node's vote
+TRANSFER_MESSAGES = 5  # a transfer takes the last entries, their reply, TimeoutNow, a vote request and a vote
 
 
 class CannotListen(Exception):
@@ -303,7 +303,7 @@ class Node:
     # ---- the agent ----
 
     def _agent_managers(self) -> list[str]:
-        """Return the managers that can carry the agent's session: this node if it votes, else connected ones."""
+        """Return the managers that the agent may use: this node if it is a voter, or else the connected ones."""
         if self._side is not None and self._side.is_voter:
             return [self.entry.id]
         managers = self._manager_addresses.to_dial(self._side)

@@ -33,7 +33,7 @@ _FROM_DISPATCHER = (Registered, ReportReceived, Assignment, ValueGiven)
 
 Delivered = tuple[SessionKey, DispatchMessage | SessionBroken]
 ValueProvider = Callable[[str, ValueWanted], ValueGiven | None]
-"""Answers a node's request for a secret or config (`secret_delivery`), so that the dispatcher never sees a secret."""
+"""A callback that answers a node's request for a secret or config. Such requests bypass the dispatcher."""
 
 
 @attrs.define
@@ -54,7 +54,7 @@ class LeaderPort:
         self._to_agent(key, message)
 
     async def probe(self, node_id: str, address: str) -> bool:
-        """Return whether a dial to the node is refused. Together with a broken session, that shows that it is dead."""
+        """Return whether the node refuses connections. If its session also broke, the node is dead."""
         return await self._probe(node_id, address)
 
     def receive(self, key: SessionKey, message: DispatchMessage) -> None:
@@ -109,7 +109,7 @@ class Sessions:
     def from_agent(self, node_id: str, message: DispatchMessage) -> None:
         """Pass a message from a connected or local agent to the dispatcher, relaying it if this node is a follower."""
         if isinstance(message, _FROM_DISPATCHER):
-            return  # only the dispatcher may send these
+            return  # an agent may not send this type of message
         if isinstance(message, Register) and message.node_id != node_id:
             refusal = SessionEnded(message.session, f"a node can only register itself, not {message.node_id}")
             self._to_agent(node_id, refusal)

@@ -15,7 +15,7 @@ from swarmtui.placement.node_usage import NodeUsage
 
 @attrs.frozen(eq=False)
 class Filter:
-    """A condition that a node must meet, with the messages for `one` node and for `many` nodes that fail it."""
+    """A condition that a node must meet. `one` and `many` are the singular and plural failure messages."""
 
     name: str
     one: str

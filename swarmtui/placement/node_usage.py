@@ -89,7 +89,7 @@ class NodeUsage:
         self._failures.setdefault(version, deque(maxlen=FAILURES_KEPT_MAX)).append(now)
 
     def penalty(self, version: Version, now: float) -> int:
-        """Return how many tasks of this version recently failed here, or 0 if fewer than `FAILURES_TOLERATED` did."""
+        """Return how many tasks of this version recently failed on the node, or 0 if below `FAILURES_TOLERATED`."""
         times = self._failures.get(version)
         if times is None:
             return 0

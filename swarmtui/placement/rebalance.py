@@ -94,11 +94,13 @@ class _Balance:
             self._counts[group] += more
 
     def loads(self, node_id: str) -> list[int]:
-        """Return the task counts of the node's groups, widest first, followed by the node's own."""
+        """Return the number of tasks in each group that contains the node, widest first, and then on the node
+        itself.
+        """
         return [self._counts[group] for group in self._groups[node_id]]
 
     def move(self, task: Task) -> Move | None:
-        """Move the task to a better node in these counts and return the move, or None if there is no better node."""
+        """Find a better node for the task, update the counts and return the move. Return None if there is none."""
         self._usage.drop(task.id)
         self._count(task.node_id, -1)
         best = best_node(self._sample, list(self._usage.nodes.values()), self._now)

@@ -52,7 +52,7 @@ def outer_marker_path(node_directory: Path) -> Path:
 
 
 def progress_path(node_directory: Path) -> Path:
-    """Return the path of the progress noted since the last start."""
+    """Return the path of the file that records the latest term and commit index."""
     return node_directory.with_name(f".{node_directory.name}.{NOTED_FILE}")
 
 
@@ -76,7 +76,7 @@ def accept_as_current(node_directory: Path) -> None:
 
 
 def record_start(node_directory: Path, raft: Path, now: Seen, last: int, files: FileOps = REAL) -> Seen:
-    """Run `check_age` and durably count this start. The outer count comes last, so it is never ahead."""
+    """Run `check_age`, then durably increment the start count: first inside the directory, then outside."""
     seen = attrs.evolve(now, starts=check_age(node_directory, raft, now, last, files) + 1)
     replace_file(raft / SEEN_FILE, encode_json(seen).encode(), files)
     replace_file(outer_marker_path(node_directory), encode_json(seen).encode(), files)
@@ -102,7 +102,7 @@ def record_progress(node_directory: Path, seen: Seen, files: FileOps = REAL) -> 
 
 
 def _read(path: Path, member: str, files: FileOps) -> Seen:
-    """Read a marker. One that is missing, malformed or another member's counts as no progress."""
+    """Read a marker file. If it is missing, malformed or from another member, return zero progress."""
     nothing = Seen(member=member)
     try:
         size = files.size(path)

@@ -41,7 +41,7 @@ class DiskFailure(StorageError):
 
 
 class DiskRefuses(StorageError):
-    """An operation lacked a resource or permission. No data is lost; retry it before any other."""
+    """A disk operation lacked a resource or permission. No data is lost, but it must be retried first."""
 
     def __init__(self, what: str, path: Path, error: OSError) -> None:
         reason = error.strerror or str(error)

@@ -80,13 +80,13 @@ _spare: list[int] = []
 
 
 def _open(path: Path, flags: int) -> int:
-    """Open a file, using a reserved descriptor if none is left, so that leaked connections cannot stop the log."""
+    """Open a file. If descriptors have run out, use a reserved one so that the log keeps working."""
     try:
         return _open_one(path, flags)
     except OSError as error:
         if error.errno != errno.EMFILE or not _spare:
             raise
-    with contextlib.suppress(IndexError):  # another thread took the last spare
+    with contextlib.suppress(IndexError):  # another thread may have taken the last reserved descriptor
         os.close(_spare.pop())
     return _open_one(path, flags)
 

@@ -119,7 +119,7 @@ def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) 
 
 
 def _classify_missing_header(data: bytes, offset: int, number: int, seed: int) -> End | Bad:
-    """Classify a zero header: the log ends here only if its sector is zero and no later frame exists."""
+    """Classify an all-zero header as the end of the log, unless its sector has data or a later frame exists."""
     if _is_zero(data, offset):
         return End(offset)
     if any(data[offset : _next_sector(offset)]):
@@ -155,7 +155,7 @@ def _next_sector(offset: int) -> int:
 
 
 def _find_later_header(data: bytes, start: int, number: int, seed: int) -> int | None:
-    """Return the offset of a valid header with a higher frame number, which no stored value can imitate."""
+    """Return the offset of a valid header with a higher frame number, or None. User data cannot imitate one."""
     position = data.find(_MAGIC, start)
     while position >= 0:
         if position % ALIGNMENT == 0 and len(data) - position >= HEAD_BYTES:

@@ -35,7 +35,7 @@ class Journal:
         self._size = 0
 
     def write(self, now: float, new_events: Iterable[Timed], state: Callable[[], Iterable[Timed]]) -> None:
-        """Append events, followed by `state()` in a new file or after a failure, so readers need no earlier events."""
+        """Append events. In a new file or after a failed write, also append the full `state()`."""
         data = _encoded(new_events)
         try:
             if shutil.disk_usage(self._directory).free < self._reserve_bytes + len(data):
@@ -84,7 +84,7 @@ def read_journal(directory: Path) -> Iterator[list[bytes]]:
     """Yield the journal's complete lines in batches, oldest first. Unreadable parts are skipped."""
     with contextlib.ExitStack() as stack:
         files = []
-        for name in (OLDER, NEWER):  # open both first, in case they are rotated during the read
+        for name in (OLDER, NEWER):  # open both files before reading, in case they are rotated
             with contextlib.suppress(OSError):
                 files.append(stack.enter_context(open(directory / name, "rb")))
         for file in files:

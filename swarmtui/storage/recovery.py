@@ -30,8 +30,8 @@ from swarmtui.raft.messages import SnapshotMark
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.log import RaftStorage
 
-INDEXES_SKIPPED = 1_000_000_000  # a day of 10,000 writes a second that the survivor missed
-TERMS_SKIPPED = 1_000_000  # eleven days of an election every second
+INDEXES_SKIPPED = 1_000_000_000  # covers a day of missed writes at 10,000 a second
+TERMS_SKIPPED = 1_000_000  # covers eleven days of missed elections at one a second
 
 FIRST_DAY_S = 1_767_225_600  # the start of 2026; no log is older
 INDEXES_PER_SECOND = 100_000  # above any log's average growth

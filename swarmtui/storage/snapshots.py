@@ -34,7 +34,7 @@ from swarmtui.storage.files import REAL, File, FileOps
 SNAPSHOT_FORMAT = 1
 READ_BYTES = 256 * 1024
 TRAILER_BYTES_MAX = 1024 * 1024
-SENDING_MAX = 2  # older snapshots kept while they are being sent, since a transfer can outlast the next snapshot
+SENDING_MAX = 2  # how many outdated snapshots are kept because they are still being sent
 UNSYNCED_BYTES_MAX = 4 * 1024 * 1024  # one large sync would delay the log's syncs
 
 _END = struct.Struct(">II4sI")
@@ -117,7 +117,7 @@ class SnapshotFiles:
         return self._read_mark(self.path / names[-1]) if names else None
 
     def open_chunks(self, mark: SnapshotMark) -> Iterator[bytes]:
-        """Yield a snapshot's bytes. Use nothing until the end, where a checksum mismatch raises DamagedSnapshot."""
+        """Yield a snapshot's bytes. They are unverified until the end, where a bad checksum raises DamagedSnapshot."""
         path = self._path(mark)
         with _ErrorGuard(self, "reading", path):
             file = self.files.open(path)
@@ -210,7 +210,7 @@ class SnapshotFiles:
         return ChunkOutcome.COMPLETE, mark.size_bytes
 
     def _is_stored(self, mark: SnapshotMark) -> bool:
-        """Whether exactly this snapshot is stored. Another leader's at the same index may have different bytes."""
+        """Whether this exact snapshot is stored. Two leaders' snapshots of the same index may differ."""
         path = self._path(mark)
         try:
             return path.name in self._snapshot_names() and self._read_mark(path) == mark

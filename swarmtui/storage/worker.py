@@ -91,7 +91,7 @@ class DiskWorker:
         self._jobs: SimpleQueue[Job | None] = SimpleQueue()
         self._waiting = 0
         self._finished: deque[tuple[Job, outcome.Outcome[Any]]] = deque()
-        self._woken, self._wake = os.pipe()  # the event loop's and the thread's end of the pipe
+        self._woken, self._wake = os.pipe()  # the event loop reads the pipe, and the thread writes to it
         os.set_blocking(self._woken, False)
         self._name = name
 
@@ -107,7 +107,7 @@ class DiskWorker:
             try:
                 await trio.sleep(THREAD_RETRY_S)
             except BaseException:
-                os.close(self._wake)  # no thread will close it
+                os.close(self._wake)  # the thread never started, so close its end of the pipe here
                 raise
 
     @property

@@ -43,7 +43,9 @@ def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
 
 
 def describe(transaction: Transaction, store: Store | None = None, more: int = 0) -> str:
-    """Describe a transaction that has `more` undecoded operations. Guards show only if nothing is written."""
+    """Describe a transaction. `more` counts further, undecoded operations. Guards are shown only if nothing is
+    written.
+    """
     writes: list[Operation] = [operation for operation in transaction.operations if not isinstance(operation, Require)]
     shown = writes or list(transaction.operations)
     try:
@@ -109,7 +111,7 @@ def _mode(service: Service) -> str:
 def _progress(service: Service) -> str:
     """Describe the service's update if it is unfinished or finishes with this write."""
     status = service.update_status
-    # A finished status stays in the record, whose `updated_at` is still the time of the previous write.
+    # A finished status stays in the record, so compare its time with the previous write (`updated_at`).
     if status is None or (current_update(service) is None and status.completed_at <= service.updated_at):
         return ""
     return f"{_UPDATE_WORDS[status.state]}, "

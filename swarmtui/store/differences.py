@@ -13,12 +13,12 @@ from swarmtui.objects.records import Record, Service, fields_of
 STAMPED = frozenset({"version", "spec_version", "created_at", "updated_at"})
 """The fields that only the store writes."""
 
-DIFFERENCES_MAX = 4  # listed in one line
+DIFFERENCES_MAX = 4  # the most differences that one message lists
 VALUE_LENGTH_MAX = 40  # characters
 
 
 def spec_of(record: Record) -> Any:
-    """Return the part of a record that users set: its spec or, if it has none, all fields but the stamped ones."""
+    """Return the part of a record that users set: its spec, or else all fields that the store does not write."""
     spec = getattr(record, "spec", None)
     if spec is not None:
         return spec

@@ -51,7 +51,7 @@ class SortedKeys:
             self._insert(at, keys[:half])
 
     def _append(self, key: str) -> None:
-        """Add a string that sorts last. Unlike splitting, this leaves full blocks behind."""
+        """Add a string that sorts last. A full block is not split; a new one is started."""
         if self._blocks and len(self._blocks[-1]) < BLOCK_MAX:
             self._writable_last_block()[key] = None
             self._last[-1] = key

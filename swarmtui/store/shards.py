@@ -41,7 +41,7 @@ class FrozenShards(Mapping[str, KeyValue]):
         self.order = order
         self.preserved = _empty_parts()
         self.is_released = False
-        self.spare: Shards | None = None  # the viewed map, if it has no writer and `thaw` may take it over
+        self.spare: Shards | None = None  # the underlying map, if `thaw` may reuse it
 
     def __getitem__(self, key: str) -> KeyValue:
         number = hash(key) & _MASK
@@ -68,7 +68,7 @@ class FrozenShards(Mapping[str, KeyValue]):
         ]
 
     def thaw(self) -> Shards:
-        """Return a mutable map of these rows: the viewed map itself if it has no writer, or else a copy."""
+        """Return a mutable map of these rows. Reuse the underlying map if its owner gave it up, or else copy it."""
         spare, self.spare = self.spare, None
         if spare is None:
             spare = Shards()

@@ -39,7 +39,7 @@ _LENGTH = struct.Struct(">I")
 _pack = msgspec.msgpack.Encoder().encode
 _unpack = msgspec.msgpack.Decoder().decode
 _unpack_section = msgspec.msgpack.Decoder(tuple[str, msgspec.Raw]).decode
-_unpack_keys = msgspec.msgpack.Decoder(list[KeyValue]).decode  # reads both formats, and checks each row's types
+_unpack_keys = msgspec.msgpack.Decoder(list[KeyValue]).decode  # decodes snapshot formats 1 and 2, and checks the types
 _VERSION: Callable[[KeyValue], int] = attrgetter("version")
 
 

@@ -69,7 +69,10 @@ class Watch:
 
     @property
     def wake(self) -> Callable[[], None]:
-        """The callback for new changes. It fires once per `take`, and at once if set while changes are queued."""
+        """The callback for new changes. It is called at most once between two calls of `take`.
+
+        Setting it while changes are queued calls it at once.
+        """
         return self._wake
 
     @wake.setter

@@ -27,7 +27,7 @@ from swarmtui.wire.roles import PeerRole
 from swarmtui.wire.stream import SocketStream
 
 DIGEST_BYTES = 32
-GREETING_BYTES = 128  # fixed, so that reading the greeting consumes no frame; it arrives in one piece
+GREETING_BYTES = 128  # a fixed size, so that reading the greeting never consumes part of a frame
 
 
 @contextlib.contextmanager

@@ -12,7 +12,7 @@ RECORDS_PER_PART = 1_000
 RECORDS_MAX = 2_000_000  # in one joined answer
 
 SPLITTABLE = (Records, RecordsChanged)
-"""The answer types that can be split. Each part of a RecordsChanged is a valid change that follows the previous one."""
+"""The answer types that can be split into several parts."""
 
 
 def split_in_half(answer: Records | RecordsChanged) -> list[Records | RecordsChanged]:

@@ -58,7 +58,7 @@ class Identity:
 
     @property
     def is_on_node(self) -> bool:
-        """Whether this is a node or one of its tasks, which share its `node_id`. Link faults apply only to these."""
+        """Whether this is a node or a task on a node. Link faults apply only to these peers."""
         return self.is_node or self.role is PeerRole.TASK
 
     def __str__(self) -> str:
@@ -83,9 +83,9 @@ class Credentials:
 
     identity: Identity
     client: ssl.SSLContext = attrs.field(repr=False)
-    # None for clients, since a context takes milliseconds to build.
+    # Clients have no server context, which would take milliseconds to build.
     server: ssl.SSLContext | None = attrs.field(repr=False)
-    digest: bytes = attrs.field(default=b"", repr=False)  # of the certificate and key, for `admin_socket`
+    digest: bytes = attrs.field(default=b"", repr=False)  # a hash of the certificate and key, for `admin_socket`
     prefers_socket: bool = False  # whether to try the `admin_socket` before TLS
     _files: tuple[Path, Path] | None = attrs.field(default=None, repr=False)
     _stamp: Stamp | None = attrs.field(default=None, repr=False)

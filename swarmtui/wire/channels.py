@@ -55,7 +55,7 @@ _CHANNELS_BY_ROLE: Mapping[PeerRole, frozenset[Channel]] = {
     PeerRole.HOST: _AS_CLIENT,
     PeerRole.TASK: _AS_CLIENT,
 }
-"""The channels on which each role may send. All may use CLIENT, where `calls.ALLOWED` gives a clearer refusal."""
+"""The channels on which each role may send. CLIENT is open to all, because `calls.ALLOWED` checks each call."""
 
 
 _CLIENTS = frozenset({PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST, PeerRole.TASK})
@@ -63,7 +63,7 @@ _CLIENTS = frozenset({PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST, PeerRole
 
 def allowed_channels(sender: PeerRole, receiver: PeerRole) -> frozenset[Channel]:
     if sender in (PeerRole.MANAGER, PeerRole.WORKER) and receiver in _CLIENTS:
-        return _AS_CLIENT | {Channel.OUTPUT}  # for answers
+        return _AS_CLIENT | {Channel.OUTPUT}  # responses may use OUTPUT too
     if sender is PeerRole.HOST and receiver in (PeerRole.ADMIN, PeerRole.OBSERVER):
         return _AS_CLIENT | {Channel.OUTPUT}
     if sender is PeerRole.MANAGER and receiver is PeerRole.WORKER:

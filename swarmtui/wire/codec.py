@@ -219,7 +219,7 @@ _SPECIAL_CODECS: dict[str, Callable[[type], _Codec]] = {
     "KeyRows": lambda _: _key_rows_codec(),
     "Attestation": lambda _: _attestation_codec(),
 }
-"""The codecs that are not `_plain_codec`, keyed by the class name that is transmitted."""
+"""The custom codecs, keyed by class name. All other classes use `_plain_codec`."""
 
 CALLS: dict[str, type] = {cls.__name__: cls for cls in get_args(Call)}
 ANSWERS: dict[str, type] = {cls.__name__: cls for cls in get_args(Answer)}
@@ -253,10 +253,9 @@ def _codec_for(cls: type) -> _Codec:
 
 
 def prepare(*only: type) -> None:
-    """Build the codecs of the classes `only`, or of all classes (about 50 ms), ahead of their first use.
+    """Build the codecs in advance: for the classes in `only`, or else for all classes (about 50 ms).
 
-    A manager needs this to answer its first vote request without delay, and the fork server to share them with its
-    forks.
+    This lets a manager answer its first vote request without delay, and the fork server share the codecs.
     """
     for cls in only or (*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values(), *_raft_messages().values()):
         _codec_for(cls)

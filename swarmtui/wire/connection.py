@@ -33,13 +33,13 @@ from swarmtui.wire.stream import Stream
 from swarmtui.wire.throttle import Throttle
 
 GOODBYE_TIMEOUT_S = 0.5  # for sending the queued frames and the Goodbye
-LINGER_TIMEOUT_S = 0.25  # closing with unread input would reset the connection and discard the Goodbye
+LINGER_TIMEOUT_S = 0.25  # how long to keep reading, because closing with unread input would discard the Goodbye
 FRAMES_LOST = "frames were lost while the link was cut"
 HUNG_UP = "the peer closed the connection"
 
 
 class ConnectionEnded(Exception):
-    """The connection has ended. `rule` comes from the peer's Goodbye, if there was one."""
+    """The connection has ended. `rule` is the reason code from the peer's Goodbye, if there was one."""
 
     def __init__(self, reason: str, rule: str = "") -> None:
         super().__init__(reason)
@@ -90,7 +90,7 @@ class Connection:
         self._statistics = self._outgoing.counters
         self._writer_wakeup = trio.lowlevel.ParkingLot()
         self._closing = False
-        self._needs_drain = False  # the socket did not accept the whole last write, so the writer must drain it
+        self._needs_drain = False  # part of the last write is still unsent
         self._write_error: Exception | None = None  # the error from the last write
         self._closes_socket = False  # this side is closing because frames were lost
         self._writer_done = trio.Event()  # the writer task has exited
@@ -138,7 +138,7 @@ class Connection:
             await trio.aclose_forcefully(self._stream)  # type: ignore[arg-type]
 
     def close_nowait(self, reason: str, rule: str) -> None:
-        """Send a Goodbye without waiting. For a caller that is about to cancel the connection's tasks."""
+        """Send a Goodbye without waiting. Use this just before cancelling the connection's tasks."""
         if not self._closing and self.ended is None:
             self._queue_goodbye(reason, rule)
             self.flush()
@@ -151,7 +151,7 @@ class Connection:
             self._outgoing.clear()
 
     async def _end_broken(self, reason: str) -> None:
-        """End the connection because its stream broke. If the link is cut, first wait until the cut ends."""
+        """End the connection because its stream broke. During an injected network cut, wait until it is healed."""
         if self._faults is not None and self.ended is None and not self._closing:
             with trio.CancelScope() as waiting:
                 async with trio.open_nursery() as nursery:
@@ -165,7 +165,7 @@ class Connection:
         scope.cancel()
 
     async def greet(self) -> None:
-        """Send Hello and wait for the peer's, which means that it admits this side. Raises ConnectionEnded.
+        """Send Hello and wait for the peer's Hello, which shows that it accepts the connection. Raises ConnectionEnded.
 
         Call this before entering the connection.
         """
@@ -278,7 +278,7 @@ class Connection:
                     await self._stream.drain()
                     self._needs_drain = False
                 elif self._closing or self.ended is not None:
-                    # The peer's side may still be cut and miss the Goodbye, so close the socket.
+                    # The peer may miss the Goodbye because of a network cut, so close the socket too.
                     if self._closes_socket:
                         self._end(FRAMES_LOST)
                         await trio.aclose_forcefully(self._stream)  # type: ignore[arg-type]

@@ -83,7 +83,7 @@ class LinkFaults:
         return fault is None or not fault.cut_in
 
     def can_connect(self, peer_id: str) -> bool:
-        """Whether a connection to or from the node can be opened, which needs both directions."""
+        """Whether a connection with the node can be opened, which requires that neither direction is cut."""
         fault = self.fault(peer_id)
         return fault is None or not (fault.cut_in or fault.cut_out)
 

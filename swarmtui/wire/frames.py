@@ -10,7 +10,7 @@ from __future__ import annotations
 import struct
 
 FRAME_FORMAT = 1
-FRAME_BYTES_MAX = 8 * 1024 * 1024  # of a body; the largest is an Append with a 4 MiB entry after 1 MiB of others
+FRAME_BYTES_MAX = 8 * 1024 * 1024  # the largest real body is an Append with about 5 MiB of entries
 
 _HEAD = struct.Struct(">IBB")
 HEAD_BYTES = _HEAD.size

@@ -49,8 +49,10 @@ class NodePower:
 
 @attrs.frozen
 class Bypass:
-    """A direct connection between two tasks, which a fault between them does not affect. `caller` and `target` are task
-    names; `published_port` is a port that swarmtui forwards to the same `port`, or 0."""
+    """A direct connection between two tasks that escapes an injected fault.
+
+    `caller` and `target` are task names. `published_port` is the published port that leads to `port`, or 0.
+    """
 
     caller: str
     target: str
@@ -83,13 +85,13 @@ class FaultReport:
     order: str = ""  # an ID shared by all faults that one command caused
     traffic: TrafficRule | None = None  # the effect on traffic between tasks; `nodes` is empty if it names services
     held: int = 0  # the number of connections between tasks that this cut is blocking
-    bypasses: tuple[Bypass, ...] = ()  # seen since the fault began; short connections can go unnoticed
+    bypasses: tuple[Bypass, ...] = ()  # connections seen to escape the fault; short ones may be missed
     gaps: tuple[str, ...] = ()  # other traffic that the fault does not affect, one sentence each
     stops_timers: bool = False
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        """The traffic that this fault does not affect, with remedies."""
+        """Describe the traffic that escapes this fault, and how to include it."""
         return (*(bypass.text for bypass in self.bypasses), *self.gaps)
 
 
@@ -97,8 +99,7 @@ class FaultReport:
 class PublishedPort:
     """A port that a service publishes on this host.
 
-    `tasks` counts the tasks that can serve it. `trouble` is why the host cannot listen on it, or "" if it does or soon
-    will.
+    `tasks` counts the tasks that can serve it. `trouble` is why the host cannot listen on it, or "".
     """
 
     port: int
@@ -193,7 +194,7 @@ class SetTraffic:
 
 @attrs.frozen
 class SetPace:
-    """Set the slow-motion factor (None keeps it), then go `steps` slower.
+    """Set the slow-motion factor (None keeps it), then slow down by `steps` more levels.
 
     With a `holder`, slow motion lasts only while HoldPace calls keep arriving. `stop` also freezes the timers.
     """
@@ -207,7 +208,7 @@ class SetPace:
 
 @attrs.frozen
 class HoldPace:
-    """Extend the holder's slow motion. Refused if slow motion has ended or another client has set it since."""
+    """Keep slow motion going for `holder`. Refused if it has ended or another client has changed it."""
 
     holder: str
 
@@ -256,4 +257,4 @@ class JournalPiece:
 
 
 RECORDS_NOT_KEPT = RecordsChanged(-1, True, ())
-"""The marker that the host's journal holds instead of records while there are too many to keep."""
+"""Written to the host's journal in place of the records when there are too many."""

@@ -32,7 +32,7 @@ class GetKeys:
 
 @attrs.frozen
 class Attest:
-    """Request a manager's Attestation for a quorum read from the nodes with the IDs `asked`. Answered from memory."""
+    """Request a manager's Attestation for a quorum read. `asked` has the IDs of all nodes in that read."""
 
     asked: tuple[str, ...]
 
@@ -52,5 +52,5 @@ class KeyRows:
     attestation: Attestation | None = None
 
     def may_be_served(self, attestations: list[Attestation]) -> bool:
-        """Whether the other managers' attestations and this answer's own confirm the rows (see `raft.attestation`)."""
+        """Whether the rows are confirmed by this answer's attestation together with the given ones."""
         return self.attestation is not None and may_serve(self.index, [self.attestation, *attestations])

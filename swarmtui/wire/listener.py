@@ -36,10 +36,10 @@ from swarmtui.wire.tls import HUNG_UP, HandshakeFailed, handshake
 
 HANDSHAKE_TIMEOUT_S = 30.0  # including the wait for other handshakes
 HANDSHAKES_MAX = 4096  # each takes a descriptor and a few kB
-HANDSHAKES_MIN = 64  # if descriptors are short, these come out of the process's reserve
-BACKLOG = 4096  # the kernel retries a connection that does not fit after a second
+HANDSHAKES_MIN = 64  # allowed even if file descriptors are scarce
+BACKLOG = 4096  # if the backlog is full, the client's kernel retries after a second
 SHORTAGE_ERRNOS = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)  # temporary shortages
-SHORTAGE_REPORT_INTERVAL_S = 10.0  # a shortage is reported again only after this long without one
+SHORTAGE_REPORT_INTERVAL_S = 10.0  # a shortage is logged again only after this long without any
 ACCEPT_PAUSE_S = 0.05  # the first delay after a failed accept
 ACCEPT_PAUSE_MAX_S = 1.0  # the delay doubles up to this
 WAITING_BYTES_MAX = 64 * MIB  # queued for all clients together
@@ -131,7 +131,8 @@ class _Acceptor:
                     throttle=self.throttle,
                 )
                 if self.faults is not None and identity.is_on_node:
-                    await self.faults.wait_until_connectable(identity.node_id)  # a cut link makes the dial hang
+                    # During a network cut, the dial must hang.
+                    await self.faults.wait_until_connectable(identity.node_id)
                 return await self._greet_or_refuse(connection)
             except HandshakeFailed as error:
                 if error.rule != HUNG_UP:  # clients abandon the dials that they no longer need
@@ -150,7 +151,7 @@ class _Acceptor:
         if self.admin_pem is not None and transport.socket.family == socket.AF_UNIX:
             return await admin_socket.admit(transport, self.credentials.identity, self.admin_pem)
         if not await _sends_data(transport):
-            return None  # a probe
+            return None  # the peer only checked that the port is open
         self.credentials.reload_if_renewed()
         assert self.credentials.server is not None, "a listener needs a server certificate"
         return await handshake(transport, self.credentials.server, lock=self.handshake_lock)
@@ -181,7 +182,7 @@ class _Acceptor:
         return slot
 
     def _check_certificate(self, peer: Identity) -> tuple[str, str]:
-        """Return the rule and reason for refusing an authenticated peer, or two empty strings."""
+        """Return the code and reason for refusing an authenticated peer, or two empty strings."""
         own = self.credentials.identity
         if peer.cluster != own.cluster:
             detail = f"this is cluster {own.cluster}, but the certificate belongs to cluster {peer.cluster}"

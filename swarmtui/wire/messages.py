@@ -16,7 +16,7 @@ class Hello:
 
 @attrs.define
 class Goodbye:
-    """The last message of the side that closes. `reason` is for display, and `rule` for code (see `rules`)."""
+    """The last message before a connection closes. `reason` is for display, and `rule` is a code from `rules`."""
 
     reason: str
     rule: str = ""
@@ -48,7 +48,7 @@ class Ended:
 
 @attrs.define
 class Failed:
-    """The call was refused or failed, or its stream broke off. `reason` is for display, and `rule` for code."""
+    """A call was refused or failed, or its stream broke off. `reason` is for display, and `rule` is a code."""
 
     id: int
     rule: str

@@ -196,7 +196,7 @@ class LogLine:
     bytes: int
     committed: bool
     holders: tuple[str, ...] = ()  # names of the members that had the entry when this node committed it as leader
-    counted_index: int = 0  # the entry whose replicas were counted for that commit: this or a later one; 0 if unknown
+    counted_index: int = 0  # the index whose replication committed this entry; 0 if unknown
     counted_term: int = 0
 
 
@@ -226,7 +226,7 @@ class Observe:
 
 @attrs.frozen
 class Mark:
-    """A node's Raft state, sent on change. `truncated_from` is the first entry overwritten since the last mark."""
+    """A summary of a node's Raft state. `truncated_from` is the first entry overwritten since the last summary."""
 
     node_id: str
     time: float
@@ -337,7 +337,7 @@ class LinkFault:
 
 @attrs.frozen
 class MayLeave:
-    """Ask the leader whether this manager could be removed now. Changes nothing; `Done.refused` explains a no."""
+    """Ask the leader whether this manager could be removed now. If not, `Done.refused` gives the reason."""
 
     node_id: str
 

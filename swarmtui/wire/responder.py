@@ -78,7 +78,7 @@ class Responder:
         self._answer = answer
         self._nursery = nursery
         self._role = connection.identity.role
-        self._unread_limit_s = math.inf if connection.identity.is_node else UNREAD_LIMIT_S  # a node may be cut off
+        self._unread_limit_s = math.inf if connection.identity.is_node else UNREAD_LIMIT_S  # never drop a node
         self._allowed = frozenset(allowed[self._role])
         self._on_refused = on_refused
         self._running: dict[int, _RunningCall] = {}

@@ -28,7 +28,7 @@ from swarmtui.wire.rules import INTERNAL, TOO_LARGE
 
 CALL_TIMEOUT_S = 5.0
 FAILED_RULES = frozenset({INTERNAL, TOO_LARGE})
-"""The rules of a CallRefused whose call may have taken effect: the handler crashed, or its answer was too large."""
+"""The refusal codes after which a call may have taken effect: the handler crashed, or its answer was too large."""
 STREAM_ITEMS_MAX = 64  # sent but not yet consumed, per stream
 
 
@@ -117,7 +117,7 @@ class Caller:
             one.fail(Broken(reason))
 
     async def run(self) -> None:
-        """Receive responses until the connection ends. For a connection that carries nothing else."""
+        """Receive responses until the connection ends. Use this only if the connection carries nothing else."""
         try:
             await self.connection.receive_loop(self._handle_all)
         finally:

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import trio
 
-WORK_MAX = 128  # between two passes of the event loop; one unit is a message, or BYTES_PER_UNIT of data
+WORK_MAX = 128  # messages per pass of the event loop; each BYTES_PER_UNIT of data counts as one more
 BYTES_PER_UNIT = 256
 
 
 class Throttle:
-    """The amount of received data that the connections of all clients may handle before they must yield."""
+    """Limits how much client input is handled in one pass of the event loop."""
 
     def __init__(self) -> None:
         self._work = 0
@@ -24,7 +24,7 @@ class Throttle:
         while self._work >= WORK_MAX:
             waited_in = self._pass
             await trio.lowlevel.checkpoint()
-            if self._pass == waited_in:  # this is the first task to resume
+            if self._pass == waited_in:  # the first task to resume resets the limit
                 self._pass += 1
                 self._work = 0
 

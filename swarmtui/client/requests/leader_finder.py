@@ -20,11 +20,11 @@ from swarmtui.wire.rpc import FAILED_RULES, Caller, CallFailed, CallRefused, Not
 from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, NO_LEADER, NO_QUORUM, NOT_A_MANAGER, NOT_LEADER
 
 DIAL_TIMEOUT_S = 1.0
-SEARCHES_MAX = 3  # searches for a leader in one attempt, while managers refuse because there is none
-ANSWER_GRACE_S = 2.0  # added to the call's timeout, so that the node's own timeout answer can arrive
+SEARCHES_MAX = 3  # the most searches for a leader in one attempt
+ANSWER_GRACE_S = 2.0  # extra wait, so that the node can report its own timeout
 LEADER_SILENCE_MAX_S = 1.0  # a leader that has been silent for longer is checked before it gets a write
 LEADER_RECHECK_S = 5.0  # check the leader this often, or a former leader would forward writes indefinitely
-LEADER_LOST_S = 0.3  # for this long after the leader dies, writes go to any manager, which awaits the election
+LEADER_LOST_S = 0.3  # for this long after the leader dies, writes are sent to any manager
 
 ELSEWHERE_RULES = frozenset({NO_QUORUM, NO_LEADER, NOT_LEADER})
 """Refusals from a manager that may be partitioned, so that another manager is worth trying."""

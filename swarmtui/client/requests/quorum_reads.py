@@ -27,7 +27,7 @@ from swarmtui.wire.key_calls import Attest, Attestation, GetKeys, KeyRows
 from swarmtui.wire.rpc import CallFailed
 
 ATTESTATION_TIMEOUT_S = 0.03  # counted from the arrival of the values; an attestation takes well under a millisecond
-SKIP_S = 1.0  # for a manager that lags, is unreachable or gave a useless attestation
+SKIP_S = 1.0  # how long to avoid a manager that lagged or failed
 
 
 @attrs.define(eq=False)
@@ -38,7 +38,7 @@ class _Manager:
     link: Link
     overdue: trio.Event | None = None  # is set when the manager finally responds to a request that timed out
     skip_until: float = -math.inf
-    lags_until: float = -math.inf  # until then it may attest, but is no source of values
+    lags_until: float = -math.inf  # until this time, do not read values from this manager
     is_connecting: bool = False
 
     @property
@@ -70,7 +70,7 @@ class QuorumReads:
 
     def __init__(self, cluster: Connections) -> None:
         self._cluster = cluster
-        self._manifest: Manifest | None = None  # from which `_by_name` was built
+        self._manifest: Manifest | None = None  # the manifest that `_by_name` was built from
         self._by_name: dict[str, _Manager] = {}
 
     async def read(self, manager: str, keys: tuple[str, ...]) -> KeyRows | None:
@@ -98,7 +98,7 @@ class QuorumReads:
         answer = await _call(source.link, call, QUIET_S)
         if isinstance(answer, KeyRows):
             return answer
-        await trio.lowlevel.checkpoint()  # receive what has arrived: this process may have been the slow one
+        await trio.lowlevel.checkpoint()  # read pending data first, in case this process was the one that stalled
         if source.link.heard_at < sent_at:
             self._cluster.suspect(source.link.name)
             source.skip()
@@ -107,7 +107,7 @@ class QuorumReads:
     def _record_failure(
         self, source: _Manager, attesters: list[_Manager], index: int, attestations: list[Attestation]
     ) -> None:
-        """Work out why the attestations do not confirm values of log `index`, so that the next read chooses better."""
+        """Record which managers kept the read at `index` from being confirmed, so that the next read avoids them."""
         if index < max(attestation.commit for attestation in attestations):
             source.lags_until = trio.current_time() + SKIP_S
             return
@@ -145,7 +145,9 @@ class QuorumReads:
         return source
 
     def _choose_attesters(self, source: _Manager) -> list[_Manager]:
-        """Choose connected managers that form a majority with the source and include the leader, or none at all."""
+        """Choose connected managers that, with the source, form a majority including the leader. Return [] if
+        impossible.
+        """
         needed = majority(len(self._by_name)) - 1
         candidates = [one for one in self._by_name.values() if one is not source and one.can_attest]
         leader = self._by_name.get(self._cluster.leader)
@@ -165,7 +167,7 @@ class QuorumReads:
 
 async def _collect(requests: list[_AttestationRequest]) -> list[Attestation] | None:
     """Wait briefly for the attestations. Return None unless all of them arrive."""
-    for _ in range(2):  # if this process stalls past the first deadline, it can still receive what has arrived
+    for _ in range(2):  # wait twice, in case this process stalled during the first wait
         with trio.move_on_after(ATTESTATION_TIMEOUT_S / 2):
             for request in requests:
                 await request.finished.wait()

@@ -70,6 +70,6 @@ class Watchdog:
         self._is_running = False
 
     def _is_stranded(self, attempt: Attempt) -> bool:
-        """Whether the attempt went to a manager that has been silent since, while another manager leads."""
+        """Whether the attempt's manager has stayed silent and another manager is now the leader."""
         leader, manager = self._connections.leader, attempt.manager
         return leader not in ("", manager) and manager != "" and self._connections.heard_at(manager) < attempt.sent_at

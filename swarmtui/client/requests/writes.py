@@ -29,10 +29,10 @@ from swarmtui.objects.transactions import Bundle
 from swarmtui.wire.node_calls import Fate, Outcome, Propose
 from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, NO_LEADER, NO_QUORUM, OVERWRITTEN
 
-# A thousand concurrent writes make three calls, which keeps the client, the leader and the followers busy at once.
+# The most writes in one call. Several smaller calls let the client, leader and followers work in parallel.
 BATCH_MAX = 334
 BATCH_BYTES_MAX = 1024 * 1024
-RETRY_FIRST_S = 0.01  # before the third attempt; the delay doubles for each further attempt
+RETRY_FIRST_S = 0.01  # the first retry is immediate; later delays start here and double
 RETRY_MAX_S = 0.5
 
 LEADER_CHANGED = Outcome(
@@ -52,8 +52,8 @@ class _Write:
     finished: trio.Event = attrs.field(factory=trio.Event)
     is_abandoned: bool = False  # the caller was cancelled
     outcome: Outcome | ClientError | None = None  # an error if the write could not be sent at all
-    last_unknown: Outcome | None = None  # of an attempt that may have been applied
-    last_refusal: Outcome | None = None  # of an attempt that was certainly not applied
+    last_unknown: Outcome | None = None  # from the last attempt that may have been applied
+    last_refusal: Outcome | None = None  # from the last attempt that was certainly not applied
 
     def assign_serial(self) -> None:
         """Take the session's next serial and encode the request. Raises MalformedObject."""
@@ -127,7 +127,7 @@ class Writes:
         return tuple([write.final_outcome() for write in writes])
 
     async def _prepare(self) -> None:
-        """Learn a recent log index, which a new session needs, and check for cancellation before a serial is taken."""
+        """Fetch a recent log index if a new session needs one, and check for cancellation."""
         if not self._connections.index_seen:
             await self._finder.search()
         await trio.lowlevel.checkpoint_if_cancelled()
@@ -181,7 +181,7 @@ class Writes:
     async def _send_once(self, writes: list[_Write], timeout_s: float) -> list[_Write]:
         """Make one attempt, finish the writes that it decides, and return those that need another."""
         call = Propose(Bundle.of([write.encoded for write in writes]), timeout_s)
-        outcomes = (LEADER_CHANGED,) * len(writes)  # unless the call returns before the watchdog cancels it
+        outcomes = (LEADER_CHANGED,) * len(writes)  # the result if the watchdog cancels the call
         try:
             with self._watchdog.watch() as attempt:
                 outcomes = await self._finder.propose(call, attempt.record_send)

@@ -32,7 +32,7 @@ from swarmtui.wire.rpc import Broken, CallRefused, NotSent
 CALL_TIMEOUT_S = 5.0
 REPORT_TIMEOUT_S = 1.0  # for a status report, which a node serves from memory
 QUICK_REPORT_S = 0.3  # for a status report when many nodes are queried at once
-LEADER_GRACE_S = 0.03  # for the leader's own report, once a manager that can reach a quorum has answered
+LEADER_GRACE_S = 0.03  # how long to wait for the leader's report after another usable one arrives
 QUIET_S = 1.0  # how long a stream may be idle before `when_quiet` is called
 
 
@@ -208,7 +208,7 @@ class Connections:
 
     @property
     def _may_run(self) -> bool:
-        """Whether the cluster may be running. Inside a task, which cannot see the host, it always is."""
+        """Whether the cluster may be running. Always true inside a task, which cannot check the host."""
         return self._role is PeerRole.TASK or running_host(self.directory) is not None
 
     def check_runs(self) -> None:

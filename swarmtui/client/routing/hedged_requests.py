@@ -17,8 +17,8 @@ from swarmtui.client.errors import Refused
 from swarmtui.client.routing.connections import Connections
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
-QUIET_S = 0.25  # without data from the first manager, before the others are tried
-SILENT_S = 0.3  # for a status request; a manager that misses this is treated as paused
+QUIET_S = 0.25  # the other managers are tried after the first has been quiet for this long
+SILENT_S = 0.3  # a manager that does not answer a status request in this time is treated as paused
 
 T = TypeVar("T")
 

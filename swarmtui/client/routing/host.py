@@ -161,7 +161,7 @@ class HostClient:
             answered.set()
 
     async def _hold_pace(self, holder: str, answered: trio.Event) -> None:
-        """Keep renewing the hold. Start before SetPace is answered, which is slow if a node is unresponsive."""
+        """Keep renewing slow motion. This starts before SetPace is answered, because that answer can be slow."""
         while True:
             await trio.sleep(HOLD_S / 5)
             was_answered = answered.is_set()

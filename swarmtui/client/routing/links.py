@@ -23,7 +23,7 @@ from swarmtui.wire.node_calls import GetKey, GetStatus, ListRecords, LogRange
 from swarmtui.wire.rpc import Broken, Caller, CallRefused, NotSent
 
 CONNECT_WAIT_S = 2.0  # how long a call waits for a connection
-DIAL_TIMEOUT_S = 30.0  # for the dial itself; a node admits a thousand simultaneous clients one at a time
+DIAL_TIMEOUT_S = 30.0  # long, because a node may have a thousand handshakes queued
 
 READS: tuple[type, ...] = (GetStatus, ListRecords, GetKey, GetKeys, Attest, LogRange, GetHost)
 """The calls that change nothing and are therefore safe to retry."""

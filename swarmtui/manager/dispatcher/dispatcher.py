@@ -120,7 +120,7 @@ class Dispatcher:
         return True
 
     def on_leadership_confirmed(self, keys: Iterable[SessionKey]) -> None:
-        """Allow these sessions their first assignment: a quorum has confirmed this leader since they were opened."""
+        """Let these sessions receive assignments, now that a quorum has confirmed this leader."""
         for key in keys:
             session = self._sessions.get(key.node_id)
             if session is not None and session.key == key:

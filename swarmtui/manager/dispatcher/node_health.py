@@ -236,5 +236,5 @@ class NodeHealthMonitor(Reconciler):
         return self._write(attrs.evolve(node, status=status), node)
 
     def _write(self, record: Node, node: Node) -> Decision:
-        """Return the decision to update a node. It needs no narration: `store_events` logs the change of status."""
+        """Return the decision to update a node. `store_events` logs the change."""
         return Decision((node.id,), (Update(record, version=node.version),))

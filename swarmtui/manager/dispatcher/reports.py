@@ -92,7 +92,7 @@ class Reports(ControlLoop):
         if not TaskState.ACCEPTED <= status.state <= TaskState.REJECTED:
             return False
         if task.status.state.is_terminal:
-            return False  # a restarted agent reports how the task ended again, possibly as another state
+            return False  # a restarted agent may report a different final state for the same task
         return _is_later(status, task.status)
 
     def _count_stored(self, pending: _PendingReport) -> None:
@@ -122,7 +122,7 @@ class Reports(ControlLoop):
         return decisions
 
     def _take_batch(self, count: int) -> dict[str, _PendingStatus]:
-        """Take up to `count` statuses off the queue. Those that are no longer newer than the store count as written."""
+        """Take up to `count` statuses off the queue. Outdated ones are treated as already stored."""
         batch: dict[str, _PendingStatus] = {}
         while self._waiting and len(batch) < count:
             task_id = next(iter(self._waiting))

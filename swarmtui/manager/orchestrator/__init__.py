@@ -1,8 +1,8 @@
 """Orchestrators create, restart and replace tasks until each service matches its spec.
 
 A *slot* is the place of one replica: the sequence of tasks that succeed each other under one number, or on one node for
-a global service. A task is *runnable* while its desired state is at most RUNNING, even if it has exited. It is *clean*
-if it matches its service's current spec, and *outdated* otherwise.
+a global service. A task is *runnable* while its desired state is at most RUNNING, even if it has exited. It is *up to
+date* if it matches its service's current spec, and *outdated* otherwise.
 
     replicated, global_, jobs   decide which slots a service has, one module per service mode
     slots, restart              replace a slot's task when it exits or loses its node

@@ -15,7 +15,7 @@ from swarmtui.store import Change
 
 
 class ImagePinner(Reconciler):
-    """Copies the image ID that a service's newest task reports into the service. Keys are service IDs."""
+    """Stores in each service the image ID that its newest task reports. Keys are service IDs."""
 
     name: ClassVar[str] = "pins"
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE})

@@ -31,7 +31,7 @@ REBALANCED = "rebalanced"
 
 
 def drain_step(slots: Slots, slot: Slot) -> Step | None:
-    """Return the slot's next step in a start-first drain, or None if its task is not running on such a node."""
+    """Return the next step to move a slot off a node that is drained start-first, or None if it is not on one."""
     if not slot.runnable:
         return None
     old, successors = slot.runnable[0], slot.runnable[1:]
@@ -67,7 +67,7 @@ def _hand_over(slots: Slots, old: Task, new: Task) -> Step:
 
 
 def _wait_until_healthy(slots: Slots, task: Task, delay_s: float = 0.0) -> Step | None:
-    """Return a step that only waits, or None once the task is healthy and has run for `delay_s`."""
+    """Return a step that waits for the task, or None once it is healthy and has run for `delay_s`."""
     if task.status.state is not TaskState.RUNNING or is_unhealthy(task):
         return NO_STEP
     needed_s = delay_s if enabled_health_check(task.spec.container_spec) is not None else max(delay_s, HEALTHY_AFTER_S)
@@ -91,13 +91,13 @@ def _begin_move(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, caus
 
 @attrs.frozen
 class Rebalance:
-    """The next steps of a rebalance, keyed by slot number. `ends` is why it is over, or "" until then."""
+    """The next steps of a rebalance, keyed by slot number. `ends` is the reason why it has ended, or ""."""
 
     steps: Mapping[int, Step] = {}
     ends: str = ""
 
     def merge_into(self, plan: UpdatePlan, slots: Slots) -> UpdatePlan:
-        """Merge the rebalance's end into the update plan, as a transaction may write the service only once."""
+        """Add the end of the rebalance to the update plan, because a transaction can write the service only once."""
         if not self.ends:
             return plan
         service = attrs.evolve(plan.service or slots.service, moves=())

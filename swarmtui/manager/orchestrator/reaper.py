@@ -96,7 +96,7 @@ class Reaper(Reconciler):
             history = [task for task in history if task is not decides and not task.by_update]
         staying = next(filter(is_runnable, by_age), None)
         if service is not None and staying is not None and is_drained(self.store.get(Node, staying.node_id)):
-            # A start-first drain counts its failed attempts by these tasks. Without them it would retry forever.
+            # Keep the failed replacement tasks: a start-first drain counts them to know when to give up.
             tried = [task for task in history if task.spec_version > staying.spec_version][
                 -_max_attempts(service) - 1 :
             ]

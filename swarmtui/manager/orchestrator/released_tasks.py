@@ -32,7 +32,7 @@ STOP_WAIT_S = 60.0
 
 
 class Releaser(Reconciler):
-    """Releases waiting tasks. Keys are task IDs."""
+    """Starts delayed tasks once they may run. Keys are task IDs."""
 
     name: ClassVar[str] = "release"
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE, Service.TABLE, Node.TABLE, Cluster.TABLE})
@@ -151,7 +151,8 @@ class Releaser(Reconciler):
         delay = 0.0
         service = self.store.get(Service, task.service_id)
         older = [other for other in others if creation_order(other) < creation_order(task)]
-        if service is not None and older and matches_spec(older[-1], service):  # an outdated task causes no delay
+        # Replacing an outdated task needs no delay.
+        if service is not None and older and matches_spec(older[-1], service):
             node = self.store.get(Node, older[-1].node_id) if older[-1].node_id else None
             cause = restart_cause(older[-1], node)
             if cause is not None:

@@ -72,7 +72,7 @@ class Orchestrator(Reconciler):
                     self.rescan(moment)
 
     def _is_replacing_tasks(self, service_id: str) -> bool:
-        """Whether outdated tasks may be being replaced: by an open update, a restart, or on a returning node."""
+        """Whether an update, a restart or a returning node may be causing outdated tasks to be replaced."""
         service = self.store.get(Service, service_id)
         if service is None:
             return False
@@ -109,7 +109,7 @@ class Orchestrator(Reconciler):
         if plan.fails and plan.service is not None:
             return Decision((service.id,), (Update(plan.service, version=service.version),))
         steps = (*steps, *plan.steps)
-        only_adds = all(len(step.operations) == 1 for step in steps)  # then more fit into one transaction
+        only_adds = all(len(step.operations) == 1 for step in steps)  # no task is replaced, so more steps fit
         creates_max = tasks_per_transaction(service.spec.task_template, 1 if only_adds else OPERATIONS_PER_TASK)
         operations: list[Operation] = []
         narrations: list[Narration] = []
@@ -123,7 +123,7 @@ class Orchestrator(Reconciler):
             if operations and (len(step.operations) > room or created > creates_max):
                 more = True
                 break
-            more = more or len(step.operations) > room  # only the removal of a slot with many old tasks is this long
+            more = more or len(step.operations) > room  # happens only when removing a slot with many old tasks
             operations += step.operations[:room]
             narrations += step.narrations
         if plan.deadline is not None:
@@ -140,7 +140,7 @@ class Orchestrator(Reconciler):
         return Decision((service.id,), tuple(operations), tuple(narrations), more=more)
 
     def _restart_dependents(self, service: Service) -> list[Operation]:
-        """Return the updates that restart the services that depend on this one with `restart` set.
+        """Return the updates that restart this service's dependents, if their dependency has `restart` set.
 
         A dependent is skipped if all its tasks are already outdated or waiting.
         """

@@ -39,7 +39,7 @@ from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.states import RestartCondition, TaskState
 
 FAILURE_DELAY_MIN_S = 0.1
-"""Applies even if the service asks for no delay, so that a crash loop cannot become a fork bomb."""
+"""The minimum restart delay after a failure, so that a crash loop cannot become a fork bomb."""
 
 DOUBLINGS_MAX = 10  # the delay reaches its maximum well before this many doublings
 
@@ -54,7 +54,7 @@ class Cause(enum.Enum):
 
 
 def restart_cause(task: Task, node: Node | None) -> Cause | None:
-    """Return why the task needs a replacement, or None if it does not. `node` is None if it has none or was removed."""
+    """Return why the task must be replaced, or None. `node` is None if the task is unassigned or its node is gone."""
     if has_ended(task):
         return Cause.ENDED if ended_by_itself(task) else _cause_of_external_stop(task, node)
     if not task.node_id:
@@ -86,13 +86,13 @@ def may_restart(task: Task, cause: Cause, slot_tasks: Iterable[Task], service: S
 
 
 def attempts_before(task: Task, slot_tasks: Iterable[Task], service: Service, cluster: Cluster) -> int:
-    """Count the restarts so far: the slot's earlier clean tasks that exited within the policy's window."""
+    """Count the slot's restarts: its earlier up-to-date tasks that exited within the restart policy's window."""
     policy = service.spec.task_template.restart_policy
     since, until = float("-inf"), float("inf")
     if policy.window_ns:
         delayed_s = _total_delay_s(policy.max_attempts, service, cluster)
         since = task.status.timestamp - policy.window_ns / SECOND_NS - delayed_s
-        until = task.status.timestamp  # an older task with a later end time ended before the clock was set back
+        until = task.status.timestamp  # ignore later end times, which mean that the clock was set back
     earlier = (other for other in slot_tasks if other.id != task.id and creation_order(other) < creation_order(task))
     ended = (other for other in earlier if ended_by_itself(other) and since <= other.status.timestamp <= until)
     return sum(1 for other in ended if matches_spec(other, service) and not is_revived(other, service))

@@ -42,7 +42,7 @@ from swarmtui.objects.updates import (
 )
 from swarmtui.store import Store
 
-MONITOR_MIN_S = 0.1  # with a health check; even with `monitor = 0` a task must become healthy
+MONITOR_MIN_S = 0.1  # the shortest monitor period for a task with a health check
 
 
 @attrs.frozen(eq=False)
@@ -71,7 +71,7 @@ class Slot:
 
 @attrs.frozen
 class Step:
-    """What one slot needs: operations to apply atomically, narrations to log, and when to check the slot again."""
+    """The next actions for one slot: operations to apply atomically, events to log, and when to check again."""
 
     operations: tuple[Operation, ...] = ()
     narrations: tuple[Narration, ...] = ()
@@ -146,7 +146,7 @@ class Slots:
         if not needing:
             return NO_STEP
         alive = any(not self.is_lost(task) for task in slot.runnable)
-        keeps_one = sum(map(is_runnable, slot.tasks)) > len(needing)  # counts a start-first drain's old task
+        keeps_one = sum(map(is_runnable, slot.tasks)) > len(needing)  # another task keeps running
         operations: list[Operation] = []
         narrations: list[Narration] = []
         deadline: float | None = None
@@ -171,7 +171,9 @@ class Slots:
         return Step(tuple(operations), tuple(narrations), deadline)
 
     def _is_new_attempt(self, task: Task, slot: Slot) -> bool:
-        """Whether this is the slot's only clean runnable task, which is retried even while an old task runs."""
+        """Whether this is the slot's only runnable task with the current spec. It is retried even beside an old
+        task.
+        """
         return self.matches_spec(task) and not any(
             self.matches_spec(other) for other in slot.runnable if other.id != task.id
         )
@@ -231,7 +233,7 @@ class Slots:
 
     @cached_property
     def skips_monitoring(self) -> bool:
-        """Whether replacements go unmonitored: in a restart, or on a node that missed a completed update."""
+        """Whether new tasks skip the monitor period, as in a restart or on a node that missed an update."""
         service, status = self.service, self.service.update_status
         if is_only_restarted(service):
             return True
@@ -241,7 +243,7 @@ class Slots:
 
     @cached_property
     def _is_updating(self) -> bool:
-        """Whether an update is open, or begins with the tasks being created now."""
+        """Whether an update is in progress or is starting now."""
         return (
             has_open_update(self.service)
             or awaits_update(self.service)

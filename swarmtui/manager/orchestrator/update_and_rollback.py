@@ -208,7 +208,7 @@ class _Rollout:
 
     @property
     def _needs_caution(self) -> bool:
-        """Whether a bad version could still do harm: failures are not ignored, and live tasks remain to be replaced."""
+        """Whether a bad version could still do harm: old tasks are still running, and failures are not ignored."""
         is_risky = any(not has_ended(task) for slot in self._next for task in slot.runnable)
         return is_risky and self.config.failure_action is not FailureAction.CONTINUE
 
@@ -267,18 +267,18 @@ def _task_that_fails_update(status: UpdateStatus, config: UpdateConfig, failed: 
 
 
 def _awaits_outcomes(pending: Sequence[Slot], spare: int, wanted: int) -> bool:
-    """Whether the update must wait for pending slots. Up to `spare` may fit no node, but at least one slot must run."""
+    """Whether the update must wait for the pending slots. Up to `spare` may stay without a node if one slot runs."""
     return bool(pending) and (len(pending) > min(spare, wanted - 1) or not all(map(fits_nowhere, pending)))
 
 
 def _has_recovered(slots: Slots, slot: Slot) -> bool:
-    """Whether the slot runs a healthy clean task that has passed its monitor period, if it has one."""
+    """Whether the slot runs a healthy, up-to-date task that has passed any monitor period."""
     up = [task for task in slot.runnable if is_up(task) and slots.matches_spec(task)]
     return any(task.status.passed_monitor or not task.monitor_s for task in up)
 
 
 def _is_interrupted(slots: Slots, slot: Slot) -> bool:
-    """Whether the slot's new task is being replaced before it has an outcome, so the slot is still busy."""
+    """Whether the slot's new task is being replaced before it has passed or failed."""
     return is_under_way(slots.service) and any(
         task.by_update and task.monitor_s and slots.matches_spec(task) and outcome_of(task) is Outcome.PENDING
         for task in slot.runnable
@@ -286,7 +286,7 @@ def _is_interrupted(slots: Slots, slot: Slot) -> bool:
 
 
 def _count_placed_slots(service: Service, occupied: Iterable[Slot]) -> int:
-    """Count the slots that had a node before this update, or before the unfinished update that it supersedes."""
+    """Count the slots that had a node before this update and any unfinished update that it supersedes."""
     status = service.update_status
     if status is not None and status.state.is_under_way and status.placed is not None:
         return status.placed

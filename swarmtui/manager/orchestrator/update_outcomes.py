@@ -38,7 +38,7 @@ class Outcome(enum.Enum):
 
 @attrs.frozen
 class Outcomes:
-    """The slots of an update that have no outcome yet, and the deciding task of each slot that has failed."""
+    """The slots that have neither passed nor failed an update yet, and the tasks that made slots fail."""
 
     pending: Sequence[Slot] = ()
     failed: Sequence[Task] = ()
@@ -55,8 +55,7 @@ def outcome_of(task: Task) -> Outcome:
 def monitored_tasks(by_age: Sequence[Task], since: int, matches_spec: Callable[[Task], bool]) -> list[Task]:
     """Return the slot's tasks that count for the update that began at version `since`.
 
-    These are the clean, monitored tasks that were created since then or were still running then. Earlier failures do
-    not count.
+    These are the up-to-date, monitored tasks that were running at that version or created later.
     """
 
     def counts(task: Task) -> bool:

@@ -1,11 +1,11 @@
 """Decides which stage of an update or restart one slot is in, and how its task is replaced. All functions are pure.
 
 the slot holds                      stage          action
-only one clean, running task        DONE           none
-a clean, running task and others    HANDING_OVER   shut the others down (start-first: once the version is healthy)
-a clean task that is not running    STARTING       count it against `parallelism`, if it is the first attempt
+only one new, running task          DONE           none
+a new, running task and others      HANDING_OVER   shut the others down (start-first: once the version is healthy)
+a new task that is not running      STARTING       count it against `parallelism`, if it is the first attempt
 only outdated tasks                 NEXT           start a new task beside them, or after they stop (stop-first)
-outdated tasks, and a clean one     LEFT_ALONE     none, until the spec changes or the update is resumed
+outdated tasks, and a new one       LEFT_ALONE     none, until the spec changes or the update is resumed
   that has used up its restarts
 """
 
@@ -47,7 +47,7 @@ def stage_of(slots: Slots, slot: Slot) -> Stage:
 
 
 def new_task_of(slots: Slots, slot: Slot) -> Task | None:
-    """Return the clean task that should take over the slot, if there is one."""
+    """Return the up-to-date task that should take over the slot, if there is one."""
     clean = [task for task in _current_tasks(slot) if slots.matches_spec(task)]
     return _most_advanced(clean) if clean else None
 
@@ -69,7 +69,7 @@ def tasks_to_shut_down(slots: Slots, slot: Slot, new: Task, config: UpdateConfig
 
 
 def is_failing(slots: Slots, slot: Slot) -> bool:
-    """Whether a clean task has failed in this slot and none is up."""
+    """Whether an up-to-date task has failed in this slot and none is running."""
     tried = _attempts_at_version(slots, slot)
     if not tried or any(map(is_up, tried)) or outcome_of(tried[-1]) is Outcome.PASSED:
         return False
@@ -109,7 +109,7 @@ def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
     start_first = config.order is UpdateOrder.START_FIRST and not waits_for_dependency(slots, slot)
     task = slots.next_task(slot, start_first=start_first)
     old = _current_tasks(slot)
-    # The slot may also hold a task of a version that never came up. Only the serving task stays.
+    # The slot may also hold a task from an earlier failed update. Keep only the task that is serving.
     serving = _most_advanced(old) if start_first else None
     shutdowns = set_all_desired([one for one in old if one is not serving], TaskState.SHUTDOWN)
     operations: tuple[Operation, ...] = (*shutdowns, Create(task))
@@ -126,7 +126,7 @@ def _current_tasks(slot: Slot) -> tuple[Task, ...]:
 
 
 def _is_done(slots: Slots, slot: Slot) -> bool:
-    """Whether the slot's only runnable task is clean and running, as in most slots."""
+    """Whether the slot's only runnable task is up to date and running."""
     if len(slot.runnable) != 1:
         return False
     (task,) = slot.runnable
@@ -138,7 +138,7 @@ def _most_advanced(tasks: Sequence[Task]) -> Task:
 
 
 def _attempts_at_version(slots: Slots, slot: Slot) -> list[Task]:
-    """Return the slot's clean tasks since its last outdated one. Earlier ones predate a rollback."""
+    """Return the slot's up-to-date tasks that were created after its last outdated task."""
     tried: list[Task] = []
     for task in reversed(slot.tasks):
         if not slots.matches_spec(task):
@@ -148,7 +148,7 @@ def _attempts_at_version(slots: Slots, slot: Slot) -> list[Task]:
 
 
 def _is_exhausted(slots: Slots, slot: Slot) -> bool:
-    """Whether a clean task has ended in this slot and may not be restarted."""
+    """Whether an up-to-date task has ended in this slot and may not be restarted."""
     tried = _attempts_at_version(slots, slot)
     if not tried:
         return False

@@ -27,7 +27,7 @@ COMPLETED = {
     UpdateState.UPDATING: (UpdateState.COMPLETED, "update completed"),
     UpdateState.ROLLBACK_STARTED: (UpdateState.ROLLBACK_COMPLETED, ROLLBACK_COMPLETED),
 }
-"""The final state and Docker's message for each state that is under way."""
+"""Maps each in-progress update state to its final state and Docker's message."""
 
 PAUSED = {
     UpdateState.UPDATING: (UpdateState.PAUSED, "update paused"),
@@ -41,7 +41,7 @@ def is_under_way(service: Service) -> bool:
 
 
 def start_version(service: Service) -> int:
-    """Return the version at which the update began or will begin. A superseding update keeps the earlier start."""
+    """Return the store version at which the update began or will begin, or at which a superseded update began."""
     status = service.update_status
     has_begun = status is not None and status.state.is_under_way and (status.slots > 0 or status.placed is not None)
     return status.since if status is not None and has_begun else service.version

@@ -63,9 +63,9 @@ APPLY_SLICE_ENTRIES = 64
 APPLY_SLICE_BYTES = 256 * 1024
 APPLY_SLICE_S = 0.01
 
-BATCH_WAIT_MAX_S = 0.005  # the longest that proposals wait for the previous round; a slow link has several in flight
+BATCH_WAIT_MAX_S = 0.005  # the longest that new proposals wait for the previous replication round
 NEVER = float("-inf")
-TIMER_IMMINENT_S = 0.01  # the driver's timer is postponed only when it is due this soon, because moving it is costly
+TIMER_IMMINENT_S = 0.01  # moving the timer is costly, so it is postponed only when it is due this soon
 NO_BLOCK_AFTER_READ_S = 0.01  # after a read, the event loop does not block on the disk for this long
 
 
@@ -88,7 +88,7 @@ class Consensus:
         self._error: Exception | None = None  # an error of the core in another task, which `run` raises
         self._batch_until = NEVER  # when proposals stop waiting for the previous round
         self._no_block_until = NEVER  # when the event loop may block on the disk again
-        self._sleep = trio.CancelScope()  # the driver's wait for the next input or deadline
+        self._sleep = trio.CancelScope()  # cancelled to wake the driver
 
     def feed(self, input: Input) -> None:  # noqa: A002 - the core's own term
         """Feed an input to the core, and let the driver's task carry out the effects.
@@ -119,7 +119,7 @@ class Consensus:
         self.feed(asked)
 
     def feed_and_step(self, *inputs: Input) -> None:
-        """Feed peer messages or a disk result to the core, and step at once. Raises the same errors as `step`."""
+        """Feed inputs to the core and run `step` at once, which may raise."""
         now = NODE_CLOCK.now()
         try:
             for each in inputs:
@@ -159,7 +159,7 @@ class Consensus:
         return is_open and NODE_CLOCK.now() < self._batch_until and not self.proposals.has_full_round
 
     def _may_block(self) -> bool:
-        """Whether the event loop may block on a disk write: only with at most one call pending and no recent read."""
+        """Whether the event loop may block on a disk write: at most one call is pending, and no read was recent."""
         return self.proposals.calls <= 1 and self.core.now >= self._no_block_until
 
     def status(self) -> Status:

@@ -35,7 +35,7 @@ BLOCK_MAX_S = 0.002  # the longest that the event loop blocks on a write; about 
 NO_BLOCK_AFTER_SLOW_S = 10 * BLOCK_MAX_S  # so that a slow disk stalls the event loop for at most a tenth of the time
 
 MayBlock = Callable[[], bool]
-"""Returns whether the event loop has no other work, and may therefore block on a write."""
+"""A callback that returns whether the event loop is idle and may block on a write."""
 
 DiskEffect = Write | Compact | ReadChunk | WriteChunk | InstallSnapshot
 
@@ -61,7 +61,7 @@ class Disk:
     ) -> None:
         self.refusal = ""
         self._on_refusal = on_refusal
-        self._refused: list[Write] = []  # retried before any other effect
+        self._refused: list[Write] = []  # writes that failed temporarily; they are retried first
         self._storage = storage
         self._snapshots = snapshots
         self._worker = worker

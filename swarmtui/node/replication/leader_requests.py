@@ -13,7 +13,7 @@ RequestCallback = Callable[[Refused | None], None]
 
 
 class LeaderRequests:
-    """The pending requests. Their tickets are negative, so they never collide with those of `Proposals`."""
+    """The pending requests. Their tickets (request IDs) are negative, because `Proposals` uses positive ones."""
 
     def __init__(self, feed: Callable[[Input], None]) -> None:
         self._feed = feed
@@ -33,7 +33,7 @@ class LeaderRequests:
         return self._ticket
 
     def settle(self, effect: Accepted | Refused) -> bool:
-        """Pass the core's response to its request. Return False if the ticket is not one of these."""
+        """Pass the core's response to the request's callback. Return False if no request has this ticket."""
         callback = self._waiting.pop(effect.ticket, None)
         if callback is None:
             return False

@@ -26,8 +26,8 @@ from swarmtui.wire.dial import DialFailed, HungUp, Refused
 
 REDIAL_FIRST_S = 0.02
 REDIAL_MAX_S = 0.5
-REDIAL_HUNG_UP_S = 0.001  # a dying process starts refusing within a few of these
-RACE_WINDOW_S = 0.5  # two connections within this time are a race; a later one means the peer restarted
+REDIAL_HUNG_UP_S = 0.001  # the delay before redialling a peer that hung up and may be exiting
+RACE_WINDOW_S = 0.5  # a second connection within this time means that both sides dialled at once
 
 Dial = Callable[[str, str], Awaitable[Connection]]
 """Dials a node, given its ID and address. Raises Refused or DialFailed."""

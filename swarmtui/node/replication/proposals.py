@@ -31,9 +31,9 @@ from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import Fate, Outcome
 from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, OVERWRITTEN
 
-ENTRY_DATA_BYTES_MAX = 1024 * 1024  # of transactions in one entry; a larger transaction gets its own
-WAITING_MAX = 20_000  # undecided transactions; more are refused
-FULL_ROUND_TRANSACTIONS = 32  # this many are worth a replication round of their own
+ENTRY_DATA_BYTES_MAX = 1024 * 1024  # a larger transaction gets an entry to itself
+WAITING_MAX = 20_000  # the limit on transactions that await an outcome
+FULL_ROUND_TRANSACTIONS = 32  # a batch of this many transactions is replicated without waiting
 UNENCODABLE = encode(None)  # stands in for a transaction that cannot be encoded
 
 OutcomesCallback = Callable[[tuple[Outcome, ...]], None]
@@ -62,7 +62,7 @@ class _CallSlice:
 
 
 _AppendedEntry = tuple[int, list[_CallSlice]]
-"""The term in which an entry was appended, and the slices of calls that it contains."""
+"""An appended entry's term and the call slices in it."""
 
 
 @attrs.define(eq=False)
@@ -107,7 +107,7 @@ class Proposals:
         self._open: dict[int, list[_OpenEntry]] = {}  # not yet flushed; keyed by term
         self._flushed: dict[int, list[_OpenEntry]] = {}  # flushed but not yet accepted by the core; keyed by ticket
         self._appended: dict[int, _AppendedEntry] = {}  # appended but not yet applied; keyed by index
-        self._displaced: dict[int, list[_AppendedEntry]] = {}  # earlier proposals at an index that was appended again
+        self._displaced: dict[int, list[_AppendedEntry]] = {}  # entries overwritten in the local log; keyed by index
         self._calls: dict[PendingCall, None] = {}  # the undecided calls, as an ordered set
         self._ticket = 0  # numbers each proposal, to match it with the core's Accepted or Refused
         self._count = 0
@@ -131,7 +131,7 @@ class Proposals:
 
     @property
     def has_full_round(self) -> bool:
-        """Whether the unflushed transactions reach FULL_ROUND_TRANSACTIONS or the number already in flight."""
+        """Whether enough transactions are queued to flush now: FULL_ROUND_TRANSACTIONS, or as many as are in flight."""
         pending = sum([entry.count for open_entries in self._open.values() for entry in open_entries])
         return pending >= min(FULL_ROUND_TRANSACTIONS, self._count - pending)
 
@@ -238,7 +238,7 @@ class Proposals:
             self._fail_slices(entry.slices, outcome)
 
     def applied(self, index: int, term: int, results: Sequence[Result]) -> None:
-        """Decide the calls that wait for `index`. `term` and `results` belong to the entry that was applied there."""
+        """Resolve the calls that wait for `index`, given the term and results of the entry applied there."""
         found = self._appended.pop(index, None)
         if found is None:
             return
@@ -248,7 +248,7 @@ class Proposals:
                 self._decide_entry(earlier, index, term, results)
 
     def _decide_entry(self, appended: _AppendedEntry, index: int, term: int, results: Sequence[Result]) -> None:
-        """Give the slices their results if the applied entry is theirs, otherwise refuse them as overwritten."""
+        """Deliver the results if the proposed entry was applied, or else refuse its calls as overwritten."""
         proposed_term, slices = appended
         if proposed_term != term or len(results) != sum([call_slice.count for call_slice in slices]):
             reason = f"entry {index} of term {proposed_term} was overwritten by an entry of term {term}"

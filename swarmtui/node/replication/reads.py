@@ -54,7 +54,7 @@ class Reads:
         self._feed(ReadAsked(self._ticket))
 
     def drained(self) -> None:
-        """Close the current ticket, whose request may have been sent. A later read must not join it."""
+        """Start a new ticket for later reads, because the current one's quorum request may already be sent."""
         self._open_batch = None
 
     def settle(self, effect: ReadReady | ReadRefused) -> None:

@@ -28,7 +28,7 @@ class Wiring:
     flush: Callable[[], None] = lambda: None  # writes the messages queued by `send` to their sockets
 
     def send_all(self, effects: Iterable[Effect]) -> None:
-        """Send the messages among `effects`, flushing after each peer so that it can start work before the next."""
+        """Send the messages among `effects`, flushing after each peer so that it gets them sooner."""
         target = ""
         for effect in effects:
             if isinstance(effect, Send):

@@ -22,14 +22,14 @@ from swarmtui.raft.status import Status
 from swarmtui.store import Change, Resync, Store
 from swarmtui.wire.node_calls import Mark, Observe, RecordsChanged, WatchRecords
 
-MARK_INTERVAL_S = 0.05  # at most 20 marks a second, not counting those saved with events
+MARK_INTERVAL_S = 0.05  # the minimum time between marks (Raft state summaries)
 IDLE_MARK_INTERVAL_S = 1.0  # between marks while nothing changes
 MARKED_KINDS = ("election", "raft")  # the kinds of event for which a mark is saved
 EVENT_MARKS_MAX = 100
 RECORDS_INTERVAL_S = 0.02  # the minimum time for which record changes are batched
-TASK_INTERVAL_S = 0.001  # batching time per task change in the previous batch
+TASK_INTERVAL_S = 0.001  # each task change in a batch delays the next batch by this much
 RECORDS_INTERVAL_MAX_S = 0.3
-PROGRESS_S = 1.0  # between index updates to an `each` watcher while only other records change
+PROGRESS_S = 1.0  # how often an idle watcher with `each` is sent the current index
 
 
 def _batch_interval_s(changes: list[Change]) -> float:
@@ -65,7 +65,7 @@ class Observers:
             wakeup.set()
 
     def status_changed(self) -> None:
-        """Wake the observers after a possible change of the Raft status, and save a mark if an event needs one."""
+        """Wake the observers because the Raft status may have changed. Save a state summary for new Raft events."""
         if self._last_checked_seq != self._events.seq:
             if seq := self._events.first_of(MARKED_KINDS, self._last_checked_seq):
                 self._event_marks[seq] = self.mark()
@@ -76,7 +76,7 @@ class Observers:
             notify()
 
     def mark_at(self, event: Event) -> Mark | None:
-        """Return the mark saved after the Raft step that began with this event, if there is one."""
+        """Return the Raft state summary that was saved for this event, if any."""
         mark = self._event_marks.get(event.seq)
         return None if mark is None else attrs.evolve(mark, time=event.time)
 

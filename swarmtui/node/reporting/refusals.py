@@ -39,7 +39,7 @@ class Refusals:
 
 
 def reason_data(why: Why | None) -> dict[str, Any]:
-    """Return a reason as event data: its rule and operands, and the slow-motion factor `pace` that scales its times."""
+    """Convert a Raft reason to event data: its code, its operands and the slow-motion factor (`pace`)."""
     if why is None:
         return {}
     pace = _slow_motion_factor(why)
