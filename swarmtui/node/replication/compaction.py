@@ -35,9 +35,9 @@ T = TypeVar("T")
 
 THROTTLE_SLEEP_MAX_S = 0.01
 LOG_BYTES_MIN = 32 * 1024 * 1024
-LOG_BYTES_MAX = 64 * 1024 * 1024  # for a log of few, large transactions
+LOG_BYTES_MAX = 64 * 1024 * 1024  # triggers a snapshot even if there were few transactions
 ENTRIES_PER_SLICE = 256  # freed in one slice
-TRIM_AFTER_BYTES = 32 * 1024 * 1024  # returned to the system at a time, which takes about 5 ms
+TRIM_AFTER_BYTES = 32 * 1024 * 1024  # memory is returned to the system in steps of this size (5 ms each)
 STAGGER_SHARE = 0.5  # the managers' margins are spread over this share of the threshold
 
 _malloc_trim = getattr(ctypes.CDLL(None), "malloc_trim", None)  # only in glibc
@@ -62,7 +62,7 @@ class Compaction:
         self._requested = False
 
     def installed(self, mark: SnapshotMark) -> None:
-        """Count towards the next snapshot from one that was received from the leader."""
+        """Restart the count towards the next snapshot, after installing one from the leader."""
         self._last_index, self._last_bytes = mark.index, mark.size_bytes
         self._last_transactions = self._consensus.transactions_applied
 
@@ -82,7 +82,7 @@ class Compaction:
         return log_bytes >= due_bytes * (1 + self._stagger_margin())
 
     def _stagger_margin(self) -> float:
-        """Return this manager's margin, as a share of the threshold."""
+        """Return the fraction by which this manager delays its snapshots, so that managers take turns."""
         core = self._consensus.core
         ids = sorted(core.members.ids)
         return STAGGER_SHARE * ids.index(core.node_id) / len(ids) if core.node_id in ids else 0.0
@@ -106,7 +106,7 @@ class Compaction:
         while True:
             await self._wakeup.wait()
             store = self._consensus.store
-            requested, self._requested = self._requested, False  # a request during the snapshot gets another one
+            requested, self._requested = self._requested, False  # a request made from now on triggers another snapshot
             if (requested or self._is_due(store.index)) and store.index > self._last_index:
                 await self._take_snapshot()
 
@@ -159,7 +159,7 @@ def _run_steps_and_trim(steps: Iterator[None]) -> None:
 
 
 def _free_entries(entries: list[Entry]) -> Iterator[None]:
-    """Free entries in slices from the end, trimming the heap as it goes, because one large trim would block."""
+    """Free entries in slices, returning memory to the system gradually so that the event loop is not blocked."""
     freed_bytes = 0
     while entries:
         freed_bytes += sum(len(entry.data) for entry in entries[-ENTRIES_PER_SLICE:])
