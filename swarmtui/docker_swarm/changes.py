@@ -50,10 +50,10 @@ class Change:
         """Return a line for each field that changes. Environment values are left out."""
         spec = self.seen["Spec"]
         after = self.seen["PreviousSpec"] if self.is_rollback else _patched(spec, self.values)
-        return [_described(change) for change in changed_fields(spec, after)]
+        return [_describe_change(change) for change in changed_fields(spec, after)]
 
 
-def _described(change: FieldChange) -> str:
+def _describe_change(change: FieldChange) -> str:
     if change.field[-2:-1] != ("Env",) or change.field[-1] == ORDER:
         return change.text
     return f"{change.name}: {'added' if change.old is None else 'removed' if change.new is None else 'changed'}"

@@ -112,7 +112,7 @@ class DockerSwarm:
     async def ping(self) -> None:
         """Fetch the engine's API version. This works without a leader."""
         async with self._exchange("GET", "/_ping") as response:
-            await self._read(response)
+            await self._read_body(response)
         version = {name.lower(): value for name, value in response.headers}.get(b"api-version", b"").decode("latin-1")
         if version_numbers(version) < API_VERSION_MIN:
             raise SwarmError(f"{self.context} does not run Docker Engine 20.10 or later (API version {version!r})")
@@ -127,8 +127,8 @@ class DockerSwarm:
         self._require_manager(swarm)
         cluster = read_cluster(swarm["Cluster"], self.context)
         if not cluster.id:
-            raise self._no_leader()
-        self._require_same(cluster)
+            raise self._no_leader_error()
+        self._require_same_swarm(cluster)
         self.cluster, self._verified_dials = cluster, self._dialer.dials
 
     @property
@@ -140,11 +140,11 @@ class DockerSwarm:
 
     async def get(self, path: str, query: Query = None, headers: Query = None) -> Any:
         """Return redacted JSON."""
-        return redacted(await self._json("GET", path, query, headers=headers))
+        return redacted(await self._request_json("GET", path, query, headers=headers))
 
     async def get_unredacted(self, path: str, query: Query = None) -> Any:
         """Return unredacted JSON for comparisons. It must never be displayed."""
-        return await self._json("GET", path, query)
+        return await self._request_json("GET", path, query)
 
     async def nodes(self) -> tuple[Node, ...]:
         builder = SnapshotBuilder()
@@ -174,21 +174,21 @@ class DockerSwarm:
         return builder.build(self.cluster)
 
     async def read_nodes(self, builder: SnapshotBuilder) -> bool:
-        return builder.set_nodes(await self._list("/nodes"))
+        return builder.set_nodes(await self._get_listing("/nodes"))
 
     async def read_services(self, builder: SnapshotBuilder, *, with_counts: bool = True) -> set[str]:
-        listing = await self._list("/services", {"status": "true"} if with_counts else None)
+        listing = await self._get_listing("/services", {"status": "true"} if with_counts else None)
         return builder.set_services(listing, await self.network_names(network_ids(listing)))
 
     async def read_tasks(self, builder: SnapshotBuilder, service_ids: Collection[str] | None) -> set[str]:
-        if service_ids is not None and len(service_ids := builder.existing(service_ids)) <= FILTERED_SERVICES_MAX:
+        if service_ids is not None and len(service_ids := builder.known_services(service_ids)) <= FILTERED_SERVICES_MAX:
             try:
-                listing = await self._list("/tasks", filters(service=sorted(service_ids))) if service_ids else []
+                listing = await self._get_listing("/tasks", filters(service=sorted(service_ids))) if service_ids else []
                 return await builder.set_tasks(listing, service_ids)
             except Refused as error:
                 if error.status != 404:  # 404: one of the services has just been removed
                     raise
-        return await builder.set_tasks(await self._list("/tasks"), service_ids)
+        return await builder.set_tasks(await self._get_listing("/tasks"), service_ids)
 
     async def past_events(self, since: float, until: float) -> list[Any]:
         """Return the engine's past swarm events as redacted JSON. It keeps only its last 256 events of any kind."""
@@ -196,7 +196,7 @@ class DockerSwarm:
         until = min(until, Fields(await self.get("/info")).time("SystemTime") or until)
         query = {"since": f"{min(max(since, 1), until):.9f}", "until": f"{until:.9f}", **filters(scope=["swarm"])}
         async with self._exchange("GET", "/events", query) as response:
-            return [redacted(parse_json_object(line)) for line in bytes(await self._read(response)).splitlines()]
+            return [redacted(parse_json_object(line)) for line in bytes(await self._read_body(response)).splitlines()]
 
     @asynccontextmanager
     async def stream(self, path: str, query: Query = None) -> AsyncIterator[AsyncIterator[bytes]]:
@@ -219,17 +219,17 @@ class DockerSwarm:
         return await self.get_unredacted(path)
 
     async def post(self, path: str, query: Query = None, body: Any = None) -> Any:
-        return redacted(await self._json("POST", path, query, body))
+        return redacted(await self._request_json("POST", path, query, body))
 
     async def delete(self, path: str, query: Query = None) -> None:
-        await self._json("DELETE", path, query)
+        await self._request_json("DELETE", path, query)
 
     async def docker_command(self, *words: str) -> tuple[list[str], dict[str, str]]:
         """Return the arguments and environment for handing a change to the docker command."""
         self.require_write()
         # The docker command resolves the context again, so check on a fresh connection that it is still the same swarm.
         async with connect(self.context) as fresh:
-            self._require_same(fresh.cluster)
+            self._require_same_swarm(fresh.cluster)
         return docker_invocation(self.context, *words)
 
     async def client_warning(self) -> str:
@@ -253,15 +253,15 @@ class DockerSwarm:
 
     # ------------------------------------------------------------------------------------------------------- requests
 
-    async def _list(self, path: str, query: Query = None) -> Listing:
-        return await self._json("GET", path, query, shape=list[msgspec.Raw] | None) or []
+    async def _get_listing(self, path: str, query: Query = None) -> Listing:
+        return await self._request_json("GET", path, query, shape=list[msgspec.Raw] | None) or []
 
-    async def _json(
+    async def _request_json(
         self, method: str, path: str, query: Query = None, body: Any = None, headers: Query = None, shape: Any = Any
     ) -> Any:
         async with self._exchange(method, path, query, body, headers) as response:
             try:
-                return msgspec.json.decode(await self._read(response) or b"null", type=shape)
+                return msgspec.json.decode(await self._read_body(response) or b"null", type=shape)
             except (msgspec.DecodeError, UnicodeError, RecursionError):
                 raise Unreachable(f"{self.context} did not return a valid Engine API response") from None
 
@@ -297,14 +297,14 @@ class DockerSwarm:
                     extensions={"timeout": limits},
                 ) as response:
                     if response.status >= 300:
-                        raise self._error(path, response.status, await self._read(response), body)
+                        raise self._response_error(path, response.status, await self._read_body(response), body)
                     yield response
         except (Unreachable, NoLeader) as error:
             if is_write:
                 raise OutcomeUnknown(f"the change may or may not have been applied: {error}") from None
             raise
 
-    async def _read(self, response: httpcore.Response) -> bytearray:
+    async def _read_body(self, response: httpcore.Response) -> bytearray:
         data = bytearray()
         async for chunk in response.aiter_stream():
             data += chunk
@@ -327,19 +327,19 @@ class DockerSwarm:
         except httpcore.NetworkError as error:
             raise Unreachable(f"cannot reach {self.context}: {error}") from None
 
-    def _error(self, path: str, status: int, response: bytearray, request: Any) -> SwarmError:
+    def _response_error(self, path: str, status: int, response: bytearray, request: Any) -> SwarmError:
         text = (
             Fields(parse_json_object(bytes(response))).text("message")
             or f"{self.context} returned HTTP status {status}"
         )
         if status >= 500 and _NO_LEADER.search(text) and not path.startswith(REGISTRY_ROUTE):
-            return self._no_leader()
+            return self._no_leader_error()
         return Refused(status, one_line(redacted_error(_RPC_PREFIX.sub("", text), request)))
 
-    def _no_leader(self) -> NoLeader:
+    def _no_leader_error(self) -> NoLeader:
         return NoLeader(f"the swarm at {self.context} has no leader; more than half of its managers must be online")
 
-    def _require_same(self, cluster: Cluster) -> None:
+    def _require_same_swarm(self, cluster: Cluster) -> None:
         if self.cluster_id not in ("", cluster.id):
             raise WrongSwarm(f"{self.context} now leads to a different swarm; start swarmtui again to use it")
 

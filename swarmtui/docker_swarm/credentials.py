@@ -42,14 +42,14 @@ def in_text(text: str) -> Iterator[re.Match[str]]:
         yield from (found for found in notation.finditer(text) if not _REFERENCE.fullmatch(found["value"].strip("\"'")))
 
 
-def is_named(name: str, value: str) -> bool:
+def is_credential_pair(name: str, value: str) -> bool:
     return bool(value and _IS_NAME.search(name)) and not _REFERENCE.fullmatch(value)
 
 
 def in_pairs(pairs: Mapping[str, Any]) -> Iterator[str]:
     """Yield the credentials in variables or labels."""
     for name, value in pairs.items():
-        yield from [value] if is_named(name, str(value)) else _values(str(value))
+        yield from [value] if is_credential_pair(name, str(value)) else _credential_values(str(value))
 
 
 def in_options(options: Mapping[str, Any]) -> Iterator[str]:
@@ -60,15 +60,15 @@ def in_options(options: Mapping[str, Any]) -> Iterator[str]:
             # Mount options, as in `o=password=…`.
             if name == key and not is_credential_option(name, "") and "=" in text:
                 name, _, text = text.partition("=")
-            yield from (text, *text.split(",")) if is_credential_option(name, "") else _values(text)
+            yield from (text, *text.split(",")) if is_credential_option(name, "") else _credential_values(text)
 
 
 def in_command(words: Sequence[str]) -> Iterator[str]:
     """Yield the credentials in a command. An argument is a whole value, even if it contains spaces."""
     pairs = [*pairwise(words), *(word.partition("=")[::2] for word in words)]
-    yield from (value for flag, value in pairs if flag[:1] == "-" != value[:1] and is_named(flag, value))
-    yield from _values(" ".join(words))
+    yield from (value for flag, value in pairs if flag[:1] == "-" != value[:1] and is_credential_pair(flag, value))
+    yield from _credential_values(" ".join(words))
 
 
-def _values(text: str) -> Iterator[str]:
+def _credential_values(text: str) -> Iterator[str]:
     return (found["value"].strip("\"'") for found in in_text(text))

@@ -28,7 +28,7 @@ class Fields:
 
     def __init__(self, value: Any, strict: bool = False, path: str = "") -> None:
         self._strict, self._path = strict, path
-        self.json: dict[str, Any] = self._checked("", value, {})
+        self.json: dict[str, Any] = self._value_or_default("", value, {})
         self._values = {name.lower(): item for name, item in self.json.items()}
 
     def __contains__(self, name: str) -> bool:
@@ -42,16 +42,16 @@ class Fields:
 
     def get(self, name: str, default: T) -> T:
         """Return the field if it has the type of `default`, or else `default`."""
-        return self._checked(name, self.raw(name), default)
+        return self._value_or_default(name, self.raw(name), default)
 
     def text(self, name: str) -> str:
         return self.get(name, "")
 
     def texts(self, name: str) -> tuple[str, ...]:
-        return tuple(self._checked(name, item, "") for item in self.get(name, list[Any]()))
+        return tuple(self._value_or_default(name, item, "") for item in self.get(name, list[Any]()))
 
     def mapping(self, name: str) -> dict[str, str]:
-        return {key: self._checked(f"{name}.{key}", item, "") for key, item in self[name].json.items()}
+        return {key: self._value_or_default(f"{name}.{key}", item, "") for key, item in self[name].json.items()}
 
     def each(self, name: str) -> list[Fields]:
         return [Fields(item, self._strict, f"{self._path}{name}.") for item in self.get(name, list[Any]())]
@@ -67,7 +67,7 @@ class Fields:
     def time(self, name: str) -> float:
         return parse_time(self.text(name))
 
-    def _checked(self, name: str, value: Any, default: T) -> T:
+    def _value_or_default(self, name: str, value: Any, default: T) -> T:
         result: T = value
         if type(value) is type(default) or (type(value), type(default)) == (int, float):
             return result

@@ -90,15 +90,15 @@ class LogParser:
         if self._tty is None and data:  # a frame starts with its stream number, and a bare message with text
             self._tty = data[0] > DOCKER_ERRORS
         self._buffer += data
-        return self._unframed() if self._tty else self._framed()
+        return self._parse_unframed() if self._tty else self._parse_frames()
 
     def finish(self) -> Iterator[LogLine | LogGap]:
         """Yield the remaining lines, which have no newline."""
         if self._tty:
-            yield from self._split(self._buffer)
+            yield from self._split_at_headers(self._buffer)
         yield from (_with_text(line, text) for line, text in self._partial.values())
 
-    def _framed(self) -> Iterator[LogLine | LogGap]:
+    def _parse_frames(self) -> Iterator[LogLine | LogGap]:
         buffer, start = self._buffer, 0
         while (body := start + STREAM_HEAD_BYTES) <= len(buffer):
             size = int.from_bytes(buffer[start + 4 : body])
@@ -106,26 +106,26 @@ class LogParser:
                 raise SwarmError("Docker sent logs in an unknown format")
             if body + size > len(buffer):
                 break
-            yield from self._message(buffer[start], buffer[body : body + size])
+            yield from self._parse_message(buffer[start], buffer[body : body + size])
             start = body + size
         self._buffer = buffer[start:]
 
-    def _unframed(self) -> Iterator[LogLine | LogGap]:
+    def _parse_unframed(self) -> Iterator[LogLine | LogGap]:
         *lines, self._buffer = self._buffer.split(b"\n")
         for line in lines:
-            yield from self._split(line + b"\n")
+            yield from self._split_at_headers(line + b"\n")
         if len(self._buffer) > LINE_BYTES_MAX:
             last = max((found.start() for found in _HEADER.finditer(self._buffer)), default=0) or len(self._buffer)
-            yield from self._split(self._buffer[:last])
+            yield from self._split_at_headers(self._buffer[:last])
             self._buffer = self._buffer[last:]
 
-    def _split(self, data: bytes) -> Iterator[LogLine | LogGap]:
+    def _split_at_headers(self, data: bytes) -> Iterator[LogLine | LogGap]:
         """Split unframed data at the headers, which are the only sign of where a partial message ends."""
         starts = [found.start() for found in _HEADER.finditer(data)]
         for start, end in zip([0, *starts], [*starts, len(data)], strict=True):
-            yield from self._message(STDOUT, data[start:end])
+            yield from self._parse_message(STDOUT, data[start:end])
 
-    def _message(self, stream: int, data: bytes) -> Iterator[LogLine | LogGap]:
+    def _parse_message(self, stream: int, data: bytes) -> Iterator[LogLine | LogGap]:
         header = _HEADER.match(data)
         if header is None:
             if reason := data.removeprefix(_ERROR).decode(errors="replace").rpartition("desc = ")[2].strip():
@@ -210,7 +210,7 @@ class _Follower:
                             elif self._is_new(line):
                                 self._last_gap, pause_s = None, RETRY_S
                                 await self._report(line)
-                                self._remember(line)
+                                self._remember_line(line)
                 except SwarmError as error:
                     await self._report_gap(LogGap(str(error)))
             if self._newest:
@@ -251,7 +251,7 @@ class _Follower:
         time, texts = self._newest.get((line.task_id, line.stream), (0.0, set()))
         return line.time > time or (line.time == time and line.text not in texts)
 
-    def _remember(self, line: LogLine) -> None:
+    def _remember_line(self, line: LogLine) -> None:
         time, texts = self._newest.get((line.task_id, line.stream), (0.0, set()))
         self._newest[line.task_id, line.stream] = line.time, {line.text, *(texts if line.time == time else ())}
 

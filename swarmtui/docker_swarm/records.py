@@ -90,7 +90,7 @@ def with_unique_names(nodes: Sequence[Node]) -> list[Node]:
 def read_service(service: Fields) -> Service:
     _, checksum = _template(service["Spec"]["TaskTemplate"])
     job = service["JobStatus"]
-    job_status = JobStatus(iteration=_iteration(job), started_at=job.time("LastExecution"), spec_version=checksum)
+    job_status = JobStatus(iteration=_job_run_number(job), started_at=job.time("LastExecution"), spec_version=checksum)
     return Service(
         id=service.text("ID"),
         version=service["Version"].get("Index", 0),
@@ -144,7 +144,7 @@ def read_task(task: Fields, service: Service) -> Task:
         spec=spec,
         service_spec_version=checksum,
         ports=service.spec.endpoint_spec.ports,
-        job_iteration=_iteration(task) if service.is_job else 0,
+        job_iteration=_job_run_number(task) if service.is_job else 0,
         status=status,
         desired_state=desired,
     )
@@ -171,7 +171,7 @@ def _shared_template(encoded: bytes) -> tuple[TaskSpec, int]:
     return read_task_spec(Fields(template)), zlib.crc32(msgspec.json.encode({**template, "Placement": None}))
 
 
-def _iteration(owner: Fields) -> int:
+def _job_run_number(owner: Fields) -> int:
     """Return the job's run number. Docker counts from 0, and we count from 1."""
     return owner["JobIteration"].get("Index", 0) + 1
 

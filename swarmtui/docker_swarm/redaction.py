@@ -60,7 +60,7 @@ def redacted_error(error: str, specs: Any) -> str:
 
 
 def without_tokens(text: str) -> str:
-    return _TOKEN.sub(lambda found: _hidden(found[0]), text) if "SWM" in text else text
+    return _TOKEN.sub(lambda found: _placeholder(found[0]), text) if "SWM" in text else text
 
 
 def credentials_in(value: Any) -> set[str]:
@@ -147,20 +147,20 @@ def _hide_suffix(word: str, values: Collection[str]) -> str:
     """Hide a value of any length that is a whole argument, or follows its name as in `-pVALUE` or `user:VALUE`."""
     for value in sorted(values, key=len, reverse=True):
         if word.endswith(value) and _BEFORE_VALUE.fullmatch(before := word.removesuffix(value)):
-            return before + _hidden(value)
+            return before + _placeholder(value)
     return word
 
 
 def _redact_option(key: str, value: Any, known: Collection[str]) -> Any:
     if credentials.is_credential_option(key, value):
-        return _hidden(f"{key}={value}")
+        return _placeholder(f"{key}={value}")
     return _hide_credentials(value, known) if isinstance(value, str) else redacted(value, known)
 
 
 def _redact_label(key: str, value: Any, known: Collection[str]) -> Any:
     if key.startswith(OWN_LABELS) or not isinstance(value, str):
         return redacted(value)
-    return _hidden(value) if credentials.is_named(key, value) else _hide_credentials(value, known)
+    return _placeholder(value) if credentials.is_credential_pair(key, value) else _hide_credentials(value, known)
 
 
 def _hide_credentials(text: str, known: Collection[str]) -> str:
@@ -169,11 +169,13 @@ def _hide_credentials(text: str, known: Collection[str]) -> str:
     spellings = {one: value for value in values for one in _spellings(value) if one in text}
     if spellings:
         pattern = "|".join([_TAG, *map(re.escape, sorted(spellings, key=len, reverse=True))])
-        text = re.sub(pattern, lambda found: _hidden(spellings[found[0]]) if found[0] in spellings else found[0], text)
+        text = re.sub(
+            pattern, lambda found: _placeholder(spellings[found[0]]) if found[0] in spellings else found[0], text
+        )
     for found in sorted(credentials.in_text(text), key=lambda found: found.start("value"), reverse=True):
         start, end = found.span("value")
         if text[start:end] == found["value"]:  # otherwise another notation has already hidden it
-            text = text[:start] + _hidden(found["value"]) + text[end:]
+            text = text[:start] + _placeholder(found["value"]) + text[end:]
     return without_tokens(text)
 
 
@@ -187,7 +189,7 @@ def _hide_variable(error: str, entry: str) -> str:
         quoted = found[1] or found[2] or found[3]
         if quoted.startswith(f"{name}=") and not re.fullmatch(_TAG, quoted.partition("=")[2]):
             return f'"{_redact_variable(entry)}"'  # Go escapes some characters differently from JSON
-        return found[0].replace(quoted, _hidden(quoted)) if "{{" in value and quoted in value else found[0]
+        return found[0].replace(quoted, _placeholder(quoted)) if "{{" in value and quoted in value else found[0]
 
     for spelling in _spellings(entry):
         error = re.sub(rf"(?<!\w){re.escape(spelling)}", lambda _: _redact_variable(entry), error)
@@ -200,8 +202,8 @@ def _spellings(text: str) -> tuple[str, str]:
 
 def _redact_variable(entry: str) -> str:
     name, has_value, _ = entry.partition("=")
-    return f"{name}={_hidden(entry)}" if has_value else without_tokens(name)
+    return f"{name}={_placeholder(entry)}" if has_value else without_tokens(name)
 
 
-def _hidden(text: str) -> str:
+def _placeholder(text: str) -> str:
     return f"<hidden {hmac.digest(_KEY, text.encode(errors='replace'), 'sha256').hex()[:TAG_DIGITS]}>"

@@ -49,7 +49,7 @@ class SnapshotBuilder:
 
     def set_nodes(self, listing: Listing) -> bool:
         """Replace the nodes, and return whether anything changed."""
-        keys = set(map(_key, listing))
+        keys = set(map(_content_hash, listing))
         if keys == self._node_keys:
             return False
         decoded = [_decode(raw) for raw in listing]
@@ -64,7 +64,7 @@ class SnapshotBuilder:
         """Replace the services. Return the IDs of those that changed, even if only in Docker's task counts."""
         known, self._network_names = self._services, network_names
         self._services = {
-            (key := _key(raw)): known.get(key) or read_service(_decode(raw, network_names)) for raw in listing
+            (key := _content_hash(raw)): known.get(key) or read_service(_decode(raw, network_names)) for raw in listing
         }
         self._tasks = {service.id: self._tasks.get(service.id, {}) for service in self._services.values()}
         return {service.id for key, service in self._services.items() if key not in known}
@@ -78,7 +78,7 @@ class SnapshotBuilder:
         known = {key: task for id in services for key, task in self._tasks[id].items()}
         found: dict[str, dict[int, Task]] = {id: {} for id in services}
         for number, raw in enumerate(listing):
-            key = _key(raw)
+            key = _content_hash(raw)
             if task := known.get(key):
                 found[task.service_id][key] = task
                 continue
@@ -91,7 +91,7 @@ class SnapshotBuilder:
         self._tasks.update(found)
         return changed
 
-    def existing(self, service_ids: Collection[str]) -> set[str]:
+    def known_services(self, service_ids: Collection[str]) -> set[str]:
         return self._tasks.keys() & service_ids
 
     def build(self, cluster: Cluster) -> Snapshot:
@@ -106,7 +106,7 @@ class SnapshotBuilder:
         )
 
 
-def _key(raw: msgspec.Raw) -> int:
+def _content_hash(raw: msgspec.Raw) -> int:
     return hash(bytes(raw))
 
 
@@ -115,7 +115,7 @@ def network_ids(listing: Listing) -> set[str]:
 
 
 def _decode(raw: msgspec.Raw, network_names: Mapping[str, str] = {}) -> Fields:
-    def named(found: re.Match[bytes]) -> bytes:
+    def with_network_name(found: re.Match[bytes]) -> bytes:
         return b'"Target":' + msgspec.json.encode(network_names.get(id := found[1].decode(), id))
 
-    return Fields(redacted(msgspec.json.decode(_NETWORK_ID.sub(named, bytes(raw)))))
+    return Fields(redacted(msgspec.json.decode(_NETWORK_ID.sub(with_network_name, bytes(raw)))))

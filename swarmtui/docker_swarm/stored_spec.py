@@ -66,10 +66,10 @@ class StoredForm:
         self._network_names = network_names
 
     def of_service(self, spec: Mapping[str, Any]) -> dict[str, Any]:
-        return self._object("Spec", spec)
+        return self._normalize_object("Spec", spec)
 
     def of_task(self, spec: Mapping[str, Any]) -> dict[str, Any]:
-        return self._object("TaskTemplate", spec)
+        return self._normalize_object("TaskTemplate", spec)
 
     def dropped(self, value: Any, field: Field = ()) -> Iterator[Field]:
         """Yield the fields of a posted spec that this engine version does not support."""
@@ -80,18 +80,18 @@ class StoredForm:
         for key, item in value.items() if isinstance(value, dict) else ():
             yield from self.dropped(item, (*field, key))
 
-    def _object(self, name: str, fields: Mapping[str, Any]) -> dict[str, Any]:
+    def _normalize_object(self, name: str, fields: Mapping[str, Any]) -> dict[str, Any]:
         stored = dict(DEFAULTS.get(name, {}))
         for key, given in fields.items():
-            value = self._value(key, given)
+            value = self._normalize_value(key, given)
             if value is None or key in LEFT_OUT or (name, key) in self._unknown:
                 continue
             is_object = isinstance(value, dict) and key not in (*TEXT_TABLES, "BindOptions")
             if (value or is_object or (name, key) in ZERO_IS_A_VALUE) and value != IMPLIED_VALUES.get((name, key)):
                 stored[key] = value
-        return self._completed(name, stored, fields)
+        return self._with_derived_values(name, stored, fields)
 
-    def _completed(self, name: str, stored: dict[str, Any], fields: Mapping[str, Any]) -> dict[str, Any]:
+    def _with_derived_values(self, name: str, stored: dict[str, Any], fields: Mapping[str, Any]) -> dict[str, Any]:
         """Add the values that depend on others, and replace IDs by names."""
         if name == "ReplicatedJob":
             stored.setdefault("TotalCompletions", stored["MaxConcurrent"])
@@ -104,11 +104,11 @@ class StoredForm:
             credential["Config"] = names.get(credential["Config"], credential["Config"])
         return stored
 
-    def _value(self, name: str, value: Any) -> Any:
+    def _normalize_value(self, name: str, value: Any) -> Any:
         if isinstance(value, list):
-            return [self._value(name, item) for item in value]
+            return [self._normalize_value(name, item) for item in value]
         if isinstance(value, dict):
-            return value if name in TEXT_TABLES else self._object(name, value)
+            return value if name in TEXT_TABLES else self._normalize_object(name, value)
         if name == "Nameservers" and value and self._parses_addresses:
             return _shortest_form(value)
         return value.lower() if isinstance(value, str) and name in LOWER_CASE else value

@@ -160,7 +160,7 @@ def _as_host_list(hosts: Located) -> Located:
 
 def _merge_logging(base: Located, later: Located, path: KeyPath) -> Located:
     """Merge `logging`, dropping the earlier options if the driver changes."""
-    before, after = _plain_at(base, "driver"), _plain_at(later, "driver")
+    before, after = _plain_value_at(base, "driver"), _plain_value_at(later, "driver")
     return later if before and after and before != after else _merge_by_type(base, later, path)
 
 
@@ -168,8 +168,8 @@ def _merge_address_pools(base: Located, later: Located, path: KeyPath) -> Locate
     """Keep only the later subnets, each merged over its earlier settings."""
     if not isinstance(later.value, list):
         return later
-    before = {repr(_plain_at(pool, "subnet")): pool for pool in _as_list(base).value}
-    pairs = ((before.get(repr(_plain_at(pool, "subnet"))), pool) for pool in later.value)
+    before = {repr(_plain_value_at(pool, "subnet")): pool for pool in _as_list(base).value}
+    pairs = ((before.get(repr(_plain_value_at(pool, "subnet"))), pool) for pool in later.value)
     return later.with_value([_merge_by_type(old, new, (*path, "*")) if old else new for old, new in pairs])
 
 
@@ -177,13 +177,13 @@ def _exclusive_keys_rule(*keys: str) -> Rule:
     """Return the rule for a table that may set only one of `keys`: the later choice wins."""
 
     def rule(base: Located, later: Located, path: KeyPath) -> Located:
-        chosen = {key for key in keys if (value := _plain_at(later, key)) and not is_false(value)}
+        chosen = {key for key in keys if (value := _plain_value_at(later, key)) and not is_false(value)}
         return _merge_by_type(base.without(*set(keys) - chosen) if chosen else base, later, path)
 
     return rule
 
 
-def _plain_at(one: Located, key: str) -> object:
+def _plain_value_at(one: Located, key: str) -> object:
     return item.plain() if (item := one.get(key)) else None
 
 
@@ -219,17 +219,17 @@ def _whole_value(item: Located) -> str:
 
 
 def _volume_target(item: Located) -> str:
-    target = item.value.split(":")[:2][-1] if isinstance(item.value, str) else _plain_at(item, "target")
+    target = item.value.split(":")[:2][-1] if isinstance(item.value, str) else _plain_value_at(item, "target")
     return posixpath.normpath(str(target or _whole_value(item)))
 
 
 def _file_target(directory: str, item: Located) -> str:
-    target = _plain_at(item, "target") or _plain_at(item, "source") or item.plain()
+    target = _plain_value_at(item, "target") or _plain_value_at(item, "source") or item.plain()
     return posixpath.normpath(posixpath.join(directory, str(target)))
 
 
 def _file_path(item: Located) -> str:
-    return posixpath.normpath(item.source.path(str(_plain_at(item, "path") or item.plain())))
+    return posixpath.normpath(item.source.path(str(_plain_value_at(item, "path") or item.plain())))
 
 
 _IDENTITIES: Mapping[str, Callable[[Located], str]] = {

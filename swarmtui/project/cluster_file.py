@@ -29,7 +29,7 @@ from swarmtui.parsing.located import Located, Source
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_text, describe_value, join_names, nearest
 from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.project.compose.build import Build
-from swarmtui.project.compose.depends_on import check_dependencies, with_awaited_as_jobs
+from swarmtui.project.compose.depends_on import check_dependencies, convert_awaited_to_jobs
 from swarmtui.project.compose.ignored import ignored_notes
 from swarmtui.project.compose.networks import with_networks
 from swarmtui.project.compose.ports import shared_port_notes, start_first_notes
@@ -145,7 +145,9 @@ def parse_project(
         root = with_source_paths(root).without("volumes").with_keys(services=services.table)
         if not services.names and not is_cluster_file(root.source.name):
             raise InvalidClusterFile("", _no_services_message(services.inactive))
-        read = _read_cluster(root.plain(), name, managers, workers, surroundings, problems, _managers_default(root))
+        read = _read_cluster(
+            root.plain(), name, managers, workers, surroundings, problems, _default_manager_count(root)
+        )
     if read is None or problems.found:
         raise combine_errors(problems.first_per_key(), root, len(reader.names) > 1)
     notes = [*reader.notes, *surroundings.notes, *shared_port_notes(read.services), *start_first_notes(read.services)]
@@ -175,7 +177,7 @@ def _no_services_message(inactive: Sequence[str]) -> str:
     return f"all its services have profiles; start one of {join_names(inactive)} with: swarmtui up NAME"
 
 
-def _managers_default(root: Located) -> int:
+def _default_manager_count(root: Located) -> int:
     """Return the default number of managers: one for a Compose file or Procfile, whose users only want services."""
     return MANAGERS_DEFAULT if is_cluster_file(root.source.name) else 1
 
@@ -250,7 +252,7 @@ def _read_services(top: Table, surroundings: ServiceInputs) -> dict[str, Service
             services[key] = read_service(key, value, f"services.{key}", surroundings, top.problems)
     services = with_networks(services, top, surroundings.notes)
     check_dependencies(services, top.problems)
-    return with_awaited_as_jobs(services)
+    return convert_awaited_to_jobs(services)
 
 
 def bare_cluster_file(name: str, managers: int | None, workers: int | None) -> ClusterFile:

@@ -114,7 +114,7 @@ class ProjectReader:
         if is_procfile(file.name):
             return [read_procfile(file.text, source)]
         if not is_yaml(file.name):
-            return [_with_replacing_profiles(self._interpolate_tree(read_located_toml(file.text, source), ()))]
+            return [_mark_profiles_as_override(self._interpolate_tree(read_located_toml(file.text, source), ()))]
         roots = read_yaml(file.text, source, self._unquoted)
         if only_services:
             roots = [root.with_value({}).with_keys(services=root.get("services")) for root in roots]
@@ -275,7 +275,7 @@ def _is_same_definition(first: Located, second: Located) -> bool:
     return first.source.name == second.source.name and first.plain() == second.plain()
 
 
-def _with_replacing_profiles(root: Located) -> Located:
+def _mark_profiles_as_override(root: Located) -> Located:
     """Make a TOML file's `profiles` replace the inherited ones, since TOML has no `!override`."""
     services = {
         name: service.with_keys(profiles=attrs.evolve(profiles, merge=Merge.REPLACE))

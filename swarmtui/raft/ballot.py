@@ -48,7 +48,7 @@ class Ballot:
         """Return whether the term and vote are durable, given that Writes up to `completed` are."""
         return completed >= self._sequence
 
-    def take(self, commit: int) -> HardState | None:
+    def take_hard_state(self, commit: int) -> HardState | None:
         """Return the hard state for the next Write, or None if it has not changed."""
         if not self.changed and commit <= self._commit_taken:
             return None

@@ -63,24 +63,24 @@ class Candidate:
         return None
 
     def begin(self) -> None:
-        """Send RequestVote to all voters. In a real election, wait until our own vote is durable (see `written`)."""
+        """Send RequestVote to all voters. In a real election, wait until our own vote is durable (`on_written`)."""
         if self.pre or self.core.hard_state_is_durable:
-            self._ask_all()
+            self._request_votes()
 
-    def written(self) -> None:
+    def on_written(self) -> None:
         """Send RequestVote if our own vote has just become durable."""
         if not self.pre and not self.asked and self.core.hard_state_is_durable:
-            self._ask_all()
+            self._request_votes()
 
-    def _ask_all(self) -> None:
+    def _request_votes(self) -> None:
         core = self.core
         self.asked, self.asked_at = True, core.now
         for peer in core.members.voters:
             if peer != core.node_id:
-                self._ask(peer)
-        self._count(core.node_id, True)
+                self._request_vote(peer)
+        self._count_vote(core.node_id, True)
 
-    def _ask(self, peer: str) -> None:
+    def _request_vote(self, peer: str) -> None:
         core = self.core
         core.send(
             VoteRequest(
@@ -105,15 +105,15 @@ class Candidate:
             return  # a reply to a different or withdrawn request
         if message.granted:
             if message.term == self.core.ballot.term + (1 if self.pre else 0):
-                self._count(message.source, True)
+                self._count_vote(message.source, True)
         else:
             by = self.core.name(message.source)
             why = message.why or Why("no-reason", by=by)
             self.core.narrate("pre-vote refused" if self.pre else "vote refused", why, by=by)
             if not self.votes.get(message.source):
-                self._count(message.source, False)
+                self._count_vote(message.source, False)
 
-    def _count(self, voter: str, granted: bool) -> None:
+    def _count_vote(self, voter: str, granted: bool) -> None:
         """Record a vote, and change role if it decides the election."""
         core = self.core
         self.votes[voter] = granted
@@ -134,24 +134,24 @@ class Candidate:
         if self.core.now >= self.timer.expires_at:
             self.core.begin_election(Why("timer", timer_ms=round(self.timer.total_s * 1000)))
 
-    def gap(self) -> None:
+    def on_gap(self) -> None:
         self.timer = self.core.new_timer()
 
     def end(self) -> None:
         """Do nothing: a candidate has no pending requests."""
 
-    def ask_read(self, ticket: int) -> None:
+    def request_read(self, ticket: int) -> None:
         self.core.emit(ReadRefused(ticket, Why("no-leader")))
 
     def on_members_changed(self) -> None:
         """Do nothing: only a leader tracks its peers."""
 
-    def reachable(self, peer: str) -> None:
+    def on_reachable(self, peer: str) -> None:
         """Resend RequestVote after a reconnect, in case the first request was lost."""
         if self.asked and peer in self.core.members.voters and peer not in self.votes:
-            self._ask(peer)
+            self._request_vote(peer)
 
-    def unreachable(self, peer: str) -> None:
+    def on_unreachable(self, peer: str) -> None:
         """Do nothing: the election timeout triggers a retry."""
 
     def flush(self) -> None:

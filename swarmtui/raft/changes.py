@@ -110,7 +110,7 @@ def next_configuration(current: Configuration, changes: Sequence[Change]) -> Con
     waiting = leaving[: len(joining)]
     for change in changes:
         if change not in waiting:
-            draft.make(change)
+            draft.apply_change(change)
     for joins, leaves in zip(joining, waiting, strict=False):
         draft.promotions[joins.member.id] = Promotion(joins.member.id, leaves.id, isinstance(leaves, Demote))
     return draft.finish()
@@ -141,7 +141,7 @@ class _Draft:
         self.promotions = {promotion.id: promotion for promotion in current.promotions}
         self.removed = list(current.removed)
 
-    def make(self, change: Change) -> None:
+    def apply_change(self, change: Change) -> None:
         match change:
             case AddLearner(member):
                 self._add(member)
@@ -235,7 +235,7 @@ class _Draft:
         return member.name if member else id
 
 
-def why_not_next(current: Configuration, wanted: Configuration) -> str:
+def why_unsafe_step(current: Configuration, wanted: Configuration) -> str:
     """Return why the step from `current` to `wanted` is unsafe, or "" if all their quorums intersect.
 
     The leader runs this as an independent check before it appends a configuration.

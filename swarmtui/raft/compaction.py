@@ -17,20 +17,20 @@ def on_snapshot_taken(core: RaftState, mark: SnapshotMark) -> None:
     if core.snapshot is not None and mark.index <= core.snapshot.index:
         return
     core.snapshot = mark
-    keep_after = _keep_after(core, mark.index)
+    keep_after = _last_discardable_index(core, mark.index)
     forgotten = core.log.compact(keep_after)
     if forgotten:
         core.members.compact(keep_after)
     core.emit(Compact(keep_after, forgotten))  # even if no entry is dropped, older snapshots can be deleted
 
 
-def _keep_after(core: RaftState, index: int) -> int:
+def _last_discardable_index(core: RaftState, index: int) -> int:
     """Return the last index that can be discarded after a snapshot at `index`."""
     log, options = core.log, core.options
     keep_after = index - options.keep_entries
     if isinstance(core.role, Leader):
-        keep_after = min(keep_after, core.role.needed_after())
+        keep_after = min(keep_after, core.role.lowest_peer_index())
     keep_after = max(keep_after, log.base)
     if log.bytes_between(keep_after, index) > options.keep_bytes_max:
-        keep_after = log.cut_to_bytes(index, options.keep_bytes_max)
+        keep_after = log.suffix_start(index, options.keep_bytes_max)
     return keep_after

@@ -66,7 +66,7 @@ class RaftCore(RaftState):
     ) -> None:
         super().__init__(node_id=node_id, cluster=cluster, options=options, restored=restored, draw=draw, now=now)
         self.role = Follower(self, "", self._first_timer())
-        own_membership.settle(self)
+        own_membership.enforce_removals(self)
 
     # ---- public interface ----
 
@@ -116,7 +116,7 @@ class RaftCore(RaftState):
     def _on_gap(self, event: Gap) -> None:
         self.early_pre_vote = None
         self.log.reset_write_timers(self.now)
-        self.role.gap()
+        self.role.on_gap()
         self.narrate("gap")
 
     def _on_proposed(self, event: Proposed) -> None:
@@ -137,7 +137,7 @@ class RaftCore(RaftState):
             self.send(owed)
             self.ballot.owed = None
         if not isinstance(self.role, Follower):
-            self.role.written()
+            self.role.on_written()
 
     def _on_applied(self, event: Applied) -> None:
         require(event.index <= self.handed, "applied <= handed", applied=event.index, handed=self.handed)
@@ -146,21 +146,21 @@ class RaftCore(RaftState):
 
     def _on_unreachable(self, event: Unreachable) -> None:
         self.unreachable.add(event.peer)
-        self.role.unreachable(event.peer)
+        self.role.on_unreachable(event.peer)
 
     def _on_reachable(self, event: Reachable) -> None:
         self.unreachable.discard(event.peer)
-        self.role.reachable(event.peer)
+        self.role.on_reachable(event.peer)
 
     def _on_transfer_asked(self, event: TransferAsked) -> None:
         if isinstance(self.role, Leader):
-            self.role.transfer.ask(event.ticket, event.target)
+            self.role.transfer.on_request(event.ticket, event.target)
         else:
             self._refuse(event.ticket)
 
     def _on_members_asked(self, event: MembersAsked) -> None:
         if isinstance(self.role, Leader):
-            self.role.membership.ask(event)
+            self.role.membership.on_request(event)
         else:
             self._refuse(event.ticket)
 
@@ -248,7 +248,7 @@ _INPUTS: dict[type, Callable[[RaftCore, Any], None]] = {
     LeaderLost: on_leader_lost,
     Unreachable: RaftCore._on_unreachable,
     Reachable: RaftCore._on_reachable,
-    ReadAsked: lambda core, event: core.role.ask_read(event.ticket),
+    ReadAsked: lambda core, event: core.role.request_read(event.ticket),
     TransferAsked: RaftCore._on_transfer_asked,
     MembersAsked: RaftCore._on_members_asked,
     CampaignAsked: RaftCore._on_campaign_asked,

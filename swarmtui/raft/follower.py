@@ -86,7 +86,7 @@ class Follower:
             timer_ms = round(self.timer.total_s * 1000)
             core.begin_election(Why("timer", timer_ms=timer_ms) if timer_ms else Why("only-voter"))
 
-    def gap(self) -> None:
+    def on_gap(self) -> None:
         if self.heard_at is not None:
             self.heard_at = self.core.now
         self.timer = self.core.new_timer()
@@ -111,7 +111,7 @@ class Follower:
         if type(message) is Append:
             self.on_append(message)
         elif type(message) is SnapshotChunk:
-            self._heard(message.source, message.session, message.round)  # `incoming` handles the chunk
+            self._record_contact(message.source, message.session, message.round)  # `incoming` handles the chunk
         elif type(message) is ReadReply:
             self.on_read_reply(message)
         elif type(message) is ReadRequest:
@@ -119,7 +119,7 @@ class Follower:
         elif type(message) is TimeoutNow and message.source == self.leader:
             self.core.begin_election(Why("transfer-asked", by=self.core.name(message.source)), transfer=True)
 
-    def _heard(self, leader: str, session: int, round_number: int) -> None:
+    def _record_contact(self, leader: str, session: int, round_number: int) -> None:
         """Record a message from the leader and reset the election timer."""
         core = self.core
         if leader != self.leader:
@@ -136,7 +136,7 @@ class Follower:
     def on_append(self, message: Append) -> None:
         """Handle AppendEntries (Figure 2, receiver steps 2 to 5). `receiving` has already checked the term."""
         core, log, entries = self.core, self.core.log, message.entries
-        self._heard(message.source, message.session, message.round)
+        self._record_contact(message.source, message.session, message.round)
         if core.incoming.is_installing:
             # Installing a snapshot can take seconds, so keep replying or the leader may lose its quorum. Earlier
             # acknowledgements stay valid: those entries are in the snapshot or are kept after it.
@@ -166,7 +166,7 @@ class Follower:
         if self.acknowledged == NOTHING_YET:
             self.acknowledged = min(previous, log.durable)
         if entries:
-            self._store(entries, previous)
+            self._store_entries(entries, previous)
         self.verified = max(self.verified, last)
         self._learn_commit(message.commit)
         if last <= log.durable or not entries:
@@ -181,7 +181,7 @@ class Follower:
         if not self.core.incoming.is_installing:
             log_changes.commit_to(self.core, min(index, self.verified))
 
-    def _store(self, entries: tuple[Entry, ...], previous: int) -> None:
+    def _store_entries(self, entries: tuple[Entry, ...], previous: int) -> None:
         """Append the new entries, truncating the log at the first conflict (Figure 2, steps 3 and 4).
 
         Without a conflict nothing is truncated, so a delayed AppendEntries cannot remove later entries.
@@ -239,7 +239,7 @@ class Follower:
 
     # ---- local requests ----
 
-    def ask_read(self, ticket: int) -> None:
+    def request_read(self, ticket: int) -> None:
         core = self.core
         waiting = len(self.forwarded) + len(core.reads)
         if not self.leader:
@@ -258,10 +258,10 @@ class Follower:
     def on_members_changed(self) -> None:
         """Do nothing: only a leader tracks its peers."""
 
-    def reachable(self, peer: str) -> None:
+    def on_reachable(self, peer: str) -> None:
         """Do nothing: the leader resends what was lost."""
 
-    def unreachable(self, peer: str) -> None:
+    def on_unreachable(self, peer: str) -> None:
         """Do nothing: a lost reply is repeated at the next heartbeat."""
 
     # ---- before each drain ----

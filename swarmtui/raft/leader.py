@@ -87,9 +87,9 @@ class Leader:
             self.membership.tick()
         if self.notice_at is not None and now >= self.notice_at:
             self.notice_at = None
-            self.replication.notice(self.notice_commit, self.reads.number)
+            self.replication.send_commit_notice(self.notice_commit, self.reads.number)
             if core.log.commit > self.notice_commit:
-                self._plan_notice()
+                self._schedule_commit_notice()
 
     def quorum_heard_at(self) -> float:
         """Return the time of the last contact with a quorum. The leader counts as always in contact with itself."""
@@ -111,7 +111,7 @@ class Leader:
         if core.now < heard_at + patience_s:  # same sum as the deadline, or rounding could cause endless ticks
             self._report_contact(heard_at)
             return True
-        core.become_follower(core.ballot.term, "", self._why_unheard(patience_s))
+        core.become_follower(core.ballot.term, "", self._lost_quorum_reason(patience_s))
         return False
 
     def _report_contact(self, heard_at: float) -> None:
@@ -119,14 +119,14 @@ class Leader:
         core, options = self.core, self.core.options
         is_unheard = core.now >= heard_at + options.silence_s
         if is_unheard and not self.is_unheard:
-            core.narrate("hears no majority", self._why_unheard(options.silence_s))
+            core.narrate("hears no majority", self._lost_quorum_reason(options.silence_s))
         elif self.is_unheard and not is_unheard:
             core.narrate("hears a majority again")
         self.is_unheard = is_unheard
         self.contact_check_at = heard_at + (options.election_timeout_s if is_unheard else options.silence_s)
 
-    def _why_unheard(self, patience_s: float) -> Why:
-        core, heard, quorum = self.core, self.replication.heard(patience_s), self.core.members.quorum
+    def _lost_quorum_reason(self, patience_s: float) -> Why:
+        core, heard, quorum = self.core, self.replication.responsive_voters(patience_s), self.core.members.quorum
         return Why(
             "contact-lost",
             heard=quorum.count(heard),
@@ -135,10 +135,10 @@ class Leader:
             hears=[core.name(id) for id in heard],
         )
 
-    def gap(self) -> None:
+    def on_gap(self) -> None:
         self.silent_since = self.core.now
         self.contact_check_at = self.core.now + self.core.options.silence_s
-        self.membership.gap()
+        self.membership.on_gap()
 
     def end(self) -> None:
         """Refuse all unconfirmed reads on stepping down."""
@@ -150,7 +150,7 @@ class Leader:
     def propose(self, proposal: Proposed) -> None:
         """Append the proposed entries to the log, or refuse them. `flush` replicates them."""
         core = self.core
-        why = self._why_not(proposal)
+        why = self._why_not_appendable(proposal)
         if why is not None:
             core.emit(Refused(proposal.ticket, why))
             return
@@ -158,7 +158,7 @@ class Leader:
         log_changes.append(core, [Entry(first + i, term, kind, payload) for i, payload in enumerate(proposal.payloads)])
         core.emit(Accepted(proposal.ticket, term, first))
 
-    def _why_not(self, proposal: Proposed) -> Why | None:
+    def _why_not_appendable(self, proposal: Proposed) -> Why | None:
         """Return the reason to refuse a proposal, or None if it can be appended."""
         core = self.core
         if proposal.term != core.ballot.term:
@@ -197,7 +197,7 @@ class Leader:
 
     # ---- commit ----
 
-    def written(self) -> None:
+    def on_written(self) -> None:
         """Try to advance commitIndex after a local write: the leader's copy counts only once it is durable."""
         self.advance_commit()
 
@@ -212,16 +212,16 @@ class Leader:
         core.commits.note(log.commit, index, held)
         log_changes.commit_to(core, index)
         if self.notice_at is None:
-            self._plan_notice()
+            self._schedule_commit_notice()
         if index >= self.membership.due_at:
             self.membership.on_commit()
 
-    def _plan_notice(self) -> None:
+    def _schedule_commit_notice(self) -> None:
         """Schedule an empty AppendEntries for followers that do not otherwise learn the new commitIndex."""
         self.notice_at = self.core.now + self.core.options.commit_notice_s
         self.notice_commit = self.core.log.commit
 
-    def needed_after(self) -> int:
+    def lowest_peer_index(self) -> int:
         """Return the last index that every reachable peer has, counting snapshots that are being sent."""
         core = self.core
         needed = core.log.last
@@ -265,15 +265,15 @@ class Leader:
         if round_is_news:
             self._confirm_reads()
 
-    def reachable(self, peer: str) -> None:
-        self.replication.reachable(peer)
+    def on_reachable(self, peer: str) -> None:
+        self.replication.on_reachable(peer)
 
-    def unreachable(self, peer: str) -> None:
-        self.replication.unreachable(peer)
+    def on_unreachable(self, peer: str) -> None:
+        self.replication.on_unreachable(peer)
 
     # ---- reads ----
 
-    def ask_read(self, ticket: int) -> None:
+    def request_read(self, ticket: int) -> None:
         self._add_read(Read(ticket))
 
     def _add_read(self, read: Read) -> None:

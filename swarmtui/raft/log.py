@@ -133,7 +133,7 @@ class Log:
         """Return the total size of the entries in (after, upto]."""
         return self.bytes_after(after) - self.bytes_after(upto) if after < upto else 0
 
-    def cut_to_bytes(self, upto: int, bytes_max: int) -> int:
+    def suffix_start(self, upto: int, bytes_max: int) -> int:
         """Return the lowest index such that the entries in (index, upto] fit in `bytes_max`."""
         if upto <= self.base:
             return self.base

@@ -16,7 +16,7 @@ TRUNCATED_REPORTED_MAX = 10  # maximum number of truncated entries included in t
 def append(core: RaftState, entries: Sequence[Entry]) -> None:
     core.log.append(entries)
     if core.members.append(entries):
-        own_membership.changed(core)
+        own_membership.on_changed(core)
 
 
 def truncate(core: RaftState, after: int) -> None:
@@ -25,13 +25,13 @@ def truncate(core: RaftState, after: int) -> None:
     core.emit(Narrate("raft", "truncated", core.ballot.term, last, {"after": after, "last": last}, entries=lost))
     core.log.truncate(after)
     if core.members.truncate(after):
-        own_membership.changed(core)
+        own_membership.on_changed(core)
 
 
 def commit_to(core: RaftState, index: int) -> None:
     core.log.commit_to(index)
     if index >= core.own_membership.settles_at:
-        own_membership.settled(core)
+        own_membership.on_committed(core)
 
 
 def restart_at(core: RaftState, mark: SnapshotMark, kept: Sequence[Entry]) -> None:
@@ -40,5 +40,5 @@ def restart_at(core: RaftState, mark: SnapshotMark, kept: Sequence[Entry]) -> No
     core.members.restart_at(mark.configuration, mark.index, kept)
     core.snapshot = mark
     core.applied = core.handed = mark.index
-    own_membership.changed(core)
+    own_membership.on_changed(core)
     core.reads.serve(core.applied)

@@ -22,9 +22,9 @@ class Members:
 
     def __init__(self, configuration: Configuration, index: int) -> None:
         self._stack: list[tuple[int, Configuration]] = [(index, configuration)]
-        self._read()
+        self._refresh_cache()
 
-    def _read(self) -> None:
+    def _refresh_cache(self) -> None:
         self.index, self.current = self._stack[-1]
         self.previous_index, self.previous = self._stack[-2] if len(self._stack) > 1 else self._stack[-1]
         configuration = self.current
@@ -41,7 +41,7 @@ class Members:
         found = [(entry.index, decode_configuration(entry.data)) for entry in entries if entry.kind is _CONFIGURATION]
         if found:
             self._stack.extend(found)
-            self._read()
+            self._refresh_cache()
         return bool(found)
 
     def truncate(self, after: int) -> bool:
@@ -50,7 +50,7 @@ class Members:
         while len(self._stack) > 1 and self._stack[-1][0] > after:
             self._stack.pop()
         if len(self._stack) < size:
-            self._read()
+            self._refresh_cache()
             return True
         return False
 
@@ -58,13 +58,13 @@ class Members:
         """Drop the configurations that were superseded at or before `index`."""
         while len(self._stack) > 1 and self._stack[1][0] <= index:
             del self._stack[0]
-        self._read()
+        self._refresh_cache()
 
     def restart_at(self, configuration: Configuration, index: int, kept: Iterable[Entry]) -> None:
         """Reset the stack to a snapshot's configuration and those in `kept` (see openraft#1808)."""
         self._stack = [(index, configuration)]
         self.append(kept)
-        self._read()
+        self._refresh_cache()
 
     def at(self, index: int) -> Configuration:
         """Return the configuration in effect at `index`."""

@@ -13,7 +13,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.raft import log_changes, own_membership
-from swarmtui.raft.changes import InvalidChange, leave_joint, next_configuration, promoted, why_not_next
+from swarmtui.raft.changes import InvalidChange, leave_joint, next_configuration, promoted, why_unsafe_step
 from swarmtui.raft.configuration import Configuration, encode_configuration
 from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.entries import Entry, EntryKind
@@ -42,7 +42,7 @@ class CatchUp:
     ready: bool = False
     pause_until: float | None = None
 
-    def begin(self, target: int, now: float) -> None:
+    def restart(self, target: int, now: float) -> None:
         """Restart from round 1."""
         self.number, self.target, self.began_at = 1, target, now
         self.ready, self.pause_until = False, None
@@ -79,7 +79,7 @@ class LeaderMembership:
 
     # ---- requests ----
 
-    def ask(self, asked: MembersAsked) -> None:
+    def on_request(self, asked: MembersAsked) -> None:
         """Append the requested configuration, or refuse the request."""
         core = self.core
         why = self._why_not_now(asked)
@@ -89,7 +89,7 @@ class LeaderMembership:
             except InvalidChange as error:
                 why = error.why
             else:
-                why = self._why_not(wanted)
+                why = self._why_not_appendable(wanted)
                 if why is None:
                     self._append(wanted)
                     core.emit(Accepted(asked.ticket, core.ballot.term, core.log.last))
@@ -110,7 +110,7 @@ class LeaderMembership:
             return Why("in-flight/joint", index=members.index)
         return None
 
-    def _why_not(self, wanted: Configuration) -> Why | None:
+    def _why_not_appendable(self, wanted: Configuration) -> Why | None:
         """Return why `wanted` cannot be appended, or None.
 
         If the leader would lose its vote, this also starts a leadership transfer, which avoids waiting for an election
@@ -123,7 +123,7 @@ class LeaderMembership:
         if core.node_id in staying:
             return None
         name = core.name(core.node_id)
-        if target := transfer.choose(among=staying):
+        if target := transfer.choose_target(among=staying):
             transfer.begin(target)
             return Why("leader-leaves", leader=name, heir=core.name(target))
         return Why("leader-leaves/nobody", leader=name)
@@ -132,7 +132,7 @@ class LeaderMembership:
         """Return a refusal if the reachable voters are not a quorum of `wanted`, or None if they are."""
         for half, when in ((wanted.voters, "after"), (wanted.outgoing, "during")):
             needed = majority(len(half)) if half else 0
-            answering = [member.name for member in half if self.replication.answers(member.id)]
+            answering = [member.name for member in half if self.replication.is_responsive(member.id)]
             if len(answering) < needed:
                 return Why(
                     "quorum",
@@ -147,7 +147,7 @@ class LeaderMembership:
 
     def _append(self, wanted: Configuration) -> None:
         core = self.core
-        fault = why_not_next(core.members.current, wanted)
+        fault = why_unsafe_step(core.members.current, wanted)
         require(not fault, "every quorum of one configuration meets every quorum of the next", why=fault)
         entry = Entry(core.log.last + 1, core.ballot.term, EntryKind.CONFIGURATION, encode_configuration(wanted))
         log_changes.append(core, [entry])
@@ -171,9 +171,9 @@ class LeaderMembership:
 
         The most up-to-date voter is told to start an election immediately.
         """
-        if target := self.transfer.choose():
+        if target := self.transfer.choose_target():
             self.transfer.send_timeout_now(target)
-        self.replication.notice(self.core.log.commit, self.reads.number)
+        self.replication.send_commit_notice(self.core.log.commit, self.reads.number)
         self.core.become_follower(self.core.ballot.term, "", Why("voter-no-more/leader", index=self.core.members.index))
 
     def advance(self) -> None:
@@ -188,7 +188,7 @@ class LeaderMembership:
 
     def _promote(self, current: Configuration, ready: list[str]) -> None:
         wanted = promoted(current, ready)
-        why = self._why_not(wanted)
+        why = self._why_not_appendable(wanted)
         if why is not None and not self._replaces_only_voter(why, current):
             others = [promotion.id for promotion in current.promotions if promotion.instead_of != self.core.node_id]
             first = [id for id in ready if id in others]
@@ -245,9 +245,9 @@ class LeaderMembership:
         for peer, catch_up in self.catching_up.items():
             progress = self.replication.progress[peer]
             if catch_up.pause_until is not None:
-                if now >= catch_up.pause_until and self.replication.answers(peer):
-                    catch_up.begin(self.core.log.last, now)
-            elif not self.replication.answers(peer):
+                if now >= catch_up.pause_until and self.replication.is_responsive(peer):
+                    catch_up.restart(self.core.log.last, now)
+            elif not self.replication.is_responsive(peer):
                 catch_up.ready = False
                 heard_at = catch_up.began_at if progress.heard_at is None else progress.heard_at
                 if now - heard_at >= patience_s:
@@ -257,7 +257,7 @@ class LeaderMembership:
                 self.on_match(peer, self.replication.progress[peer].match)
         self.advance()
 
-    def gap(self) -> None:
+    def on_gap(self) -> None:
         """Restart the round timers after the machine has slept."""
         for catch_up in self.catching_up.values():
             catch_up.began_at = self.core.now

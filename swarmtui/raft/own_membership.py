@@ -35,24 +35,24 @@ def why_no_campaign(core: RaftState, *, asked_by_leader: bool) -> Why | None:
     return Why("disk-hangs", patience_ms=round(core.disk_patience_s * 1000)) if core.disk_is_stuck() else None
 
 
-def changed(core: RaftState) -> None:
+def on_changed(core: RaftState) -> None:
     """Handle a change of configuration caused by an append, a truncation or a snapshot."""
     members = core.members
     core.role.on_members_changed()
     core.narrate("members", configuration=str(members.current), since=members.index)
     core.emit(MembersChanged(members.index, members.current, members.index <= core.log.commit))
-    settle(core)
-    _announce(core)
+    enforce_removals(core)
+    _announce_role(core)
 
 
-def settled(core: RaftState) -> None:
+def on_committed(core: RaftState) -> None:
     """Handle the commit of a configuration, which may be the current one or its predecessor."""
     index, configuration = core.members.entry_at(core.log.commit)
     core.emit(MembersChanged(index, configuration, True))
-    settle(core)
+    enforce_removals(core)
 
 
-def settle(core: RaftState) -> None:
+def enforce_removals(core: RaftState) -> None:
     """Bar the members whose removal is committed, and expel this node if it is one of them."""
     members, commit = core.members, core.log.commit
     index, configuration = members.entry_at(commit)
@@ -62,7 +62,7 @@ def settle(core: RaftState) -> None:
         _expel(core, Why("removed", index=index))
 
 
-def _announce(core: RaftState) -> None:
+def _announce_role(core: RaftState) -> None:
     """Emit RoleChanged if this node changed between follower and learner."""
     own, index = core.own_membership, core.members.index
     before, own.votes = own.votes, core.is_voter

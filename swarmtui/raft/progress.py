@@ -62,9 +62,9 @@ class Progress:
         self.state = ProgressState.PROBE
         self.next = max(next_index, self.match + 1)
         self.paused = False
-        self._forget()
+        self._clear_in_flight()
 
-    def may_go_back(self, now: float, interval_s: float) -> bool:
+    def may_restart_probe(self, now: float, interval_s: float) -> bool:
         """Return whether a rejection may restart probing, which is allowed once per `interval_s`."""
         if now < self.went_back_at + interval_s:
             return False
@@ -75,20 +75,20 @@ class Progress:
         self.state = ProgressState.REPLICATE
         self.next = max(next_index, self.match + 1)
         self.paused = False
-        self._forget()
+        self._clear_in_flight()
 
     def begin_snapshot(self, mark: SnapshotMark, now: float) -> None:
         self.state = ProgressState.SNAPSHOT
         self.paused = False
-        self._forget()
+        self._clear_in_flight()
         self.outgoing = Outgoing(mark, now)
 
-    def _forget(self) -> None:
+    def _clear_in_flight(self) -> None:
         self.outgoing = None
         self.in_flight.clear()
         self.in_flight_bytes = 0
 
-    def is_open(self, options: RaftOptions) -> bool:
+    def may_send(self, options: RaftOptions) -> bool:
         """Return whether flow control allows another AppendEntries with entries."""
         if self.state is ProgressState.REPLICATE:
             return (
@@ -97,7 +97,7 @@ class Progress:
             )
         return self.state is ProgressState.PROBE and not self.paused
 
-    def sent(self, last: int, size_bytes: int) -> None:
+    def record_sent(self, last: int, size_bytes: int) -> None:
         """Record that entries up to `last` were sent."""
         if self.state is ProgressState.REPLICATE:
             self.next = last + 1

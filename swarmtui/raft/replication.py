@@ -37,11 +37,11 @@ class Replication:
                 connected = peer not in core.unreachable
                 self.progress[peer] = Progress(self._session, core.log.last + 1, connected=connected)
 
-    def heard(self, within_s: float | None = None) -> tuple[str, ...]:
+    def responsive_voters(self, within_s: float | None = None) -> tuple[str, ...]:
         """Return the voters that replied within `within_s`, by default an election timeout."""
-        return tuple(id for id in self.core.members.voters if self.answers(id, within_s))
+        return tuple(id for id in self.core.members.voters if self.is_responsive(id, within_s))
 
-    def answers(self, id: str, within_s: float | None = None) -> bool:
+    def is_responsive(self, id: str, within_s: float | None = None) -> bool:
         """Return whether a member is connected and replied within `within_s`. Always true for the leader."""
         core, peer = self.core, self.progress.get(id)
         if peer is None or not peer.connected or peer.heard_at is None:
@@ -56,7 +56,7 @@ class Replication:
         last, options = self.core.log.last, self.core.options
         has_sent = False
         for peer, progress in self.progress.items():
-            while (progress.next <= last or progress.state is PROBE) and progress.is_open(options):
+            while (progress.next <= last or progress.state is PROBE) and progress.may_send(options):
                 if not self._send_entries(peer, progress):
                     break
                 has_sent = True
@@ -74,11 +74,11 @@ class Replication:
             return self._begin_snapshot(peer, progress)
         before = progress.next - 1
         entries = log.batch(progress.next, core.options.append_bytes_max)
-        self._append(peer, progress, before, previous_term, entries)
-        progress.sent(before + len(entries), log.bytes_between(before, before + len(entries)))
+        self._send_append(peer, progress, before, previous_term, entries)
+        progress.record_sent(before + len(entries), log.bytes_between(before, before + len(entries)))
         return True
 
-    def _append(self, peer: str, progress: Progress, previous: int, term: int, entries: tuple[Entry, ...]) -> None:
+    def _send_append(self, peer: str, progress: Progress, previous: int, term: int, entries: tuple[Entry, ...]) -> None:
         core = self.core
         progress.commit_sent = core.log.commit
         core.send(
@@ -96,14 +96,14 @@ class Replication:
             )
         )
 
-    def _empty_append(self, peer: str, progress: Progress) -> None:
+    def _send_empty_append(self, peer: str, progress: Progress) -> None:
         """Send a heartbeat. Its prevLogIndex is the last entry sent, so the peer rejects it if entries were lost."""
         log = self.core.log
         previous = progress.match if progress.state is SNAPSHOT else progress.next - 1
         term = log.term_at(previous)
         if term is None:
             previous, term = 0, 0  # matches every log and verifies nothing
-        self._append(peer, progress, previous, term, ())
+        self._send_append(peer, progress, previous, term, ())
 
     def heartbeat(self, round_number: int) -> None:
         """Send every peer a heartbeat with the latest read round, regardless of flow control."""
@@ -114,19 +114,19 @@ class Replication:
             if progress.state is REPLICATE and log.term_at(progress.next - 1) is None:
                 # The entries in flight have been compacted, so a heartbeat could not detect their loss.
                 progress.probe(progress.match + 1)
-            self._empty_append(peer, progress)
+            self._send_empty_append(peer, progress)
             if progress.state is PROBE:
                 progress.paused = True  # the heartbeat serves as the probe
             outgoing = progress.outgoing
             if outgoing is not None and progress.connected and now - outgoing.asked_at >= patience:
                 self._read_chunk(peer, progress)  # the chunk or its reply was lost
 
-    def notice(self, commit: int, round_number: int) -> None:
+    def send_commit_notice(self, commit: int, round_number: int) -> None:
         """Send an empty AppendEntries to the peers that have not been sent this commitIndex."""
         self._round = round_number
         for peer, progress in self.progress.items():
             if _needs_commit(progress, commit):
-                self._empty_append(peer, progress)
+                self._send_empty_append(peer, progress)
 
     # ---- replies ----
 
@@ -156,7 +156,7 @@ class Replication:
         if at <= progress.match:
             self._reset_progress(progress, message)
             return
-        if progress.state is REPLICATE and not progress.may_go_back(self.core.now, self.core.options.heartbeat_s):
+        if progress.state is REPLICATE and not progress.may_restart_probe(self.core.now, self.core.options.heartbeat_s):
             return  # each reordered message would resend a whole window; the next heartbeat retries
         progress.probe(log.search(min(message.conflict_index, at), message.conflict_term) + 1)
 
@@ -175,7 +175,7 @@ class Replication:
             self._session, kept + 1, connected=progress.connected, heard_at=progress.heard_at, round=progress.round
         )
 
-    def reachable(self, peer: str) -> None:
+    def on_reachable(self, peer: str) -> None:
         """Resume replication from the last acknowledged position after a reconnect."""
         progress = self.progress.get(peer)
         if progress is None:
@@ -188,7 +188,7 @@ class Replication:
         else:
             progress.paused = False
 
-    def unreachable(self, peer: str) -> None:
+    def on_unreachable(self, peer: str) -> None:
         """Pause replication until the next heartbeat or reconnect, since messages in flight may be lost."""
         progress = self.progress.get(peer)
         if progress is None:

@@ -187,7 +187,7 @@ class RaftState(ABC):
         """Emit one Write with all pending changes, if there are any. It also carries the latest commitIndex."""
         ballot, log = self.ballot, self.log
         if ballot.changed or log.is_dirty:
-            self.emit(log.take_write(ballot.take(log.commit), self.now))
+            self.emit(log.take_write(ballot.take_hard_state(log.commit), self.now))
 
     def announce(self, why: Why, first_index: int = 0, votes: tuple[str, ...] = ()) -> None:
         self.emit(RoleChanged(self.role.kind, self.ballot.term, self.role.leader, why, first_index, votes))

@@ -15,7 +15,7 @@ def status_of(core: RaftState, now: float) -> Status:
     role, log = core.role, core.log
     core.now = now
     leads = isinstance(role, Leader)
-    heard = _heard(core)
+    heard = _voters_in_contact(core)
     timer = role.timer if isinstance(role, Follower | Candidate) else None
     return Status(
         node=core.node_id,
@@ -35,12 +35,12 @@ def status_of(core: RaftState, now: float) -> Status:
         timer_left_s=None if timer is None else max(0.0, timer.expires_at - now),
         timer_total_s=None if timer is None else timer.total_s,
         leader_since=role.since if isinstance(role, Leader) else None,
-        peers=_peers(role, now) if isinstance(role, Leader) else {},
+        peers=_peer_statuses(role, now) if isinstance(role, Leader) else {},
         expelled=core.own_membership.expelled,
     )
 
 
-def _peers(leader: Leader, now: float) -> dict[str, PeerStatus]:
+def _peer_statuses(leader: Leader, now: float) -> dict[str, PeerStatus]:
     core = leader.core
     return {
         peer: PeerStatus(
@@ -51,13 +51,13 @@ def _peers(leader: Leader, now: float) -> dict[str, PeerStatus]:
             heard_s=None if progress.heard_at is None else now - progress.heard_at,
             lag=core.log.last - progress.match,
             votes=peer in core.members.voters,
-            catch_up=_catch_up(leader.membership.catching_up.get(peer), now),
+            catch_up=_catch_up_status(leader.membership.catching_up.get(peer), now),
         )
         for peer, progress in leader.progress.items()
     }
 
 
-def _catch_up(catch_up: CatchUp | None, now: float) -> CatchUpStatus | None:
+def _catch_up_status(catch_up: CatchUp | None, now: float) -> CatchUpStatus | None:
     if catch_up is None:
         return None
     return CatchUpStatus(
@@ -69,10 +69,10 @@ def _catch_up(catch_up: CatchUp | None, now: float) -> CatchUpStatus | None:
     )
 
 
-def _heard(core: RaftState) -> tuple[str, ...]:
+def _voters_in_contact(core: RaftState) -> tuple[str, ...]:
     role = core.role
     if isinstance(role, Leader):
-        return role.replication.heard(core.options.silence_s)
+        return role.replication.responsive_voters(core.options.silence_s)
     heard = {core.node_id} if core.is_voter else set()
     if isinstance(role, Follower) and role.contact_age() is not None:
         heard.add(role.leader)

@@ -49,28 +49,28 @@ def entries_line(entries: tuple[Entry, ...]) -> str:
     return f"{span}/t{first.term}" + (f"-t{last.term}" if last.term != first.term else "")
 
 
-def _mark(mark: messages.SnapshotMark) -> str:
+def _format_mark(mark: messages.SnapshotMark) -> str:
     return f"{mark.index}/t{mark.term} {mark.size_bytes}B"
 
 
-def _vote_request(message: messages.VoteRequest) -> str:
+def _format_vote_request(message: messages.VoteRequest) -> str:
     kind = "pre-vote?" if message.pre else "vote?"
     return f"{kind} log ends {message.last_index}/t{message.last_term}" + (" transfer" if message.transfer else "")
 
 
-def _vote_reply(message: messages.VoteReply) -> str:
+def _format_vote_reply(message: messages.VoteReply) -> str:
     kind = "pre-vote" if message.pre else "vote"
     return f"{kind} granted" if message.granted else f"{kind} refused ({message.why})"
 
 
-def _append(message: messages.Append) -> str:
+def _format_append(message: messages.Append) -> str:
     line = f"append s{message.session} after {message.previous_index}/t{message.previous_term}"
     if message.entries:
         line += f" +{entries_line(message.entries)}"
     return line + f" commit {message.commit}" + (f" round {message.round}" if message.round else "")
 
 
-def _append_reply(message: messages.AppendReply) -> str:
+def _format_append_reply(message: messages.AppendReply) -> str:
     if message.accepted:
         line = f"appended s{message.session} match {message.match} agreed {message.previous_index}"
     else:
@@ -81,25 +81,25 @@ def _append_reply(message: messages.AppendReply) -> str:
     return line + (f" round {message.round}" if message.round else "")
 
 
-def _snapshot_reply(message: messages.SnapshotReply) -> str:
+def _format_snapshot_reply(message: messages.SnapshotReply) -> str:
     state = "installed" if message.installed else f"has {message.next_offset}B"
     return f"snapshot s{message.session} {message.index} {state}"
 
 
-def _read_reply(message: messages.ReadReply) -> str:
+def _format_read_reply(message: messages.ReadReply) -> str:
     return f"read {message.ticket} at {message.index}" if message.index else f"read {message.ticket} refused"
 
 
 _MESSAGES: dict[type, Callable[[Any], str]] = {
-    messages.VoteRequest: _vote_request,
-    messages.VoteReply: _vote_reply,
-    messages.Append: _append,
-    messages.AppendReply: _append_reply,
-    messages.SnapshotChunk: lambda m: f"piece s{m.session} of {_mark(m.mark)} at {m.offset} +{len(m.data)}B",
-    messages.SnapshotReply: _snapshot_reply,
+    messages.VoteRequest: _format_vote_request,
+    messages.VoteReply: _format_vote_reply,
+    messages.Append: _format_append,
+    messages.AppendReply: _format_append_reply,
+    messages.SnapshotChunk: lambda m: f"piece s{m.session} of {_format_mark(m.mark)} at {m.offset} +{len(m.data)}B",
+    messages.SnapshotReply: _format_snapshot_reply,
     messages.TimeoutNow: lambda m: "campaign now",
     messages.ReadRequest: lambda m: f"read? {m.ticket}",
-    messages.ReadReply: _read_reply,
+    messages.ReadReply: _format_read_reply,
     messages.RemovedNotice: lambda m: f"you were removed at {m.index}",
 }
 
@@ -117,16 +117,16 @@ _INPUTS: dict[type, Callable[[Any], str]] = {
     inputs.TransferAsked: lambda i: f"transfer asked {i.ticket} to {i.target or 'any'}",
     inputs.MembersAsked: lambda i: f"members asked {i.ticket} t{i.term} {', '.join(map(str, i.changes))}",
     inputs.CampaignAsked: lambda i: "campaign asked",
-    inputs.SnapshotTaken: lambda i: f"snapshot taken {_mark(i.mark)}",
+    inputs.SnapshotTaken: lambda i: f"snapshot taken {_format_mark(i.mark)}",
     inputs.ChunkRead: lambda i: (
         f"piece read for {i.peer} at {i.offset} " + ("missing" if i.missing else f"{len(i.data)}B")
     ),
     inputs.ChunkWritten: lambda i: f"piece {i.outcome.value} next {i.next_offset}",
-    inputs.SnapshotInstalled: lambda i: f"snapshot installed {_mark(i.mark)}",
+    inputs.SnapshotInstalled: lambda i: f"snapshot installed {_format_mark(i.mark)}",
 }
 
 
-def _write(effect: effects.Write) -> str:
+def _format_write(effect: effects.Write) -> str:
     line = f"write w{effect.sequence}"
     if effect.hard_state is not None:
         state = effect.hard_state
@@ -136,7 +136,7 @@ def _write(effect: effects.Write) -> str:
     return line + (f" +{entries_line(effect.entries)}" if effect.entries else "")
 
 
-def _role_changed(effect: effects.RoleChanged) -> str:
+def _format_role_changed(effect: effects.RoleChanged) -> str:
     line = f"{effect.role.value} t{effect.term} leader {effect.leader or '-'}"
     if effect.first_index:
         line += f" first {effect.first_index}"
@@ -145,20 +145,20 @@ def _role_changed(effect: effects.RoleChanged) -> str:
 
 _EFFECTS: dict[type, Callable[[Any], str]] = {
     effects.Send: lambda e: f"send {message_line(e.message)}",
-    effects.Write: _write,
+    effects.Write: _format_write,
     effects.Apply: lambda e: f"apply {entries_line(e.entries)}",
     effects.Accepted: lambda e: f"accepted {e.ticket} t{e.term} at {e.first_index}",
     effects.Refused: lambda e: f"refused {e.ticket} {e.rule}: {e.reason}",
     effects.ReadReady: lambda e: f"read ready {e.ticket} at {e.index}",
     effects.ReadRefused: lambda e: f"read refused {e.ticket}: {e.reason}",
-    effects.RoleChanged: _role_changed,
+    effects.RoleChanged: _format_role_changed,
     effects.MembersChanged: lambda e: (
         f"members {'committed' if e.committed else 'in force'} {e.index}: {e.configuration}"
     ),
     effects.Expelled: lambda e: f"expelled: {e.reason}",
-    effects.ReadChunk: lambda e: f"read piece for {e.peer} of {_mark(e.mark)} at {e.offset}",
-    effects.WriteChunk: lambda e: f"write piece of {_mark(e.mark)} at {e.offset} +{len(e.data)}B",
-    effects.InstallSnapshot: lambda e: f"install snapshot {_mark(e.mark)} kept {entries_line(e.kept)}",
+    effects.ReadChunk: lambda e: f"read piece for {e.peer} of {_format_mark(e.mark)} at {e.offset}",
+    effects.WriteChunk: lambda e: f"write piece of {_format_mark(e.mark)} at {e.offset} +{len(e.data)}B",
+    effects.InstallSnapshot: lambda e: f"install snapshot {_format_mark(e.mark)} kept {entries_line(e.kept)}",
     effects.Compact: lambda e: f"compact {e.index}",
     effects.Narrate: lambda e: f"note {e}",
 }

@@ -25,14 +25,14 @@ class Transfer:
         self.gives_up_at = 0.0
         self.asked = False
 
-    def ask(self, ticket: int, target: str) -> None:
+    def on_request(self, ticket: int, target: str) -> None:
         """Start a requested transfer, or refuse it."""
         core = self.core
         if self.target:
             why = Why("transfer/again", heir=core.name(self.target))
         elif target == core.node_id:
             why = Why("transfer/itself", node=core.name(target))
-        elif not (chosen := self.choose(target)):
+        elif not (chosen := self.choose_target(target)):
             why = Why("transfer/silent", heir=core.name(target)) if target else Why("transfer/nobody")
         else:
             core.emit(Accepted(ticket, core.ballot.term, 0))
@@ -47,10 +47,12 @@ class Transfer:
         core.narrate("transfer begun", target=core.name(target))
         self.advance()
 
-    def choose(self, target: str = "", among: Container[str] | None = None) -> str:
+    def choose_target(self, target: str = "", among: Container[str] | None = None) -> str:
         """Return `target`, or by default the most up-to-date voter in `among`. Return "" if none is reachable."""
         in_contact = [
-            id for id in self.replication.heard() if id != self.core.node_id and (among is None or id in among)
+            id
+            for id in self.replication.responsive_voters()
+            if id != self.core.node_id and (among is None or id in among)
         ]
         if target:
             return target if target in in_contact else ""

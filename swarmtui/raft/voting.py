@@ -41,7 +41,7 @@ def answer_pre_vote(core: RaftState, request: VoteRequest) -> None:
     elif not could_vote:
         _refuse(core, request, Why("old-term/pre-vote", asked=request.term, mine=ballot.term))
     elif not core.log.is_up_to_date(request.last_term, request.last_index):
-        _refuse(core, request, _why_behind(core, request))
+        _refuse(core, request, _log_behind_reason(core, request))
     else:
         core.narrate("pre-vote granted", to=core.name(request.source), asked=request.term)
         core.early_pre_vote = None  # let the other node win; if it does not, the election timer still runs
@@ -71,7 +71,7 @@ def _answer_vote(core: RaftState, request: VoteRequest) -> None:
     elif not ballot.may_vote_for(request.source):
         _refuse(core, request, Why("voted", vote=core.name(ballot.vote), mine=ballot.term))
     elif not core.log.is_up_to_date(request.last_term, request.last_index):
-        _refuse(core, request, _why_behind(core, request))
+        _refuse(core, request, _log_behind_reason(core, request))
     else:
         vote_for(core, _grant(core, request))
 
@@ -92,7 +92,7 @@ def vote_for(core: RaftState, grant: VoteReply) -> None:
         ballot.owed = grant
 
 
-def _why_behind(core: RaftState, request: VoteRequest) -> Why:
+def _log_behind_reason(core: RaftState, request: VoteRequest) -> Why:
     its_last, its_term = request.last_index, request.last_term
     return Why("log-behind", its_last=its_last, its_term=its_term, my_last=core.log.last, my_term=core.log.last_term)
 

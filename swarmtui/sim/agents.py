@@ -278,6 +278,6 @@ def send_frame(
     if source is not target and path in cluster.network.cuts:
         session.is_broken = True
         return
-    at = cluster.network.arrival(path, cluster.now)
+    at = cluster.network.arrival_time(path, cluster.now)
     session.last_arrival[path] = at = max(at, session.last_arrival.get(path, 0.0))
     cluster.at(at, cluster.deliver_if_alive, target, target.incarnation, arrive)

@@ -52,7 +52,7 @@ class AttestedReads:
         """Decide whether the next read is a quorum read. Draws no random number in runs without quorum reads."""
         return self.share > 0 and self.rng.random() < self.share
 
-    def begin(
+    def start_read(
         self,
         value_node: SimulatedNode,
         key: str,
@@ -66,7 +66,9 @@ class AttestedReads:
         pending = _QuorumRead(cluster.observer.acknowledged, len(nodes), found, fall_back)
         queried = [node.id for node in nodes]
         for node in nodes:
-            cluster.after(self._draw_delay(), self._arrive, pending, node, key if node is value_node else "", queried)
+            cluster.after(
+                self._draw_delay(), self._on_arrival, pending, node, key if node is value_node else "", queried
+            )
         cluster.after(cluster.parameters.client_patience_s * self.rng.uniform(*TIMEOUT_SHARE), self._fall_back, pending)
 
     def _choose_nodes(self, value_node: SimulatedNode) -> list[SimulatedNode]:
@@ -88,7 +90,7 @@ class AttestedReads:
     def _draw_delay(self) -> float:
         return self.rng.expovariate(1.0) * self.rng.choice(DELAYS_S)
 
-    def _arrive(self, pending: _QuorumRead, node: SimulatedNode, key: str, queried: list[str]) -> None:
+    def _on_arrival(self, pending: _QuorumRead, node: SimulatedNode, key: str, queried: list[str]) -> None:
         if node.core is None:
             self.cluster.after(self._draw_delay(), self._fall_back, pending)
         else:

@@ -53,7 +53,7 @@ class Clients:
         """Stop issuing new operations. Those in flight may still finish."""
         self.is_active = False
 
-    def undecided(self) -> list[str]:
+    def busy_clients(self) -> list[str]:
         return [client.name for client in self.all if client.operation is not None]
 
     def check(self) -> None:
@@ -109,9 +109,9 @@ class Client:
 
     def start_random_operation(self) -> None:
         if self.clients.is_active:
-            self.begin(self.rng.choice(KINDS), self.rng.choice(self.clients.keys), self._choose_node())
+            self.start_operation(self.rng.choice(KINDS), self.rng.choice(self.clients.keys), self._choose_node())
 
-    def begin(self, kind: Kind, key: str, node: SimulatedNode) -> None:
+    def start_operation(self, kind: Kind, key: str, node: SimulatedNode) -> None:
         """Send an operation to `node`, and start its timeout."""
         self.number, self.node = self.number + 1, node
         expected: int | None = None
@@ -139,7 +139,7 @@ class Client:
 
     def _read_attested(self, node: SimulatedNode, number: int, operation: Operation) -> None:
         """Start a quorum read that falls back to an ordinary read."""
-        self.attested.begin(
+        self.attested.start_read(
             node, operation.key, partial(self._on_value, number), partial(self._send, node, number, operation, None)
         )
 
@@ -157,7 +157,7 @@ class Client:
         if number != self.number or self.operation is None:
             return
         self.copies += 1
-        self._after_network_delay(self._arrive, node, number, operation, transaction)
+        self._after_network_delay(self._on_arrival, node, number, operation, transaction)
         if self.session is not None and transaction is not None:
             self.cluster.after(self.rng.uniform(*RETRY_S), self._send_again, number, operation, transaction)
 
@@ -175,7 +175,9 @@ class Client:
 
     # ---- at the node ----
 
-    def _arrive(self, node: SimulatedNode, number: int, operation: Operation, transaction: Transaction | None) -> None:
+    def _on_arrival(
+        self, node: SimulatedNode, number: int, operation: Operation, transaction: Transaction | None
+    ) -> None:
         if node.core is None:
             self._after_network_delay(self._on_refused, number, "nobody listens there")
         elif transaction is None:

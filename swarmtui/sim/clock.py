@@ -17,7 +17,7 @@ class NodeClock:
         self._offset = 0.0
         self._floor = 0.0
 
-    def begin(self, drift: float, rng: random.Random) -> None:
+    def reset(self, drift: float, rng: random.Random) -> None:
         """Reset the clock on a restart, with a random offset and a rate between 2^-drift and 2^drift."""
         self._rate = 2.0 ** rng.uniform(-drift, drift) if drift else 1.0
         self._offset = rng.uniform(0, OFFSET_MAX_S)

@@ -61,7 +61,7 @@ class SimulatedCluster(Testbed):
         self.healing = Healing(self, self.faults, self.clients, self.scheduling)
         self.hooks.crash = self.faults.power.crash
         if self.parameters.services:
-            self.hooks.first_applied = self.scheduling.applied
+            self.hooks.first_applied = self.scheduling.on_applied
             self.hooks.after_step.append(self.scheduling.after_step)
         if self.parameters.timed_faults:
             self.hooks.after_step.append(TimedFaults(self, self.faults).after_step)

@@ -114,7 +114,7 @@ class NewEpoch:
 
         def state(index: int, term: int) -> Iterable[bytes]:
             machine.index = index
-            return [machine.head(), *attrs.evolve(frozen, index=index, term=term).chunks()]
+            return [machine.snapshot_header(), *attrs.evolve(frozen, index=index, term=term).chunks()]
 
         try:
             mark = disk.begin_epoch(member, state)
@@ -149,7 +149,7 @@ class NewEpoch:
         for node in others:
             wider = ghosts | {node.id}
             asks_survivor = all(survivor.id in known.voter_ids for known in node.disk.configurations())
-            if node.id in self.cluster.observer.removed and asks_survivor and not self._form_a_quorum(others, wider):
+            if node.id in self.cluster.observer.removed and asks_survivor and not self._is_any_quorum(others, wider):
                 ghosts = wider
                 late_s = self.rng.uniform(0, GHOSTS_LATE_S)
                 self.cluster.after(late_s, self.faults.power.start, node)
@@ -158,7 +158,7 @@ class NewEpoch:
                 node.retired = True
 
     @staticmethod
-    def _form_a_quorum(others: list[SimulatedNode], ids: set[str]) -> bool:
+    def _is_any_quorum(others: list[SimulatedNode], ids: set[str]) -> bool:
         """Whether `ids` form a quorum of any configuration known to a node in `others`."""
         for node in others:
             for known in node.disk.configurations():
@@ -174,6 +174,6 @@ class NewEpoch:
         assert core is not None
         cluster.run_until(cluster.now + 1.0, lambda: core.log.commit == core.log.last)
         count = self.rng.randint(1, NEWCOMERS_MAX)
-        newcomers = (self.faults.members.newcomer(core.members.current) for _ in range(count))
+        newcomers = (self.faults.members.choose_newcomer(core.members.current) for _ in range(count))
         joining = {member.id: AddVoter(member) for member in newcomers}
         survivor.requests.change(tuple(joining.values()))

@@ -33,12 +33,12 @@ def explain(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> str:
         *([f"  ({left_out} that can be ordered before)"] if left_out > 0 else []),
         *(f"  then {one}" for one in judgement.order[-SHOWN_ORDER_MAX:]),
         f"  after that: {judgement.register}; one of these had to come next:",
-        *(f"  not  {one}: {why_not(judgement.register, one)}" for one in _first_stuck(judgement)),
+        *(f"  not  {one}: {why_not(judgement.register, one)}" for one in _first_stuck_operations(judgement)),
     ]
     return "\n".join(lines)
 
 
-def _first_stuck(judgement: Judgement) -> list[Operation]:
+def _first_stuck_operations(judgement: Judgement) -> list[Operation]:
     return sorted(judgement.stuck, key=lambda one: one.ended)[:SHOWN_STUCK_MAX]
 
 

@@ -31,11 +31,11 @@ class Faults:
         for rate, action in (
             (parameters.proposals_rate, self._propose),
             (parameters.reads_rate, self._read),
-            (parameters.transfers_rate, self._transfer),
-            (parameters.hints_rate, self._false_hint),
+            (parameters.transfers_rate, self._transfer_leadership),
+            (parameters.hints_rate, self._send_false_hint),
             (parameters.stale_leaders_rate, self.make_leader_stale),
             (parameters.partitions_rate, links.partition),
-            (parameters.one_way_rate, links.one_way),
+            (parameters.one_way_rate, links.cut_one_way),
             (parameters.clogs_rate, links.clog),
             (parameters.resets_rate, links.reset),
             (parameters.crashes_rate, power.crash_one),
@@ -56,9 +56,9 @@ class Faults:
         self.is_active = False
 
     def _schedule(self, rate: float, action: Callable[[], None]) -> None:
-        self.cluster.after(self.cluster.rng.expovariate(rate), self._strike, rate, action)
+        self.cluster.after(self.cluster.rng.expovariate(rate), self._trigger_and_reschedule, rate, action)
 
-    def _strike(self, rate: float, action: Callable[[], None]) -> None:
+    def _trigger_and_reschedule(self, rate: float, action: Callable[[], None]) -> None:
         if self.is_active:
             action()
             self._schedule(rate, action)
@@ -89,7 +89,7 @@ class Faults:
         if self.is_active:
             node.requests.read(_ignore)
 
-    def _transfer(self) -> None:
+    def _transfer_leadership(self) -> None:
         leader = self.cluster.leader
         if leader is not None:
             target = self.cluster.rng.choice(["", self._any_node().id])
@@ -97,7 +97,7 @@ class Faults:
 
     # ---- leadership ----
 
-    def _false_hint(self) -> None:
+    def _send_false_hint(self) -> None:
         """Falsely tell a random node that its leader is down."""
         node = self._any_node()
         if node.runs and node.core is not None:

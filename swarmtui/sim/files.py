@@ -250,7 +250,7 @@ class StoredDisk(SimulatedDisk):
         """Reopen the storage, and check that damage is detected or harmless and that an older copy is refused."""
         self.storage = self._open()
         if self.counts_starts:
-            self._count_start()
+            self._record_start_with_faults()
             require(not self.is_older, "a directory that was put back is refused", node=self.node_id, seen=self.seen)
         newest = self.storage.restored.snapshot
         if newest is not None:
@@ -308,13 +308,13 @@ class StoredDisk(SimulatedDisk):
 
     # ---- older copies ----
 
-    def _count_start(self) -> None:
+    def _record_start_with_faults(self) -> None:
         """Record a start, sometimes after a first attempt that loses power. Raises OlderDirectory."""
         if self.rng.random() < CUT_START_SHARE:
-            self._run_with_power_cut(self._begin_start, START_STEPS)
-        self._begin_start()
+            self._run_with_power_cut(self._record_start, START_STEPS)
+        self._record_start()
 
-    def _begin_start(self) -> None:
+    def _record_start(self) -> None:
         restored = self.storage.restored
         snapshot = restored.snapshot.index if restored.snapshot is not None else 0
         last = restored.entries[-1].index if restored.entries else snapshot
@@ -346,7 +346,7 @@ class StoredDisk(SimulatedDisk):
         then, last, files = self.copy
         if then.starts == self.seen.starts and then.term >= self.seen.term and last >= self.seen.commit:
             return False
-        self.files.put_back(files, PATH.parent)
+        self.files.restore_from(files, PATH.parent)
         self.is_older = True
         return True
 

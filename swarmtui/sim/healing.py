@@ -104,7 +104,7 @@ class Healing:
         leaving: tuple[Change, ...] = (Remove(lost[0]),)
         waits = any(promotion.instead_of == lost[0] for promotion in current.promotions)
         if lost[0] in core.members.voters and not waits:
-            newcomer = self.faults.members.newcomer(current)
+            newcomer = self.faults.members.choose_newcomer(current)
             leaving = (AddVoter(newcomer), Remove(lost[0]))
         elif waits:
             return True  # the member leaves once its replacement has caught up
@@ -141,7 +141,9 @@ class Healing:
         """
         cluster, options = self.cluster, self.cluster.parameters.options
         seconds = STEADY_TIMEOUTS * options.election_timeout_s
-        cluster.run_until(cluster.now + 2 * cluster.parameters.client_patience_s, lambda: not self.clients.undecided())
+        cluster.run_until(
+            cluster.now + 2 * cluster.parameters.client_patience_s, lambda: not self.clients.busy_clients()
+        )
         cluster.run_until(max(cluster.now, cluster.last_replay_at) + seconds)
         leader, sent = cluster.leader, cluster.messages
         term = leader.core.term if leader is not None and leader.core is not None else 0
@@ -167,7 +169,7 @@ class Healing:
         for number, client in enumerate(clients.all):
             node = members[number % len(members)]
             asked = len(clients.history)
-            client.begin(Kind.GET if number % 2 else Kind.PUT, clients.keys[number % len(clients.keys)], node)
-            cluster.run_until(cluster.now + timeout_s, lambda: not clients.undecided())
+            client.start_operation(Kind.GET if number % 2 else Kind.PUT, clients.keys[number % len(clients.keys)], node)
+            cluster.run_until(cluster.now + timeout_s, lambda: not clients.busy_clients())
             if [one.ending for one in clients.history[asked:]] != [Ending.DONE]:
                 raise InvariantViolation("a healed cluster serves every client", client=client.name, by=node.id)

@@ -63,11 +63,11 @@ class Operation:
             words.append(f"expected {self.expected}")
         if self.kind in (Kind.PUT, Kind.CAS):
             words.append(_text(self.value))
-        words.append(f"-> {self._answer()}")
+        words.append(f"-> {self._response_text()}")
         end = "..." if self.ended == NEVER else f"{self.ended:.6f}"
         return f"[{self.began:.6f} {end}] " + " ".join(words)
 
-    def _answer(self) -> str:
+    def _response_text(self) -> str:
         version = "" if self.version is None else f" {self.version}"
         if self.kind is Kind.GET and self.ending is Ending.DONE:
             return "no such key" if self.value is None else f"version{version} {_text(self.value)}"

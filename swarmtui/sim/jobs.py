@@ -52,7 +52,7 @@ class Jobs:
             return with_spec(job, attrs.evolve(job.spec, mode=mode))
         return with_spec(job, with_forced_update(job.spec))
 
-    def for_recovery(self, job: Service) -> Service:
+    def prepare_for_recovery(self, job: Service) -> Service:
         """Return the job prepared for the recovery phase: started, and unscheduled after one more scheduled run."""
         if job.stopped:
             return started(job)
@@ -60,7 +60,7 @@ class Jobs:
             return attrs.evolve(job, spec=attrs.evolve(job.spec, mode=attrs.evolve(job.mode, schedule="", timezone="")))
         return job
 
-    def applied(self, store: Store) -> None:
+    def on_applied(self, store: Store) -> None:
         for job in store.all(Service):
             if job.is_job:
                 self._check_status(job)

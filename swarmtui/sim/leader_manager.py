@@ -96,7 +96,7 @@ class LeaderManager:
         if not self.is_active:
             return
         for batch in self.manager.reconcile(self.moment):
-            self.transitions.proposed(batch.driver.reconciler.name, batch.transaction)
+            self.transitions.on_proposed(batch.driver.reconciler.name, batch.transaction)
             self.node.requests.write(batch.transaction, partial(self._on_outcome, batch), term=self.term)
         for effect in self.manager.effects(self.moment):
             self._carry_out(effect)
@@ -142,17 +142,17 @@ class LeaderManager:
                     agent, session = self.sessions[key]
                     send_frame(self.cluster, self.node, agent.node, session, partial(agent.receive, session, message))
             case Confirm(keys):
-                self._confirm(keys)
+                self._confirm_leadership(keys)
             case Probe(node_id, _):
                 self._probe(node_id)
 
-    def _confirm(self, keys: tuple[SessionKey, ...]) -> None:
+    def _confirm_leadership(self, keys: tuple[SessionKey, ...]) -> None:
         if self.is_active:
             self.node.requests.read(partial(self._on_confirmed, keys))
 
     def _on_confirmed(self, keys: tuple[SessionKey, ...], why: str) -> None:
         if why:
-            self.cluster.after(RETRY_S, self._confirm, keys)
+            self.cluster.after(RETRY_S, self._confirm_leadership, keys)
         elif self.is_active:
             self.manager.dispatcher.on_leadership_confirmed(keys)
             self.step_soon()

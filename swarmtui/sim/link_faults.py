@@ -51,7 +51,7 @@ class LinkFaults:
         else:
             self.cut(set(permutations(ids, 2)))
 
-    def one_way(self) -> None:
+    def cut_one_way(self) -> None:
         """Cut one node off from some others, in one direction only."""
         one, *others = self._shuffled_ids()
         outward = self.rng.random() < 0.5

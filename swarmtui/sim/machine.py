@@ -43,13 +43,13 @@ class StateMachine:
 
     def snapshot(self) -> bytes:
         """Return the state, padded to a varying size so that transfers have many chunks and a partial last one."""
-        return self.head() + PADDING[: self.digest % len(PADDING)]
+        return self.snapshot_header() + PADDING[: self.digest % len(PADDING)]
 
     def load(self, data: bytes) -> None:
         self.index = int.from_bytes(data[:8], "big")
         self.digest = int.from_bytes(data[8:HEAD_BYTES], "big")
 
-    def head(self) -> bytes:
+    def snapshot_header(self) -> bytes:
         return self.index.to_bytes(8, "big") + self.digest.to_bytes(4, "big")
 
     def payload(self, rng: random.Random, bytes_max: int) -> bytes:
@@ -81,7 +81,7 @@ class StoreMachine(StateMachine):
 
     def snapshot(self) -> bytes:
         if self._cached_snapshot is None:
-            self._cached_snapshot = self.head() + b"".join(self.store.freeze().chunks())
+            self._cached_snapshot = self.snapshot_header() + b"".join(self.store.freeze().chunks())
         return self._cached_snapshot
 
     def load(self, data: bytes) -> None:

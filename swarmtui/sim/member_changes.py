@@ -58,7 +58,7 @@ class MemberChanges:
     def _draw_changes(self, current: Configuration) -> dict[str, Change]:
         changes: dict[str, Change] = {}
         for _ in range(self.rng.choice([1, 1, 1, 2, 3])):
-            change = self._draw(current)
+            change = self._draw_change(current)
             if change is not None:
                 changes[subject(change)] = change
         return changes
@@ -69,7 +69,7 @@ class MemberChanges:
         for voter in self.rng.sample(current.voters, min(self.rng.randint(1, 3), len(current.voters))):
             changes[voter.id] = Demote(voter.id) if self.rng.random() < 0.3 else Remove(voter.id)
         for _ in range(self.rng.randint(0, len(changes))):
-            change = AddVoter(self.newcomer(current)) if self._has_room else None
+            change = AddVoter(self.choose_newcomer(current)) if self._may_add_node else None
             if change is not None:
                 changes[subject(change)] = change
         for learner in current.learners:
@@ -78,17 +78,17 @@ class MemberChanges:
         return changes
 
     @property
-    def _has_room(self) -> bool:
+    def _may_add_node(self) -> bool:
         """Whether the run may create another node."""
         limit = SCENARIO_NODES_MAX if self.cluster.parameters.changes_together else NODES_MAX
         return len(self.cluster.nodes) < limit
 
-    def _draw(self, current: Configuration) -> Change | None:
+    def _draw_change(self, current: Configuration) -> Change | None:
         kind = self.rng.choice(["learner", "voter", "voter", "promote", "demote", "remove", "remove", "move"])
         if kind in ("learner", "voter"):
-            if len(current.voters) >= VOTERS_MAX or not self._has_room:
+            if len(current.voters) >= VOTERS_MAX or not self._may_add_node:
                 return None
-            newcomer = self.newcomer(current)
+            newcomer = self.choose_newcomer(current)
             return AddLearner(newcomer) if kind == "learner" else AddVoter(newcomer)
         if kind == "promote":
             return AddVoter(self.rng.choice(current.learners)) if current.learners else None
@@ -99,7 +99,7 @@ class MemberChanges:
             return Remove(member.id)
         return Move(attrs.evolve(member, address=f"sim:{self.rng.randint(100, 999)}"))
 
-    def newcomer(self, current: Configuration) -> Member:
+    def choose_newcomer(self, current: Configuration) -> Member:
         """Return a node to add: a spare non-member, or else a new node, which may start late."""
         cluster = self.cluster
         gone = {*cluster.observer.removed, *current.removed}

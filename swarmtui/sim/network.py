@@ -71,15 +71,15 @@ class SimulatedNetwork:
         self.connections[one, other] += 1
         self.connections[other, one] += 1
 
-    def arrivals(self, source: str, target: str, now: float) -> list[float]:
+    def arrival_times(self, source: str, target: str, now: float) -> list[float]:
         """Return the arrival times of a message sent now: none, one or two."""
         parameters, rng = self.parameters, self.rng
         path = (source, target)
         if path in self.cuts or (parameters.loss and rng.random() < parameters.loss):
             return []
-        times = [self.arrival(path, now)]
+        times = [self.arrival_time(path, now)]
         if parameters.duplication and rng.random() < parameters.duplication:
-            times.append(self.arrival(path, now) + rng.expovariate(10.0))
+            times.append(self.arrival_time(path, now) + rng.expovariate(10.0))
         return times
 
     def replayed_at(self, now: float) -> float | None:
@@ -87,7 +87,7 @@ class SimulatedNetwork:
         share = self.parameters.replayed
         return now + self.rng.uniform(*REPLAYED_AFTER_S) if share and self.rng.random() < share else None
 
-    def arrival(self, path: Path, now: float) -> float:
+    def arrival_time(self, path: Path, now: float) -> float:
         parameters = self.parameters
         at = now + parameters.delay_min_s + self.rng.expovariate(1.0) * parameters.delay_mean_s
         if self.clogs:

@@ -108,7 +108,7 @@ class SimulatedNode:
         self.incarnation += 1
         if not self._open_disk():
             return
-        self.clock.begin(sim.parameters.clock_drift, sim.rng)
+        self.clock.reset(sim.parameters.clock_drift, sim.rng)
         restored = self.disk.restore()
         self.machine = self._new_machine()
         if restored.snapshot is not None:
@@ -193,10 +193,10 @@ class SimulatedNode:
         if self.paused_until is not None:
             self.held_back.append(partial(self.feed, event))
             return
-        self.take(event)
+        self.feed_without_drain(event)
         self.pump_soon()
 
-    def take(self, event: Input) -> None:
+    def feed_without_drain(self, event: Input) -> None:
         """Feed an input to the core without draining its effects."""
         assert self.core is not None
         self.sim.note(self.id, "<", event)
@@ -271,7 +271,7 @@ class SimulatedNode:
                 sim.observer.check_new_leader(self, effect.term)
                 self.requests.terms_led.add(effect.term)
         elif isinstance(effect, Accepted):
-            self.requests.accepted(effect)
+            self.requests.on_accepted(effect)
         elif isinstance(effect, ReadReady | ReadRefused):
             self.requests.settle_read(effect)
         elif isinstance(effect, MembersChanged):
@@ -284,7 +284,7 @@ class SimulatedNode:
             sim.observer.record_truncation(self, effect.term)
         elif isinstance(effect, Refused):
             sim.counts[f"refused {effect.rule}"] += 1
-            self.requests.refused(effect)
+            self.requests.on_refused(effect)
 
     def _apply_soon(self, entries: tuple[Entry, ...]) -> int:
         """Apply the entries now, or queue them to be applied late. Return the last index applied now, or 0."""
@@ -316,7 +316,7 @@ class SimulatedNode:
             is_first = observer.check_durable_apply(self, entry, self.machine.digest)
             if is_first and isinstance(self.machine, StoreMachine):
                 self.hooks.first_applied(self.machine.store)
-            self.requests.applied(entry, results)
+            self.requests.on_applied(entry, results)
         return entries[-1].index
 
     def schedule_tick(self) -> None:
@@ -354,7 +354,7 @@ class SimulatedNode:
 
     def _start_disk_batch(self) -> None:
         if not self.hung and self.disk.take_batch():
-            self.sim.after(self.sim.sync_time(), self._on_disk_synced, self.incarnation)
+            self.sim.after(self.sim.draw_sync_duration(), self._on_disk_synced, self.incarnation)
 
     def _on_disk_synced(self, incarnation: int) -> None:
         """Finish the disk's batch and report it. During a pause the disk works on, but its reports are held back."""

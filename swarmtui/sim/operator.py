@@ -135,7 +135,7 @@ class Operator:
             for health in [HealthConfig(("TCP",)) if number % 2 == 0 else None]
         ]
         record = Cluster(id="sim", name="sim", restart_delay_s=0.5, node_timeout_s=1.5, agent_heartbeat_s=0.4)
-        return (Create(record), *nodes, *(self.updates.services() if self.updates else services))
+        return (Create(record), *nodes, *(self.updates.create_services() if self.updates else services))
 
     def _varied_operation(self, store: Store) -> Operation:
         """Return an operation that creates or removes a service of any mode, or pauses or relabels a node."""
@@ -158,7 +158,9 @@ class Operator:
         They resume paused updates, except in an update run, and reactivate all nodes in update runs and varied runs.
         """
         services = [
-            (service, self.jobs.for_recovery(resumed(service))) for service in store.all(Service) if not self.updates
+            (service, self.jobs.prepare_for_recovery(resumed(service)))
+            for service in store.all(Service)
+            if not self.updates
         ]
         updates = [Update(after, version=service.version) for service, after in services if after != service]
         updates += self.updates.recovery_operations(store) if self.updates else ()

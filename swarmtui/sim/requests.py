@@ -39,7 +39,7 @@ class RequestTarget(ObservedNode, Protocol):
     incarnation: int
 
     def feed(self, event: Input) -> None: ...
-    def take(self, event: Input) -> None: ...
+    def feed_without_drain(self, event: Input) -> None: ...
     def pump_soon(self) -> None: ...
     def when_awake(self, action: Callable[[], None]) -> None: ...
 
@@ -53,7 +53,7 @@ class Requests:
     def reset(self) -> None:
         """Drop all pending requests, as a crash does."""
         self.proposals = Proposals(
-            self.node.take, self.node.pump_soon, wall=self._wall, entry_bytes_max=ENTRY_BYTES_MAX
+            self.node.feed_without_drain, self.node.pump_soon, wall=self._wall_time, entry_bytes_max=ENTRY_BYTES_MAX
         )
         self._timeouts: dict[PendingCall, tuple[float, float]] = {}  # the deadline and timeout of each write
         self.reads = Reads(self.node.feed)
@@ -61,7 +61,7 @@ class Requests:
         self.terms_led: set[int] = set()
         self.read_index = 0  # index of the last confirmed read
 
-    def _wall(self) -> float:
+    def _wall_time(self) -> float:
         return self.node.clock.time * self.sim.parameters.wall_speed
 
     # ---- writes ----
@@ -102,15 +102,15 @@ class Requests:
         if self.proposals.has_unflushed:
             self.proposals.flush()
 
-    def accepted(self, effect: Accepted) -> None:
+    def on_accepted(self, effect: Accepted) -> None:
         if not self.leader_requests.settle(effect):
             self.proposals.accepted(effect)
 
-    def refused(self, effect: Refused) -> None:
+    def on_refused(self, effect: Refused) -> None:
         if not self.leader_requests.settle(effect):
             self.proposals.refused(effect)
 
-    def applied(self, entry: Entry, results: Sequence[Result]) -> None:
+    def on_applied(self, entry: Entry, results: Sequence[Result]) -> None:
         """Resolve an applied entry's proposals. If this node appended the entry, check it as an acknowledged write."""
         if entry.kind is EntryKind.TRANSACTIONS and entry.term in self.terms_led:
             self.sim.observer.check_acknowledged_write(self.node, entry.index, entry.term)
@@ -133,14 +133,14 @@ class Requests:
         """Confirm a read. `callback` receives "" once the local state may be read, or the reason for refusal."""
         if self.node.core is not None:
             floor = self.sim.observer.acknowledged
-            self.node.when_awake(lambda: self.reads.begin(partial(self._read, floor, callback)))
+            self.node.when_awake(lambda: self.reads.begin(partial(self._on_read_confirmed, floor, callback)))
 
     def settle_read(self, effect: ReadReady | ReadRefused) -> None:
         if isinstance(effect, ReadReady):
             self.read_index = effect.index
         self.reads.settle(effect)
 
-    def _read(self, floor: int, callback: Callable[[str], None], why: str) -> None:
+    def _on_read_confirmed(self, floor: int, callback: Callable[[str], None], why: str) -> None:
         sim = self.sim
         if why:
             sim.counts["reads refused"] += 1
@@ -148,8 +148,8 @@ class Requests:
             return
         sim.observer.check_read(self.node, floor, self.read_index)
         sim.counts["reads"] += 1
-        sim.after(sim.rng.uniform(0, SERVED_LATE_S), self._serve, self.node.incarnation, callback)
+        sim.after(sim.rng.uniform(0, SERVED_LATE_S), self._serve_read, self.node.incarnation, callback)
 
-    def _serve(self, incarnation: int, callback: Callable[[str], None]) -> None:
+    def _serve_read(self, incarnation: int, callback: Callable[[str], None]) -> None:
         if self.node.incarnation == incarnation:
             callback("")

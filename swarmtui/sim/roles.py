@@ -80,7 +80,7 @@ class Roles:
 
     # ---- the host ----
 
-    def applied(self, store: Store) -> None:
+    def on_applied(self, store: Store) -> None:
         """Schedule the host's reaction to every role that a newly committed entry changed."""
         if not self.rate:
             return

@@ -90,24 +90,28 @@ class Scheduling:
     def send_to_leader(self, agent: SimulatedAgent, session: Session, message: DispatchMessage) -> None:
         """Send an agent's message to the leader of its session."""
         leader = self.cluster.nodes[session.leader]
-        send_frame(self.cluster, agent.node, leader, session, partial(self._arrive, leader, agent, session, message))
+        send_frame(
+            self.cluster, agent.node, leader, session, partial(self._on_arrival, leader, agent, session, message)
+        )
 
-    def _arrive(self, leader: SimulatedNode, agent: SimulatedAgent, session: Session, message: DispatchMessage) -> None:
+    def _on_arrival(
+        self, leader: SimulatedNode, agent: SimulatedAgent, session: Session, message: DispatchMessage
+    ) -> None:
         leading = self.leading.get(leader.id)
         if leading is not None:
             leading.receive(agent, session, message)
 
     # ---- what must hold ----
 
-    def applied(self, store: Store) -> None:
+    def on_applied(self, store: Store) -> None:
         """Check the task invariants after an entry is applied for the first time."""
-        self.roles.applied(store)
-        self.jobs.applied(store)
-        self.transitions.applied(store)
+        self.roles.on_applied(store)
+        self.jobs.on_applied(store)
+        self.transitions.on_applied(store)
         if self.verdicts:
             for agent in self.agents.values():
                 agent.update_executions()
-            self.verdicts.applied(store)
+            self.verdicts.on_applied(store)
         slots: Counter[SlotKey] = Counter()
         nodes = {node.id: node for node in store.all(Node)}
         for task in store.all(Task):

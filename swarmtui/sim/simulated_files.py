@@ -79,7 +79,7 @@ class SimulatedFile:
     def write_at(self, data: bytes, offset: int) -> None:
         self._step("write", len(data))
         grown = offset + len(data) - len(self._content.seen)
-        self._disk.charge(max(0, grown), self._path)
+        self._disk.require_space(max(0, grown), self._path)
         self._content.write(offset, bytes(data))
 
     def write_durably_at(self, data: bytes, offset: int) -> None:
@@ -153,11 +153,11 @@ class SimulatedDisk:
 
     def create(self, path: Path, size: int) -> SimulatedFile:
         self.step("create", path)
-        self.charge(size, path)
+        self.require_space(size, path)
         content = Content(bytearray(size))
         if size:
             content.unsynced.append((0, bytes(size)))
-        self._name(path, content)
+        self._set_name(path, content)
         return SimulatedFile(self, path, content)
 
     def open(self, path: Path) -> SimulatedFile:
@@ -167,19 +167,19 @@ class SimulatedDisk:
     def rename(self, old: Path, new: Path) -> None:
         self.step("rename", new)
         content = self._find(old)
-        self._name(new, content)
-        self._name(old, None)
+        self._set_name(new, content)
+        self._set_name(old, None)
 
     def unlink(self, path: Path) -> None:
         self.step("unlink", path)
         if path in self._seen:
-            self._name(path, None)
+            self._set_name(path, None)
 
     def sync_directory(self, directory: Path) -> None:
         self.step("sync directory", directory)
         for path, content in self._unsynced:
             if path.parent == directory:
-                _rename(self._durable, path, content)
+                _link_or_unlink(self._durable, path, content)
         self._unsynced = [change for change in self._unsynced if change[0].parent != directory]
 
     def free_bytes(self, directory: Path) -> int:
@@ -194,7 +194,7 @@ class SimulatedDisk:
         """Keep a random part of the unsynced changes, and invalidate open files. `draw` returns values in [0, 1)."""
         self.generation += 1
         for path, content in self._unsynced[: int(draw() * (len(self._unsynced) + 1))]:
-            _rename(self._durable, path, content)
+            _link_or_unlink(self._durable, path, content)
         self._unsynced.clear()
         for content in dict.fromkeys(self._durable.values()):
             content.lose_power(draw)
@@ -230,7 +230,7 @@ class SimulatedDisk:
         other._directories = set(self._directories)
         return other
 
-    def put_back(self, copy: SimulatedDisk, directory: Path) -> None:
+    def restore_from(self, copy: SimulatedDisk, directory: Path) -> None:
         """Durably replace everything below `directory` with the copy's visible state, and invalidate open files."""
         self.generation += 1
         for names in (self._seen, self._durable):
@@ -246,7 +246,7 @@ class SimulatedDisk:
         if self.on_step is not None:
             self.on_step(what, path, length)
 
-    def charge(self, length: int, path: Path) -> None:
+    def require_space(self, length: int, path: Path) -> None:
         if length > self.free_bytes(path.parent):
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(path))
 
@@ -256,12 +256,12 @@ class SimulatedDisk:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), str(path))
         return content
 
-    def _name(self, path: Path, content: Content | None) -> None:
-        _rename(self._seen, path, content)
+    def _set_name(self, path: Path, content: Content | None) -> None:
+        _link_or_unlink(self._seen, path, content)
         self._unsynced.append((path, content))
 
 
-def _rename(names: dict[Path, Content], path: Path, content: Content | None) -> None:
+def _link_or_unlink(names: dict[Path, Content], path: Path, content: Content | None) -> None:
     if content is None:
         names.pop(path, None)
     else:

@@ -65,7 +65,7 @@ class Simulation:
         self.now = end
         return False
 
-    def sync_time(self) -> float:
+    def draw_sync_duration(self) -> float:
         disk = self.disk_parameters
         if disk.stall_chance and self.rng.random() < disk.stall_chance:
             return self.rng.uniform(0, disk.stall_max_s)

@@ -52,7 +52,7 @@ class Testbed(Simulation):
         if target is None:
             return  # the member was added before the host created its node
         packet = network.pack(message)
-        for at in network.arrivals(node.id, message.target, self.now):
+        for at in network.arrival_times(node.id, message.target, self.now):
             self.at(at, self._deliver, target, packet)
         again_at = network.replayed_at(self.now)
         if again_at is not None:
@@ -61,7 +61,7 @@ class Testbed(Simulation):
 
     def send_request(self, source: SimulatedNode, target: SimulatedNode, arrive: Callable[[], None]) -> None:
         """Deliver a non-Raft message over the network, at most once and never after the target has restarted."""
-        for at in self.network.arrivals(source.id, target.id, self.now)[:1]:
+        for at in self.network.arrival_times(source.id, target.id, self.now)[:1]:
             self.at(at, self.deliver_if_alive, target, target.incarnation, arrive)
 
     @staticmethod

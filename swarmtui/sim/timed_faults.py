@@ -45,14 +45,14 @@ class TimedFaults:
             self._kill,
             self._cut_off,
             self._make_leader_stale,
-            self._transfer,
-            self._transfer,
-            self._snapshot,
-            self._snapshot,
+            self._transfer_leadership,
+            self._transfer_leadership,
+            self._force_snapshots,
+            self._force_snapshots,
             self._read,
-            self._hint,
+            self._send_false_hints,
             self._pause,
-            self._change,
+            self._change_members,
         )
 
     def after_step(self, node: SimulatedNode) -> None:
@@ -65,9 +65,9 @@ class TimedFaults:
                 self.struck += 1
                 for _ in range(self.rng.randint(1, STRIKES_MAX)):
                     delay_s = self.rng.expovariate(1.0) * self.rng.choice(STEPS_UNTIL_STRIKE) * self.step_s
-                    self.cluster.after(delay_s, self._strike, node, state)
+                    self.cluster.after(delay_s, self._inject_faults, node, state)
 
-    def _strike(self, node: SimulatedNode, state: RareState) -> None:
+    def _inject_faults(self, node: SimulatedNode, state: RareState) -> None:
         if self.faults.is_active and node.core is not None:
             strike = self.rng.choice(self.strikes)
             self.cluster.note("", f"timed_faults at {node.id} {state[0]} {state[1]}: {strike.__name__}", None)
@@ -92,14 +92,14 @@ class TimedFaults:
     def _make_leader_stale(self, node: SimulatedNode) -> None:
         self.faults.make_leader_stale()
 
-    def _transfer(self, node: SimulatedNode) -> None:
+    def _transfer_leadership(self, node: SimulatedNode) -> None:
         """Transfer leadership, usually to this node and otherwise to the best candidate."""
         leader = self.cluster.leader
         if leader is not None:
             target = node.id if node is not leader and self.rng.random() < 0.6 else ""
             leader.requests.transfer(target)
 
-    def _snapshot(self, node: SimulatedNode) -> None:
+    def _force_snapshots(self, node: SimulatedNode) -> None:
         """Make some nodes take a snapshot at their next step."""
         for other in self.cluster.nodes.values():
             if self.rng.random() < 0.6:
@@ -109,7 +109,7 @@ class TimedFaults:
         for _ in range(READS_AT_ONCE):
             node.requests.read(lambda why: None)
 
-    def _hint(self, node: SimulatedNode) -> None:
+    def _send_false_hints(self, node: SimulatedNode) -> None:
         """Falsely tell this node and some others that the leader is down."""
         for other in self.cluster.nodes.values():
             if other.core is not None and (other is node or self.rng.random() < 0.3):
@@ -118,7 +118,7 @@ class TimedFaults:
     def _pause(self, node: SimulatedNode) -> None:
         self.faults.power.pause(node)
 
-    def _change(self, node: SimulatedNode) -> None:
+    def _change_members(self, node: SimulatedNode) -> None:
         if self.cluster.parameters.changes_rate:
             self.faults.members.change()
 

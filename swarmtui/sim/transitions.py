@@ -49,7 +49,7 @@ class Transitions:
         self._deleted: set[str] = set()
         self._services: set[str] = set()
 
-    def proposed(self, loop: str, transaction: Transaction) -> None:
+    def on_proposed(self, loop: str, transaction: Transaction) -> None:
         for operation in transaction.operations:
             match operation:
                 case Create(record=Task() as task):
@@ -59,7 +59,7 @@ class Transitions:
                 case Remove(table=Task.TABLE):
                     self._authors[operation.id, None] = loop
 
-    def applied(self, store: Store) -> None:
+    def on_applied(self, store: Store) -> None:
         earlier, self._tasks = self._tasks, {task.id: task for task in store.all(Task)}
         for task in self._tasks.values():
             before = earlier.pop(task.id, None)

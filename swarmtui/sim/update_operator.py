@@ -51,7 +51,7 @@ class UpdateOperator:
         self.cluster, self.rng = scheduling.cluster, scheduling.rng
         self._downs: set[int] = set()  # versions of the cluster record whose shutdown was carried out
 
-    def services(self) -> list[Create]:
+    def create_services(self) -> list[Create]:
         specs = [
             ServiceSpec(f"s{number}", mode=self.rng.choice(MODES)) for number in range(self.cluster.parameters.services)
         ]
@@ -90,10 +90,10 @@ class UpdateOperator:
     def _with_tasks(self, service: Service) -> Service:
         if service.stopped:
             return started(service)
-        return with_spec(service, attrs.evolve(service.spec, mode=self._replicas()))
+        return with_spec(service, attrs.evolve(service.spec, mode=self._random_replicas()))
 
     def _random_lifecycle_command(self, service: Service) -> Service:
-        order = self.rng.choice([restarted, restarted, started, stopped, resumed, _forced, _scaled_to_zero])
+        order = self.rng.choice([restarted, restarted, started, stopped, resumed, _with_forced_label, _scaled_to_zero])
         self.cluster.counts[f"orders {order.__name__.lstrip('_')}"] += 1
         return order(service)
 
@@ -101,9 +101,9 @@ class UpdateOperator:
         self.cluster.counts["downs"] += 1
         for agent in self.agents.values():
             agent.stop_tasks()
-        self.cluster.after(DOWN_TAKES_S, self._end_nodes)
+        self.cluster.after(DOWN_TAKES_S, self._power_off_nodes)
 
-    def _end_nodes(self) -> None:
+    def _power_off_nodes(self) -> None:
         if self.scheduling.in_fault_phase:
             self.power.cut_power()
 
@@ -112,11 +112,11 @@ class UpdateOperator:
         if chance < 0.15 and service.previous_spec is not None:
             return rolled_back(service, self.scheduling.wall)
         if chance < 0.3 and isinstance(service.mode, ReplicatedMode):
-            return with_spec(service, attrs.evolve(service.spec, mode=self._replicas()))
+            return with_spec(service, attrs.evolve(service.spec, mode=self._random_replicas()))
         program = self.rng.choice([Program.GOOD, Program.GOOD, *Program])
         return with_spec(service, self._new_version(service.spec, program))
 
-    def _replicas(self) -> ReplicatedMode:
+    def _random_replicas(self) -> ReplicatedMode:
         return ReplicatedMode(self.rng.randint(1, REPLICAS_MAX))
 
     def _new_version(self, spec: ServiceSpec, program: Program) -> ServiceSpec:
@@ -127,16 +127,16 @@ class UpdateOperator:
             task_template=attrs.evolve(
                 spec.task_template, container_spec=container, restart_policy=self.rng.choice(POLICIES)
             ),
-            update_config=self._config(self.rng.choice([FailureAction.PAUSE, FailureAction.ROLLBACK])),
-            rollback_config=self._config(FailureAction.PAUSE),
+            update_config=self._random_update_config(self.rng.choice([FailureAction.PAUSE, FailureAction.ROLLBACK])),
+            rollback_config=self._random_update_config(FailureAction.PAUSE),
         )
 
-    def _config(self, action: FailureAction) -> UpdateConfig:
+    def _random_update_config(self, action: FailureAction) -> UpdateConfig:
         parallelism, order = self.rng.randint(0, 2), self.rng.choice(list(UpdateOrder))
         return UpdateConfig(parallelism, failure_action=action, monitor_ns=int(MONITOR_S * SECOND_NS), order=order)
 
 
-def _forced(service: Service) -> Service:
+def _with_forced_label(service: Service) -> Service:
     spec = with_forced_update(service.spec)
     return forced(service, attrs.evolve(spec, labels={FORCED_LABEL: str(spec.task_template.force_update)}))
 

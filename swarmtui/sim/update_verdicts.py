@@ -43,7 +43,7 @@ class UpdateVerdicts:
         self._deployments: dict[str, Deployment] = {}
         self._states: dict[str, UpdateState] = {}
 
-    def applied(self, store: Store) -> None:
+    def on_applied(self, store: Store) -> None:
         for service in store.all(Service):
             status, deployment = service.update_status, self._deployments.get(service.id)
             if deployment is None:

@@ -274,7 +274,7 @@ class Onlooker:
             name
             for name in reaches
             if (core := nodes[name].core)
-            and not core.members.quorum.reached(core.role.replication.heard(core.options.silence_s))
+            and not core.members.quorum.reached(core.role.replication.responsive_voters(core.options.silence_s))
         )
         tasks = frozenset(task.id for agent in agents if agent.node.runs for task in agent.running())
         lives = frozenset(name for name, node in nodes.items() if node.core is not None)

@@ -16,13 +16,13 @@ def test_a_restored_ballot_is_durable_and_needs_no_write():
     ballot = Ballot(KNOWN, log_term=3)
     assert (ballot.term, ballot.vote) == (3, "n2")
     assert ballot.is_durable(completed=0)
-    assert ballot.take(commit=5) is None
+    assert ballot.take_hard_state(commit=5) is None
 
 
 def test_a_vote_is_durable_with_the_write_that_carries_it_and_stays_so():
     ballot = Ballot(KNOWN, log_term=3)
     ballot.change(4, "n3", sequence=8)
-    assert ballot.take(commit=5) == HardState(4, "n3", 5)
+    assert ballot.take_hard_state(commit=5) == HardState(4, "n3", 5)
     assert not ballot.is_durable(completed=7)
     assert ballot.is_durable(completed=8)
     assert ballot.is_durable(completed=9)
@@ -31,8 +31,8 @@ def test_a_vote_is_durable_with_the_write_that_carries_it_and_stays_so():
 def test_the_commit_index_alone_triggers_no_write():
     ballot = Ballot(KNOWN, log_term=3)
     assert not ballot.changed
-    assert ballot.take(commit=6) == HardState(3, "n2", 6)
-    assert ballot.take(commit=6) is None
+    assert ballot.take_hard_state(commit=6) == HardState(3, "n2", 6)
+    assert ballot.take_hard_state(commit=6) is None
 
 
 @pytest.mark.parametrize(("term", "vote"), [(3, "n3"), (3, "n2"), (3, ""), (2, "n3")])
@@ -45,7 +45,7 @@ def test_a_term_entered_without_a_vote_still_allows_one():
     ballot = Ballot(KNOWN, log_term=3)
     ballot.change(4, "", sequence=1)
     ballot.change(4, "n1", sequence=1)
-    assert ballot.take(commit=5) == HardState(4, "n1", 5)
+    assert ballot.take_hard_state(commit=5) == HardState(4, "n1", 5)
 
 
 def test_a_pending_vote_reply_is_dropped_when_the_term_ends():

@@ -20,7 +20,7 @@ from swarmtui.raft.changes import (
     next_configuration,
     promoted,
     subject,
-    why_not_next,
+    why_unsafe_step,
 )
 from swarmtui.raft.configuration import (
     REMOVED_MAX,
@@ -104,10 +104,10 @@ change_sets = st.lists(st.sampled_from(IDS), unique=True, max_size=6).flatmap(
 
 def check_step(now: Configuration, then: Configuration) -> None:
     """Assert that the step, and leaving it if it is joint, is safe, keeps all removals and survives encoding."""
-    assert not why_not_next(now, then)
+    assert not why_unsafe_step(now, then)
     assert quorums_meet(now, then)
     if then.is_joint:
-        assert not why_not_next(then, leave_joint(then))
+        assert not why_unsafe_step(then, leave_joint(then))
         assert quorums_meet(then, leave_joint(then))
     changed = {one.id for one in now.voters} ^ {one.id for one in leave_joint(then).voters}
     assert then.is_joint == (len(changed) > 1)
@@ -170,7 +170,7 @@ def test_promotions_are_safe_steps(now, data):
 
 @given(configurations(), configurations())
 def test_the_safety_check_permits_only_intersecting_quorums(now, then):
-    if not why_not_next(now, then):
+    if not why_unsafe_step(now, then):
         assert quorums_meet(now, then)
 
 
@@ -302,7 +302,7 @@ def test_nothing_is_changed_before_a_joint_configuration_is_left():
     ],
 )
 def test_an_unsafe_step_is_detected(now, wanted, reason):
-    assert why_not_next(now, wanted) == reason
+    assert why_unsafe_step(now, wanted) == reason
 
 
 # ---- encoding ----

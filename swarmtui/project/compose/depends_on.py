@@ -70,7 +70,7 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
         reported.update(cycle)
 
 
-def with_awaited_as_jobs(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:
+def convert_awaited_to_jobs(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:
     """Turn services whose completion is awaited into jobs, which are not restarted after they succeed."""
     dependencies = (one for spec in services.values() for one in spec.depends_on)
     jobs = {one.service for one in dependencies if one.condition is DependencyCondition.COMPLETED}

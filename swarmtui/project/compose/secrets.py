@@ -140,7 +140,7 @@ def in_namespace(
         for source in sources
     }
 
-    def follow(kind: str, reference: FileReference) -> FileReference:
+    def rename_reference(kind: str, reference: FileReference) -> FileReference:
         return _renamed(reference, renamed[kind, reference.name].name)
 
-    return {key: with_references(spec, follow) for key, spec in services.items()}, tuple(renamed.values())
+    return {key: with_references(spec, rename_reference) for key, spec in services.items()}, tuple(renamed.values())

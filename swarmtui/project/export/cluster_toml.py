@@ -93,17 +93,19 @@ def with_declared_volumes(services: Mapping[str, Any]) -> tuple[dict[str, Any], 
     found = defaultdict(list)
     for service in services.values():
         for mount in _mounts(service):
-            found[_volume_name(mount)].append(_declaration(mount))
+            found[_volume_name(mount)].append(_volume_settings(mount))
     volumes = {name: first for name, (first, *rest) in found.items() if first and all(one == first for one in rest)}
     volumes.pop("", None)
 
-    def shortened(mount: Any) -> Any:
+    def without_volume_settings(mount: Any) -> Any:
         if (name := _volume_name(mount)) not in volumes:
             return mount
         return {key: item for key, item in mount.items() if key not in DECLARED_KEYS} | {"source": name}
 
     return {
-        name: {**service, "volumes": list(map(shortened, _mounts(service)))} if "volumes" in service else service
+        name: {**service, "volumes": list(map(without_volume_settings, _mounts(service)))}
+        if "volumes" in service
+        else service
         for name, service in services.items()
     }, volumes
 
@@ -119,5 +121,5 @@ def _volume_name(mount: Any) -> str:
     return str(mount).partition(":")[0]
 
 
-def _declaration(mount: Any) -> dict[str, Any]:
+def _volume_settings(mount: Any) -> dict[str, Any]:
     return {key: mount[key] for key in DECLARED_KEYS if key in mount} if isinstance(mount, dict) else {}

@@ -32,7 +32,7 @@ def with_environment(name: str, service: Located, table: Table, how: Translation
     for key, value in list(variables.items()):
         path = ("services", name, "environment", key)
         if value is None and how.to_deploy:  # a name without a value unsets the image's variable
-            how.remember(path, key, None)
+            how.record_earlier_reading(path, key, None)
         elif value is None:
             del variables[key]
         elif isinstance(value, str) and _OWN_TEMPLATE.search(value):
@@ -42,7 +42,7 @@ def with_environment(name: str, service: Located, table: Table, how: Translation
             how.notes.append(f"{name}: environment {key} is no template of Docker, so its braces are passed as text")
             variables[key] = as_plain_text(value)
         elif isinstance(value, str) and not has_field(value):  # the braces may be part of a password
-            how.remember(path, value, as_template(value))
+            how.record_earlier_reading(path, value, as_template(value))
     return service.without("env_file").with_keys(environment=variables)
 
 

@@ -119,7 +119,7 @@ def _translate_mount(name: str, item: Located, how: Translation) -> Located:
     if not (text and is_bind(item.plain())):
         return item.with_keys(type="volume") if item.table() and not item.get("type") else item
     source, target = how.bind_source(text, place), mount_target(item.plain())
-    how.remember(("services", name, "volumes", target), source, how.path(text, place))
+    how.record_earlier_reading(("services", name, "volumes", target), source, how.path(text, place))
     return item.with_keys(source=source) if item.table() else item.with_value(with_source(item.value, source))
 
 
@@ -142,7 +142,7 @@ def _with_ports(name: str, service: Located, how: Translation) -> Located:
             how.notes.append(f"{name}: port {shown} is left out: {why}")
             how.conversions.append(Conversion(name, "ports", Reason.BOUND_PORT, shown, "left out"))
         else:
-            how.remember(("services", name, "ports", len(ports)), port.plain(), numbered)
+            how.record_earlier_reading(("services", name, "ports", len(ports)), port.plain(), numbered)
             ports.append(port)
     return service.with_keys(ports=service.with_value(ports))
 

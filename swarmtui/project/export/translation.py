@@ -78,7 +78,7 @@ class Translation:
             return text
         return os.path.normpath(os.path.join(self.shell.directory, place.source.directory, text))
 
-    def remember(self, path: Path, value: Any, earlier: Any) -> None:
+    def record_earlier_reading(self, path: Path, value: Any, earlier: Any) -> None:
         if value != earlier:
             self.earlier.append(EarlierReading(path, earlier))
 
@@ -89,7 +89,7 @@ class Translation:
         """
         if not self.to_deploy or dockers == as_written:
             return as_written
-        self.remember(path, dockers, as_written)
+        self.record_earlier_reading(path, dockers, as_written)
         self.notes.append(f"{'.'.join(map(str, path)).removeprefix('services.')}: {advice}")
         return dockers
 

@@ -55,11 +55,11 @@ def _escape_command(command: Located, split: Callable[[str], tuple[str, ...]]) -
 
 def _escape_environment(environment: Located) -> Located:
     if isinstance(environment.value, list):
-        environment = environment.with_value([_with_inherited_braces(entry) for entry in environment.value])
+        environment = environment.with_value([_escape_inherited_value(entry) for entry in environment.value])
     return _escape(environment)
 
 
-def _with_inherited_braces(entry: Located) -> Located:
+def _escape_inherited_value(entry: Located) -> Located:
     """Expand a bare `NAME` whose value in the shell needs escaping."""
     value = entry.source.environment.get(str(entry.value), "")
     return entry if escape_unknown(value) == value else entry.with_value(f"{entry.value}={value}")

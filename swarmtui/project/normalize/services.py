@@ -76,7 +76,7 @@ def normalize_services(
         if not is_active(service, profiles):
             inactive.append(name)
             continue
-        service = _merge_own_extension(service.without("profiles"))
+        service = _merge_x_swarmtui(service.without("profiles"))
         service = service.without(*(key for key, item in service.table().items() if item.value is None))
         if not is_cluster_file(service.source.name):
             if service.get("build"):
@@ -133,7 +133,7 @@ def _service_profiles(service: Located | None) -> list[str]:
     return [str(name) for name in (own.plain() if isinstance(own.value, list) else [own.value])]
 
 
-def _merge_own_extension(service: Located) -> Located:
+def _merge_x_swarmtui(service: Located) -> Located:
     """Merge a service's `x-swarmtui` table into it. A command there replaces the container with a process."""
     own = service.get(OWN_KEY)
     if own is None or not own.table():
