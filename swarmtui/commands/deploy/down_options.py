@@ -27,7 +27,7 @@ def _read_cluster_project(context: Context, arguments: Arguments, directory: Pat
     return read_project(attrs.evolve(context, place=place), UpOptions.from_arguments(arguments))[0]
 
 
-async def before_shutdown(context: Context, arguments: Arguments, directory: Path) -> None:
+async def apply_down_options(context: Context, arguments: Arguments, directory: Path) -> None:
     """Apply --timeout and --remove-orphans. Errors are only shown: `down` must work without a quorum or valid file."""
     try:
         async with context.machine.connect(directory) as cluster:

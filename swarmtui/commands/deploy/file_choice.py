@@ -51,7 +51,7 @@ def _defaults_are_another_project(context: Context, options: UpOptions, plan: Up
         return False
 
 
-def keep_files(context: Context, options: UpOptions, plan: UpPlan, *, is_new: bool) -> None:
+def remember_project_files(context: Context, options: UpOptions, plan: UpPlan, *, is_new: bool) -> None:
     """Remember the plan's files for later commands, if they should replace the stored list. The cluster must exist."""
     if (selection := plan.selection) is None:
         return

@@ -20,7 +20,7 @@ from swarmtui.commands.framework.command import Arguments, Context, ProjectOptio
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.images.build import with_built_images
-from swarmtui.commands.query.service_health import rolled_back_since
+from swarmtui.commands.query.service_health import find_rollback_since
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE_FILES
 from swarmtui.commands.selection.project import select
@@ -42,7 +42,7 @@ from swarmtui.project.export.translation import Shell
 async def deploy(context: Context, arguments: Arguments) -> None:
     """Deploy the file. As in Docker, --prune runs first, which frees ports for the new services."""
     stack, began = arguments.text("stack"), context.wall()
-    file = await _read(context, arguments, stack)
+    file = await _read_stack_file(context, arguments, stack)
     await check_declared_networks(context, file.services.values(), context.cluster.manifest, stack)
     await check_declared_volumes(
         context, file.services.values(), context.cluster.directory.parent, context.cluster.manifest
@@ -55,21 +55,21 @@ async def deploy(context: Context, arguments: Arguments) -> None:
         raise SomeFailed(1)
     await start_or_report_stopped(context, file.services, by_name=False)
     if not arguments.flag("detach"):
-        await _wait(context, file, began, quiet=arguments.flag("quiet"))
+        await _wait_for_deploy(context, file, began, quiet=arguments.flag("quiet"))
 
 
-async def _wait(context: Context, file: ClusterFile, began: float, *, quiet: bool) -> None:
+async def _wait_for_deploy(context: Context, file: ClusterFile, began: float, *, quiet: bool) -> None:
     services = {service.name: service for service in (await fetch(context, "service")).services}
     groups = topological_groups(file.services, dependency_graph(file.services.values()))
     names = [name for group in groups for name in group]
     ids = [services[name].id for name in names if name in services and not services[name].schedule]
     await wait_for_services(context, ids, quiet=quiet, until_updated=True)
     for service in (await fetch(context, "service")).services:  # one may have rolled back while we waited for another
-        if service.id in ids and (trouble := rolled_back_since(service, began)):
+        if service.id in ids and (trouble := find_rollback_since(service, began)):
             raise CommandFailed(str(trouble))
 
 
-async def _read(context: Context, arguments: Arguments, stack: str) -> ClusterFile:
+async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -> ClusterFile:
     place, cluster = context.place, context.cluster
     paths, choice = _select_files(context, arguments)
     directory = paths[0].parent
@@ -132,7 +132,7 @@ def show_for_docker(context: Context, arguments: Arguments) -> None:
 def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool = False) -> Translated:
     paths, choice = _select_files(context, arguments, context.place.project.paths)
     directory, texts = paths[0].parent, project_texts(paths, choice, context.place.start, context.place.environment)
-    typed = _typed_directory(context, arguments)
+    typed = _directory_as_typed(context, arguments)
     is_same = Path(os.path.realpath(typed)) == directory
     try:
         converted = swarm_file(
@@ -157,7 +157,7 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     return Translated(attrs.evolve(converted, notes=notes), read_paths, variables)
 
 
-def _typed_directory(context: Context, arguments: Arguments) -> str:
+def _directory_as_typed(context: Context, arguments: Arguments) -> str:
     """Return the directory of the first file as it was typed, because Docker keeps symbolic links in bind mounts."""
     start, linked = context.place.start, context.place.environment.get("PWD", "")
     is_current = os.path.isabs(linked) and os.path.realpath(linked) == os.path.realpath(start)

@@ -135,12 +135,12 @@ def _parse_network(fields: Json) -> Network:
     """Build a network from the fields of `network create`. Raises ValueError."""
     name, labels = check_value_name(fields.get("Name", "")), fields.get("Labels", {})
     stack = stack_of(labels) if name.startswith(prefix_of(stack_of(labels))) else ""
-    pools = tuple(map(_pool, fields.get("IPAM", {}).get("Config", ())))
+    pools = tuple(map(_parse_address_pool, fields.get("IPAM", {}).get("Config", ())))
     spec = NetworkSpec(name.removeprefix(prefix_of(stack)), internal="Internal" in fields, pools=pools)
     return Network(name, spec, stack, labels, is_stored=True)
 
 
-def _pool(fields: Json) -> AddressPool:
+def _parse_address_pool(fields: Json) -> AddressPool:
     for name, text in fields.items():
         (ipaddress.ip_address if name == "Gateway" else ipaddress.ip_network)(text)
     return AddressPool(fields.get("Subnet", ""), fields.get("IPRange", ""), fields.get("Gateway", ""))

@@ -57,7 +57,7 @@ async def info(context: Context, request: Request) -> Response:
             "MemTotal": context.machine.memory_bytes(),
             "SystemTime": engine_time(context.wall()),
             "DockerRootDir": os.fsencode(context.cluster.directory).decode(errors="replace"),
-            "Swarm": await _swarm(context),
+            "Swarm": await _swarm_info(context),
             "Warnings": ["NOTE: this is swarmtui; details of containers, images and drivers are not reported"],
         }
     )
@@ -74,7 +74,7 @@ async def unlock_key(context: Context, request: Request) -> Response:
     return Response({"UnlockKey": ""})
 
 
-async def _swarm(context: Context) -> Json:
+async def _swarm_info(context: Context) -> Json:
     """Return the `Swarm` part of `docker info`, even without a quorum.
 
     Docker's `self` node is the first reachable manager by name, so that it stays the same between commands.

@@ -20,7 +20,7 @@ from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.scale import REPLICAS, SCALES
-from swarmtui.commands.options.update import changed_options, refuse_besides_rollback
+from swarmtui.commands.options.update import changed_options, refuse_changes_with_rollback
 from swarmtui.commands.query.target_effects import rollback_effect, scale_effect, update_effect
 from swarmtui.commands.query.targets import ServiceTarget, find_service, resolve
 from swarmtui.commands.query.views import fetch
@@ -102,7 +102,7 @@ async def rollback(context: Context, arguments: Arguments) -> None:
 
 async def update(context: Context, arguments: Arguments) -> None:
     if arguments.flag("rollback"):
-        refuse_besides_rollback(arguments)
+        refuse_changes_with_rollback(arguments)
         await rollback(context, arguments)
         return
     options = changed_options(arguments)

@@ -28,7 +28,7 @@ async def shut_down(
     if with_progress:
         progress = DownProgress(context.out, directory, name)
         async with open_unwrapping_nursery() as nursery:
-            nursery.start_soon(progress.keep_showing)
+            nursery.start_soon(progress.refresh_loop)
             await _stop_host(context, directory, name, progress)
             nursery.cancel_scope.cancel()
         progress.finish()

@@ -41,7 +41,7 @@ async def ensure_host(
     """
     layout = locate(directory)
     directory = layout.directory
-    await _wait_for_renamed_host(directory)
+    await _wait_for_host_exit_after_rename(directory)
     started: subprocess.Popen[bytes] | None = None
     with trio.move_on_after(limit_s):
         while True:
@@ -61,7 +61,7 @@ async def ensure_host(
     raise HostFailed(f"the host did not respond within {limit_s:g} s; see {layout.host_log}")
 
 
-async def _wait_for_renamed_host(directory: Path) -> None:
+async def _wait_for_host_exit_after_rename(directory: Path) -> None:
     """If the directory was renamed while its host process was running, wait until that process exits."""
     with trio.move_on_after(RENAMED_HOST_TIMEOUT_S):
         while (info := running_host(directory)) is not None:

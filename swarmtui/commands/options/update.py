@@ -106,7 +106,7 @@ def changed_options(arguments: Arguments) -> list[str]:
     return [name for name, value in values.items() if value is not None and value is not False]
 
 
-def refuse_besides_rollback(arguments: Arguments) -> None:
+def refuse_changes_with_rollback(arguments: Arguments) -> None:
     """Reject other changes alongside --rollback, which restores a whole spec and would overwrite them."""
     if others := changed_options(arguments):
         option = "the command" if others[0] == "command" else f"--{others[0].replace('_', '-')}"

@@ -49,7 +49,7 @@ class DownProgress:
                     TaskDirectory(nodes[task.node_id].tasks, task.id)
                 )
 
-    async def keep_showing(self) -> None:
+    async def refresh_loop(self) -> None:
         while True:
             await trio.sleep(REFRESH_S)
             self._running = {name: list(filter(_is_running, tasks)) for name, tasks in self._running.items()}

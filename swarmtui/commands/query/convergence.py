@@ -86,7 +86,7 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
     nodes = list(nodes)
     down = down_nodes(nodes)
     by_id = {node.id: node for node in nodes}
-    own = [_end_if_node_lost(task, by_id.get(task.node_id)) for task in tasks if task.service_id == service.id]
+    own = [_mark_ended_if_node_lost(task, by_id.get(task.node_id)) for task in tasks if task.service_id == service.id]
     own = without_removed_slots(service, own)
     # Order by log index, not by time. A slot whose newest task is on a down node waits for a replacement.
     newest_of: dict[str, Task] = {}
@@ -143,7 +143,7 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
     )
 
 
-def _end_if_node_lost(task: Task, node: Node | None) -> Task:
+def _mark_ended_if_node_lost(task: Task, node: Node | None) -> Task:
     """Mark a task as ended if it is never restarted and its node is down or drained. No agent reports this."""
     is_final = task.desired_state is TaskState.SHUTDOWN and task.spec.restart_policy.condition is RestartCondition.NONE
     if node is None or not task.slot or not is_final:
@@ -189,7 +189,7 @@ def _is_running(task: Task) -> bool:
 def _has_ended_for_good(task: Task, service: Service, node: Node | None) -> bool:
     """Whether the task has ended and will not be restarted, so that it keeps its slot until an update."""
     stays = task.status.state.is_terminal and task.desired_state is TaskState.SHUTDOWN
-    return stays and matches_spec(task, service, node) and bool(task.slot or _takes_global_task(node, service))
+    return stays and matches_spec(task, service, node) and bool(task.slot or _can_run_global_task(node, service))
 
 
 def _will_be_replaced(task: Task, service: Service) -> bool:
@@ -197,7 +197,7 @@ def _will_be_replaced(task: Task, service: Service) -> bool:
     return is_revived(task, service) or (0 < task.version < service.version and not may_be_final(task, service))
 
 
-def _takes_global_task(node: Node | None, service: Service) -> bool:
+def _can_run_global_task(node: Node | None, service: Service) -> bool:
     if node is None or node.status.state is NodeState.DOWN or node.spec.availability is not Availability.ACTIVE:
         return False
     return satisfies(node, service.spec.task_template.placement)

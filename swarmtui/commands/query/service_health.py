@@ -100,8 +100,8 @@ def paused_update_trouble(service: Service, message: str, own: Sequence[Task], s
     return Trouble(service.name, Kind.PAUSED, text, paused_update_advice(service, own, standing))
 
 
-def rolled_back_since(service: Service, when: float) -> Trouble | None:
-    """Report an automatic rollback that began after the Unix time `when`, if any."""
+def find_rollback_since(service: Service, when: float) -> Trouble | None:
+    """Return the problem to report if an automatic rollback began after the Unix time `when`."""
     status = service.update_status
     if status is None or not is_automatic_rollback(status) or status.started_at < when:
         return None
@@ -129,7 +129,7 @@ def port_trouble_text(port: PublishedPort) -> str:
 
 
 def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Trouble]:
-    """Report each published TCP port that cannot be bound. Other protocols are not forwarded."""
+    """Return a problem for each published TCP port that cannot be bound. Other protocols are not forwarded."""
     published = ((service.name, port) for service in services for port in service.spec.endpoint_spec.ports)
     forwarded = {(name, port.published_port) for name, port in published if port.protocol == "tcp"}
     return [

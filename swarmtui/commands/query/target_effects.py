@@ -56,7 +56,7 @@ def predict_effect(command: Command, view: View, arguments: Arguments) -> Effect
     return Effect()
 
 
-def switch_effect(view: View, arguments: Arguments, *, pauses: bool = False) -> Effect:
+def power_off_effect(view: View, arguments: Arguments, *, pauses: bool = False) -> Effect:
     """Predict the effect of killing, stopping or pausing the target nodes, tasks and services."""
     targets = [resolve(word, view) for word in arguments.texts("targets")]
     tasks = {target.task.id for target in targets if isinstance(target, TaskTarget)}
@@ -68,17 +68,17 @@ def switch_effect(view: View, arguments: Arguments, *, pauses: bool = False) -> 
 
 
 def pause_effect(view: View, arguments: Arguments) -> Effect:
-    return switch_effect(view, arguments, pauses=True)
+    return power_off_effect(view, arguments, pauses=True)
 
 
 def restart_effect(view: View, arguments: Arguments) -> Effect:
-    """Like `switch_effect`, but ignore services, whose tasks are restarted one at a time."""
+    """Like `power_off_effect`, but ignore services, whose tasks are restarted one at a time."""
     words = [word for word in arguments.texts("targets") if not isinstance(resolve(word, view), ServiceTarget)]
-    return switch_effect(view, Arguments({"targets": words}))
+    return power_off_effect(view, Arguments({"targets": words}))
 
 
 def stop_effect(view: View, arguments: Arguments) -> Effect:
-    """Like `switch_effect`, but a stopped service stays down, even a global one."""
+    """Like `power_off_effect`, but a stopped service stays down, even a global one."""
     targets = [resolve(word, view) for word in arguments.texts("targets") or [one.id for one in view.services]]
     stopped = predict_service_stop(
         view, [target.service for target in targets if isinstance(target, ServiceTarget)], "until it is started again"
@@ -117,18 +117,18 @@ def rollback_effect(view: View, arguments: Arguments) -> Effect:
     return predict_service_stop(view, [service])
 
 
-def _nodes_named(view: View, arguments: Arguments) -> set[str]:
+def _target_node_names(view: View, arguments: Arguments) -> set[str]:
     return {resolve_node(word, view).name for word in arguments.texts("nodes")}
 
 
 def drain_effect(view: View, arguments: Arguments) -> Effect:
-    return predict_drain(view, _nodes_named(view, arguments))
+    return predict_drain(view, _target_node_names(view, arguments))
 
 
 def demote_effect(view: View, arguments: Arguments) -> Effect:
-    return predict_demotion(view, _nodes_named(view, arguments))
+    return predict_demotion(view, _target_node_names(view, arguments))
 
 
 def node_removal_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `node rm` and `swarm leave`."""
-    return predict_node_removal(view, _nodes_named(view, arguments))
+    return predict_node_removal(view, _target_node_names(view, arguments))

@@ -10,7 +10,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.deploy.apply_secrets import withhold_variables
-from swarmtui.commands.deploy.file_choice import keep_files
+from swarmtui.commands.deploy.file_choice import remember_project_files
 from swarmtui.commands.deploy.plan import UpPlan
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
@@ -40,13 +40,13 @@ def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Dep
     running = is_running(context, plan)
     is_new = not plan.cluster_exists or plan.copied is not None
     manifest = _ensure_cluster(context, plan)
-    keep_files(context, options, plan, is_new=is_new)
-    _record_left_out(options, plan, running, existed=not is_new)
+    remember_project_files(context, options, plan, is_new=is_new)
+    _record_skipped_services(options, plan, running, existed=not is_new)
     _update_run_marker(plan.directory, options.for_run, is_new=not running)
     return Deployment(options, plan, manifest, running, _save_shell_path(context, plan))
 
 
-def _record_left_out(options: UpOptions, plan: UpPlan, running: bool, *, existed: bool) -> None:
+def _record_skipped_services(options: UpOptions, plan: UpPlan, running: bool, *, existed: bool) -> None:
     """Record, for the cluster's next start, which services must stay stopped and which specs to expect.
 
     Services that were deleted from the file keep running in a running cluster, even across an upgrade, and in a

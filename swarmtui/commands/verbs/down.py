@@ -42,9 +42,9 @@ async def run_down(context: Context, arguments: Arguments) -> None:
         await confirm_deletion(context, arguments, directory, await container_volumes(directory, manifest.id))
     if await machine.wake_host(directory):
         if arguments.flag("remove_orphans") or arguments.get(TIMEOUT) is not None:
-            from swarmtui.commands.deploy.down_options import before_shutdown
+            from swarmtui.commands.deploy.down_options import apply_down_options
 
-            await before_shutdown(context, arguments, directory)
+            await apply_down_options(context, arguments, directory)
         await shut_down(context, directory, name, with_progress=True)
     elif clear_exited_marker(directory):
         await machine.end_leftovers(directory)

@@ -32,7 +32,7 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.options.compose import TIMEOUT
 from swarmtui.commands.query.quorum_advice import recovery_advice
-from swarmtui.commands.query.target_effects import pause_effect, restart_effect, stop_effect, switch_effect
+from swarmtui.commands.query.target_effects import pause_effect, power_off_effect, restart_effect, stop_effect
 from swarmtui.commands.query.targets import (
     NodeTarget,
     ServiceTarget,
@@ -237,7 +237,7 @@ async def run_docker_restart(context: Context, arguments: Arguments) -> None:
 
 def _power_command(action: PowerAction, summary: str, risk: Risk, undo: str, *, takes_for: bool = False) -> Command:
     effects = {"pause": pause_effect, "restart": restart_effect, "stop": stop_effect, "start": None, "resume": None}
-    effect = effects.get(action, switch_effect)
+    effect = effects.get(action, power_off_effect)
     return Command(
         name=(action,),
         summary=summary,

@@ -73,13 +73,13 @@ async def run_state(context: Context, arguments: Arguments) -> None:
     managers = context.cluster.manifest.managers
     reports: dict[str, NodeReport] = {}
 
-    async def ask(name: str) -> None:
+    async def fetch_status(name: str) -> None:
         with suppress(ExpectedError):
             reports[name] = await context.cluster.ask(name, GetStatus())
 
     async with trio.open_nursery() as nursery:
         for node in managers:
-            nursery.start_soon(ask, node.name)
+            nursery.start_soon(fetch_status, node.name)
     names = {node.id: node.name for node in context.cluster.manifest.nodes}
     leading = [report for report in reports.values() if report.raft_role == "leader"]
     leader = max(leading, key=lambda report: report.term, default=None)

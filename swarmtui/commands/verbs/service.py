@@ -23,7 +23,7 @@ from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_lo
 from swarmtui.commands.options.scale import SCALES
 from swarmtui.commands.options.secrets import make_binder
 from swarmtui.commands.options.service import CREATE, FOREIGN, UPDATE, build_spec, scaled_spec, updated_spec
-from swarmtui.commands.options.update import refuse_besides_rollback
+from swarmtui.commands.options.update import refuse_changes_with_rollback
 from swarmtui.commands.query.inspect_json import to_engine, with_defaults
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
@@ -92,7 +92,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
     from swarmtui.client.changes import resume
 
     if arguments.flag("rollback"):
-        refuse_besides_rollback(arguments)
+        refuse_changes_with_rollback(arguments)
         await run_rollback(context, arguments)
         return
     word = arguments.text("service")

@@ -52,7 +52,7 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
             await trio.sleep(SAMPLE_INTERVAL_S)
         now = await usage_of_tasks(context.machine, context.cluster, tasks, names)
         rows = [
-            _row(task, names, _Samples(used, before.get(task.id, used), machine_bytes), arguments.flag("no_trunc"))
+            _task_row(task, names, _Samples(used, before.get(task.id, used), machine_bytes), arguments.flag("no_trunc"))
             for task in tasks
             if (used := now.get(task.id))
         ]
@@ -101,7 +101,7 @@ class _Samples:
     machine_bytes: int
 
 
-def _row(task: Task, nodes: Mapping[str, str], figures: _Samples, no_trunc: bool) -> Row:
+def _task_row(task: Task, nodes: Mapping[str, str], figures: _Samples, no_trunc: bool) -> Row:
     """Build a row with the fields of `docker stats`, plus Node and Restarts."""
     used = figures.now
     limit = task.spec.resources.limits.memory_bytes or figures.machine_bytes

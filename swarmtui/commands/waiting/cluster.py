@@ -32,8 +32,8 @@ from swarmtui.commands.query.service_health import (
     Trouble,
     diagnose_service,
     explain_delay,
+    find_rollback_since,
     port_troubles,
-    rolled_back_since,
     worst_first,
 )
 from swarmtui.commands.query.views import Tables, fetch
@@ -235,7 +235,7 @@ class HealthWait:
                 name: {task_id: at for task_id, at in ends.items() if at < self._began}
                 for name, ends in self._exits.items()
             }
-        found += [rolled_back_since(one.service, self._began) for one in states]
+        found += [find_rollback_since(one.service, self._began) for one in states]
         return worst_first([*filter(None, found), *self._lasting_port_troubles(port_troubles(report, tables.services))])
 
     def _is_fatal(self, trouble: Trouble) -> bool:

@@ -35,7 +35,7 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
             context.out.show(Note(next_run_text(service)))
             return
         done = run.is_over and is_seen and (not service.schedule or status.next_at > 0)
-        why = _why_waiting(run, tables, context.wall())
+        why = _waiting_reason(run, tables, context.wall())
         if not quiet and (done or not run.is_over):
             slots = tuple(_slot_progress(task, tables.node_names) for task in run.active)
             text = f"Job {name} is complete" if run.is_complete else why
@@ -74,7 +74,7 @@ def _raise_if_failed(service: Service, run: Run, tables: Tables, wall: float, do
         raise CommandFailed(f"{name} is {loop.text(wall)} and will be retried; {failure_hint(service, tables.tasks)}")
 
 
-def _why_waiting(run: Run, tables: Tables, wall: float) -> str:
+def _waiting_reason(run: Run, tables: Tables, wall: float) -> str:
     if tables.stale:
         return "no quorum: nothing changes until more managers come back"
     known = make_lookup(tables.services, tables.tasks, tables.nodes, wall)

@@ -83,7 +83,7 @@ async def wait_for_service(
         done = wait.is_done(service, standing, tables.stale)
         known = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
         waits = next(filter(None, (why_not_running(task, known) for task in own)), "")
-        progress = _progress(service, standing, done, wait.is_reached, tables.stale, waits)
+        progress = _build_progress(service, standing, done, wait.is_reached, tables.stale, waits)
         if not quiet:
             context.out.show(progress)
         if done:
@@ -203,7 +203,9 @@ def _raise_if_failed(service: Service, standing: Convergence, outcome: UpdateOut
         raise CommandFailed(f"{service.name}: {why}; see: swarmtui service ps {service.name}")
 
 
-def _progress(service: Service, standing: Convergence, done: bool, reached: bool, stale: bool, waits: str) -> Progress:
+def _build_progress(
+    service: Service, standing: Convergence, done: bool, reached: bool, stale: bool, waits: str
+) -> Progress:
     if done and standing.ended and not standing.running and not standing.failures:
         return Progress(standing.service, standing.slots, standing.ended, standing.wanted, done, word="completed")
     if service.stopped:

@@ -64,7 +64,7 @@ async def sync(context: Context, name: str, places: SyncedFiles, rule: WatchRule
             continue  # the task has just ended
         docker = docker_for_engine(found.engine, context.place.environment)
         try:
-            gone = await _copy(
+            gone = await _copy_files(
                 context, docker, found.container, files_outside_binds(places, task.spec.container_spec.mounts)
             )
         except CommandFailed:
@@ -73,18 +73,18 @@ async def sync(context: Context, name: str, places: SyncedFiles, rule: WatchRule
                 await record_synced(context, name, before, replace=True)
             raise
         if gone:  # after the copy, because the image may have no `rm`
-            await _run(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *gone))
+            await _run_command(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *gone))
         if rule.command:
-            await _run(context, (*docker, "exec", *rule.exec_flags, found.container, *rule.command))
+            await _run_command(context, (*docker, "exec", *rule.exec_flags, found.container, *rule.command))
     return len(tasks)
 
 
-async def _copy(context: Context, docker: tuple[str, ...], container: str, places: SyncedFiles) -> list[str]:
+async def _copy_files(context: Context, docker: tuple[str, ...], container: str, places: SyncedFiles) -> list[str]:
     """Copy the existing files into the container, and return the container paths of the deleted ones."""
     try:
         with tempfile.TemporaryFile() as archive:
             gone = pack(places, archive)
-            await _run(context, (*docker, "cp", "-", f"{container}:/"), archive)
+            await _run_command(context, (*docker, "cp", "-", f"{container}:/"), archive)
     except OSError as error:
         raise CommandFailed(f"cannot copy {error.filename or 'files'}: {error.strerror or error}") from None
     return gone
@@ -96,7 +96,7 @@ async def _is_running(context: Context, docker: tuple[str, ...], container: str)
     return done.stdout.strip() == b"true"
 
 
-async def _run(context: Context, command: tuple[str, ...], stdin: IO[bytes] | int = subprocess.DEVNULL) -> None:
+async def _run_command(context: Context, command: tuple[str, ...], stdin: IO[bytes] | int = subprocess.DEVNULL) -> None:
     done = await run_docker(context.place.environment, command, stdin=stdin)
     if done.returncode:
         raise CommandFailed(f"{command[0]} {command[3]} exited with code {done.returncode}")

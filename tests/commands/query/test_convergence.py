@@ -9,7 +9,7 @@ from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.commands.query.service_health import diagnose_service
 from swarmtui.commands.query.views import Tables
-from swarmtui.commands.waiting.services import _progress
+from swarmtui.commands.waiting.services import _build_progress
 from swarmtui.objects.counting import replica_counts
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.specs import (
@@ -204,7 +204,7 @@ def test_update_progress_shows_how_many_tasks_are_serving():
     """ "0 of 2 ready" would look like an outage."""
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     standing = compute_convergence(WEB, [task(slot, TaskState.RUNNING, spec=old) for slot in (1, 2)], NODES)
-    progress = _progress(WEB, standing, done=False, reached=False, stale=False, waits="")
+    progress = _build_progress(WEB, standing, done=False, reached=False, stale=False, waits="")
     assert (progress.running, progress.wanted, progress.word, progress.text) == (0, 2, "updated", "2 serving")
 
 
