@@ -181,8 +181,8 @@ class Launcher:
                 case "spawn":
                     return {"n": number, "pid": self._spawn(frame)}
                 case "signal":
-                    number, grace_s = _require_field(frame, "signal", int), _require_field(frame, "patience", float)
-                    self._tasks.stop(self._find_task(frame), number, grace_s)
+                    signum, grace_s = _require_field(frame, "signal", int), _require_field(frame, "patience", float)
+                    self._tasks.stop(self._find_task(frame), signum, grace_s)
                 case "kill":
                     self._tasks.kill(self._find_task(frame, ending=True))
                 case "freeze":
