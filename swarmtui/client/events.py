@@ -55,7 +55,7 @@ async def merged_events(
     cluster.nursery.start_soon(_follow_all, cluster, last, since or began, send, scope)
     deadline = max(end, time.time()) + LATE_S  # fetching the past events may have lasted beyond `end`
     try:
-        while (live := await _next_before(receive, deadline)) is not None:
+        while (live := await _next_event_before(receive, deadline)) is not None:
             if live.time <= end and (live.node, live.seq, live.time) not in seen:
                 yield live
     except trio.EndOfChannel:
@@ -64,7 +64,7 @@ async def merged_events(
         scope.cancel()
 
 
-async def _next_before(receive: trio.MemoryReceiveChannel[Event], end: float) -> Event | None:
+async def _next_event_before(receive: trio.MemoryReceiveChannel[Event], end: float) -> Event | None:
     """Return the next event, or None at the Unix time `end`. Raises EndOfChannel if the cluster was deleted."""
     with trio.move_on_after(max(0.0, end - time.time())):
         return await receive.receive()

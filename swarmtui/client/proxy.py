@@ -69,7 +69,7 @@ class Proxy:
         found = getattr(self._target, name)
         if not (inspect.ismethod(found) or name in PARTS):
             return found
-        bridged = _bridged(found, self._bridge) if inspect.ismethod(found) else Proxy(found, self._bridge)
+        bridged = _bridge_method(found, self._bridge) if inspect.ismethod(found) else Proxy(found, self._bridge)
         setattr(self, name, bridged)
         return bridged
 
@@ -77,7 +77,7 @@ class Proxy:
         __getattr__ = _find
 
 
-def _bridged(method: Callable[..., Any], bridge: Bridge) -> Callable[..., Any]:
+def _bridge_method(method: Callable[..., Any], bridge: Bridge) -> Callable[..., Any]:
     returns = str(method.__annotations__.get("return"))
     is_call = inspect.iscoroutinefunction(method) or returns.startswith(("Coroutine", "Awaitable"))
 

@@ -56,7 +56,7 @@ def assess_quorum(
     leader.
     """
     by_id = {report.node_id: report for report in reports if report.raft_role}
-    leading = _report_naming_leader(by_id, {*off, *refusing})
+    leading = _find_leader_report(by_id, {*off, *refusing})
     known = leading or max((one for one in by_id.values() if one.voters), key=lambda one: one.last, default=None)
     voters = {id for id, _ in known.voters} if known is not None else set(managers)
     needed = majority(len(voters))
@@ -83,7 +83,7 @@ def assess_quorum(
     return QuorumAssessment(Quorum(len(voters), needed, reachable, True), leader, term, heard)
 
 
-def _report_naming_leader(by_id: Mapping[str, NodeReport], off: Collection[str]) -> NodeReport | None:
+def _find_leader_report(by_id: Mapping[str, NodeReport], off: Collection[str]) -> NodeReport | None:
     """Return the report that identifies the leader: its own, or a follower's if the leader did not answer."""
 
     def names_leader(one: NodeReport) -> bool:

@@ -73,7 +73,7 @@ class Values(Generic[V]):
             generations, _ = await self._read_generations(name)
             if generations and isinstance(lost := generations[-1], Secret) and not lost.fingerprint:
                 # Keep the secret's ID: a new one would update the services that use it, and run finished jobs again.
-                await self._try_write(Update(self._with_data(lost, _encoded(data)), version=lost.version))
+                await self._try_write(Update(self._with_data(lost, _to_bytes(data)), version=lost.version))
                 continue
             if generations and _has_same_content(generations[-1], record):
                 return None
@@ -147,7 +147,7 @@ class Values(Generic[V]):
         return Conflict(None, None, f"too many concurrent changes to {self._kind} {name} or its services; try again")
 
     def _new_record(self, name: str, data: Data, labels: Mapping[str, str]) -> V:
-        value = _encoded(data)
+        value = _to_bytes(data)
         try:
             check_value_name(name)
         except ValueError as error:
@@ -167,7 +167,7 @@ class Values(Generic[V]):
         return attrs.evolve(secret, data=key.encrypt(secret.id, value), fingerprint=key.fingerprint(secret.name, value))
 
 
-def _encoded(data: Data) -> bytes | bytearray:
+def _to_bytes(data: Data) -> bytes | bytearray:
     return data.encode(errors="surrogateescape") if isinstance(data, str) else data
 
 

@@ -101,7 +101,7 @@ async def _temporary_cluster(request: StartRequest, cwd: Path, environment: dict
             yield cluster
     finally:
         with trio.CancelScope(shield=True):
-            error = await _release(owner)
+            error = await _remove_cluster(owner)
     if error:  # not reached if the block raised, so that its exception takes precedence
         raise ClientError(f"the temporary cluster was not removed, and the next start will try again: {error}")
 
@@ -116,7 +116,7 @@ async def _read_reply(owner: trio.Process) -> StartReply:
     return StartReply(**json.loads(line.splitlines()[0]))
 
 
-async def _release(owner: trio.Process) -> str:
+async def _remove_cluster(owner: trio.Process) -> str:
     """Tell the owner process to remove the cluster, wait until it has, and return its error, if any."""
     assert owner.stdin is not None
     assert owner.stdout is not None

@@ -16,7 +16,7 @@ from swarmtui.client.errors import ClientError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 
-def _future() -> Future[Any]:
+def _uncancellable_future() -> Future[Any]:
     """Return a future that cannot be cancelled, so that setting its result always succeeds."""
     future: Future[Any] = Future()
     future.set_running_or_notify_cancel()
@@ -34,9 +34,9 @@ class TrioThread:
     """
 
     def __init__(self, resource: AbstractAsyncContextManager[Any]) -> None:
-        self.opened, self.ended = _future(), _future()
+        self.opened, self.ended = _uncancellable_future(), _uncancellable_future()
         self._pid = os.getpid()
-        self._token: Future[trio.lowlevel.TrioToken] = _future()
+        self._token: Future[trio.lowlevel.TrioToken] = _uncancellable_future()
         self._opening, self._running = trio.CancelScope(), trio.CancelScope()
         self._nursery: trio.Nursery | None = None
         self._releases: set[trio.Event] = set()  # one per active `Hold`
@@ -54,7 +54,7 @@ class TrioThread:
         if threading.current_thread() is self._thread:
             raise RuntimeError("a callback cannot call the client")
         job = Job(self, work)
-        if not self.run_soon(lambda: self._begin(job)):
+        if not self.run_soon(lambda: self._start_job(job)):
             job.done.set_exception(_closed_error())
         return job
 
@@ -73,7 +73,7 @@ class TrioThread:
                 return True
         return False
 
-    def _begin(self, job: Job) -> None:
+    def _start_job(self, job: Job) -> None:
         if self._nursery is None:
             job.done.set_exception(_closed_error())
         else:
@@ -114,7 +114,7 @@ class Job:
     """One call in the trio thread. The future `done` gets its result or exception."""
 
     def __init__(self, thread: TrioThread, work: Callable[[], Awaitable[Any]]) -> None:
-        self.done = _future()
+        self.done = _uncancellable_future()
         self._thread, self._work = thread, work
         self._scope = trio.CancelScope()
 
@@ -148,7 +148,7 @@ class Hold:
         on_lost: Callable[[], object],
         releases: set[trio.Event],
     ) -> None:
-        self.entered = _future()
+        self.entered = _uncancellable_future()
         self._thread, self._context, self._on_lost, self._releases = thread, context, on_lost, releases
         self._released = trio.Event()
         self.job = thread.start(self._run)

@@ -20,7 +20,7 @@ from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.placement.choice import best_node, spread_keys
 from swarmtui.placement.filters import refusal
 from swarmtui.placement.node_usage import NodeUsage, cluster_usage, is_active, version_of
-from swarmtui.placement.rebalance import plan_moves, sample_of, why_no_rebalance
+from swarmtui.placement.rebalance import plan_moves, sample_task, why_no_rebalance
 
 HEADINGS = ("NODE", "OWN", "ALL", "WHY")
 TASKS_NAMED = 2  # how many tasks a node's row names at most
@@ -60,7 +60,7 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
     answer += update
     if isinstance(service.mode, GlobalMode):
         answer.append("It is global: every eligible node runs one task.")
-    if keys := spread_keys(sample_of(service)):
+    if keys := spread_keys(sample_task(service)):
         answer.append(f"It is spread evenly by {', then by '.join(keys)} before nodes are compared.")
     if service.moves:
         answer.append("It is being rebalanced.")
@@ -92,7 +92,7 @@ def _describe_outcome(service: Service, own: Sequence[Task], is_short: bool, now
 
 def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
     """Return a row per node: why it was chosen, and whether it would get another task."""
-    sample, had = sample_of(service), placement_counts(facts, service.id)
+    sample, had = sample_task(service), placement_counts(facts, service.id)
     pages = list(cluster_usage(facts.nodes.values(), facts.tasks.values()).nodes.values())
     best = best_node(sample, pages, facts.now)
     is_global = any(task.service_id == service.id and not task.slot for task in facts.tasks.values())
@@ -141,11 +141,11 @@ def _ranking_criteria(usage: NodeUsage, sample: Task, pages: Sequence[NodeUsage]
         value = node_attribute(usage.node, key)
         pages = [other for other in pages if node_attribute(other.node, key) == value]
         group = f"in {key.rpartition('.')[2]} {value or '(not set)'}"
-        numbers.append((sum(other.active_of(sample.service_id) for other in pages), group))
+        numbers.append((sum(other.active_task_count(sample.service_id) for other in pages), group))
     return [
         *numbers,
         (usage.penalty(version_of(sample), now), "recent failures"),
-        (usage.active_of(sample.service_id), "own"),
+        (usage.active_task_count(sample.service_id), "own"),
         (usage.active, "in total"),
     ]
 

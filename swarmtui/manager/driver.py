@@ -49,7 +49,7 @@ class Driver:
                 yield None
             else:
                 decisions.append(decision)
-        for group in self._group(decisions):
+        for group in self._group_decisions(decisions):
             self._in_flight += 1
             yield Batch(self, tuple(group), Transaction(operations=_merge_operations(group)))
 
@@ -67,7 +67,7 @@ class Driver:
             self.reconciler.on_outcome(decision, verdict, moment)
         return narrations
 
-    def _group(self, decisions: list[Decision]) -> list[list[Decision]]:
+    def _group_decisions(self, decisions: list[Decision]) -> list[list[Decision]]:
         groups: list[list[Decision]] = []
         open_group: list[Decision] = []
         operations = size = 0

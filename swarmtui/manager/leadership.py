@@ -36,7 +36,7 @@ class Leadership(Protocol):
         """Propose a transaction and wait until it is applied locally. Raises ProposalRefused or OutcomeUnknown."""
         ...
 
-    async def confirmed(self) -> None:
+    async def confirm_leadership(self) -> None:
         """Wait until a quorum has confirmed this leadership in a round that began after the call."""
         ...
 

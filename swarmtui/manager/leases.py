@@ -45,14 +45,14 @@ class LeaseKeeper(Reconciler):
         self._expired.pop(lease.id, None)
         self._silence.start(lease.id, moment.now, lease.ttl_s)
 
-    def gap(self, now: float) -> None:
+    def on_gap(self, now: float) -> None:
         """Restart every TTL, because this process was suspended."""
-        self._silence.gap(now)
+        self._silence.on_gap(now)
 
     def step(self, moment: Moment) -> Iterator[Decision | None]:
         deadline = self._silence.deadline
         if deadline is not None and deadline <= moment.now and is_shutting_down(self.store):
-            self._silence.gap(moment.now)
+            self._silence.on_gap(moment.now)
         for id, silent_s in self._silence.pop_expired(moment.now):
             self._expired[id] = silent_s
             self.mark_dirty([id])

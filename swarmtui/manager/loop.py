@@ -115,7 +115,7 @@ class _ManagerRunner:
 
     async def run(self) -> None:
         if self._members is not None:
-            self._members.watch(self._members_changed)
+            self._members.watch(self._on_members_changed)
         try:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._receive_messages, nursery)
@@ -126,8 +126,8 @@ class _ManagerRunner:
                 self._members.watch(None)
             self._manager.close()
 
-    def _members_changed(self) -> None:
-        self._manager.members_changed(self._moment())
+    def _on_members_changed(self) -> None:
+        self._manager.on_members_changed(self._moment())
         self._wake()
 
     async def _reconcile_forever(self, nursery: trio.Nursery) -> None:
@@ -192,7 +192,7 @@ class _ManagerRunner:
         self._wake()
 
     async def _confirm(self, keys: tuple[SessionKey, ...]) -> None:
-        await _retry_until_accepted(self._leadership.confirmed)
+        await _retry_until_accepted(self._leadership.confirm_leadership)
         self._manager.dispatcher.on_leadership_confirmed(keys)
         self._wake()
 
@@ -219,7 +219,7 @@ class _ManagerRunner:
 
     async def _receive_gaps(self) -> None:
         async for now in self._gaps:
-            self._manager.gap(now)
+            self._manager.on_gap(now)
             self._wake()
 
 

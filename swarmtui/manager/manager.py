@@ -145,15 +145,15 @@ class Manager:
         if self.roles is not None:
             self.roles.on_membership_result(refusal, moment)
 
-    def members_changed(self, moment: Moment) -> None:
+    def on_members_changed(self, moment: Moment) -> None:
         """Reconcile all roles, because the Raft membership or a node's readiness to join may have changed."""
         if self.roles is not None:
             self.roles.rescan(moment)
 
-    def gap(self, now: float) -> None:
+    def on_gap(self, now: float) -> None:
         """Restart all heartbeat and lease timeouts, because this process was suspended."""
-        self.health.gap(now)
-        self._leases.gap(now)
+        self.health.on_gap(now)
+        self._leases.on_gap(now)
 
     @property
     def deadline(self) -> float | None:

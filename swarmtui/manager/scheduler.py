@@ -168,7 +168,7 @@ class Scheduler(ControlLoop):
 
         def put(usage: NodeUsage) -> None:
             task = group[len(placed)]
-            task_counts[task.id] = (usage.active_of(task.service_id), usage.active)
+            task_counts[task.id] = (usage.active_task_count(task.service_id), usage.active)
             self._usage.put(_as_assigned(task, usage.node.id))
             placed.append((task, usage))
 

@@ -50,7 +50,7 @@ class ManagerAddresses:
         term, index = self._announced_at
         return SessionEnded(session, reason, term=term, index=index, managers=self._announced)
 
-    def to_dial(self, side: Members | None) -> dict[str, str]:
+    def addresses_to_dial(self, side: Members | None) -> dict[str, str]:
         """Return the addresses to dial, keyed by node ID. A Raft member dials the members, other nodes all managers."""
         if side is None:
             return dict(self._announced)
@@ -78,18 +78,18 @@ class LostNodes:
         watch.wake = wakeup.set
         try:
             while True:
-                self._set({node.id: node.status.address for node in self._store.all(Node) if _is_lost(node)})
+                self._set_addresses({node.id: node.status.address for node in self._store.all(Node) if _is_down(node)})
                 await wakeup.wait()
                 watch.take()
         finally:
             watch.close()
-            self._set({})
+            self._set_addresses({})
 
-    def _set(self, addresses: dict[str, str]) -> None:
+    def _set_addresses(self, addresses: dict[str, str]) -> None:
         if addresses != self.addresses:
             self.addresses = addresses
             self._on_change()
 
 
-def _is_lost(node: Node) -> bool:
+def _is_down(node: Node) -> bool:
     return node.status.state is NodeState.DOWN and bool(node.status.address)

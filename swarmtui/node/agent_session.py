@@ -109,7 +109,7 @@ class AgentConnector:
         if self._session is not None and via == self._via:
             self._session.push(message)
 
-    def disconnected(self, via: str) -> None:
+    def on_disconnected(self, via: str) -> None:
         """End the current session if it goes through the manager `via`, whose connection has closed."""
         if self._session is not None and via == self._via:
             self._session.end()

@@ -19,7 +19,7 @@ import trio
 from swarmtui.agent.agent import Agent
 from swarmtui.node.replication.consensus import Consensus
 from swarmtui.node.replication.peers import Peers
-from swarmtui.node.replication.writes import Writes
+from swarmtui.node.replication.writes import WriteRouter
 from swarmtui.node.reporting.log_lines import log_lines
 from swarmtui.node.reporting.observers import Observers
 from swarmtui.objects.manifest import NodeEntry
@@ -51,7 +51,7 @@ class ManagerParts:
     """The parts of a manager that the handlers need."""
 
     consensus: Consensus
-    writes: Writes
+    writes: WriteRouter
     take_snapshot: Callable[[], None]
     disk_problem: Callable[[], str]
     why_not_removable: Callable[[str], str]  # why a node cannot be removed from Raft now; "" if it can
@@ -78,17 +78,17 @@ class Answers:
         """Return the coroutine or stream that answers a call. This implements `wire.responder.Answerer`."""
         match call:
             case node_calls.Propose():
-                return self._manager(call).writes.propose(call)
+                return self._require_manager().writes.propose(call)
             case node_calls.Observe():
                 return self.observers.observe(call)
             case node_calls.WatchRecords():
-                self._manager(call)
+                self._require_manager()
                 return self.observers.watch_records(call)
             case TaskOutput():
                 return self.agent.output(call.task_id, call.tail, call.follow, call.since)
             case node_calls.StreamState():
                 timeout_s = min(call.timeout_s, 2 * self.election_timeout_s)
-                manager = self._manager(call)
+                manager = self._require_manager()
                 return stream_state(manager.consensus, timeout_s, manager.release, stale=call.stale)
             case _:
                 return self._answer(call)
@@ -106,7 +106,7 @@ class Answers:
             case node_calls.GetKey():
                 return await self._get_key(call)
             case node_calls.LogRange():
-                consensus = self._manager(call).consensus
+                consensus = self._require_manager().consensus
                 return log_lines(consensus.core, consensus.store, call.first, call.last, consensus.status().commit)
             case SignalTask():
                 return node_calls.Done(refused=await self.agent.signal_task(call.task_id, call.action))
@@ -115,10 +115,10 @@ class Answers:
             case node_calls.TransferLeadership():
                 return await self._transfer(call)
             case node_calls.TakeSnapshot():
-                self._manager(call).take_snapshot()
+                self._require_manager().take_snapshot()
                 return node_calls.Done("taking a snapshot")
             case node_calls.MayLeave():
-                return node_calls.Done(refused=self._manager(call).why_not_removable(call.node_id))
+                return node_calls.Done(refused=self._require_manager().why_not_removable(call.node_id))
             case node_calls.ReadRole():
                 return node_calls.Done(refused=await self.reload_role())
             case node_calls.SetLinkFaults():
@@ -126,7 +126,7 @@ class Answers:
                 NODE_CLOCK.stretch(call.stretch, self.election_timeout_s)
                 return node_calls.Done()
             case node_calls.ExpireTimer():
-                self._manager(call).consensus.feed(TimeoutAsked())
+                self._require_manager().consensus.feed(TimeoutAsked())
                 return node_calls.Done()
             case node_calls.StopNode():
                 self.stop()
@@ -134,7 +134,7 @@ class Answers:
             case _:
                 raise CallRejected("host-only", f"{type(call).__name__} must be sent to the host, not to a node")
 
-    def _manager(self, call: Call) -> ManagerParts:
+    def _require_manager(self) -> ManagerParts:
         if self.manager is None:
             raise CallRejected(NOT_A_MANAGER, f"{self.node.name} is a worker and has no log; ask a manager")
         return self.manager
@@ -226,7 +226,7 @@ class Answers:
 
     # ---- reads ----
 
-    async def _confirm(self, manager: ManagerParts, consistency: node_calls.Consistency, timeout_s: float) -> str:
+    async def _confirm_read(self, manager: ManagerParts, consistency: node_calls.Consistency, timeout_s: float) -> str:
         """Confirm that the local state is current. Return "" on success, otherwise the reason."""
         if consistency is node_calls.Consistency.STALE:
             return "a stale read was requested"
@@ -238,19 +238,20 @@ class Answers:
         return await manager.consensus.reads.confirm(limit_s)
 
     async def _list(self, call: node_calls.ListRecords) -> node_calls.Records:
-        manager = self._manager(call)
-        why = await self._confirm(manager, call.consistency, call.timeout_s)
+        manager = self._require_manager()
+        why = await self._confirm_read(manager, call.consistency, call.timeout_s)
         store = manager.consensus.store
         if why and call.consistency is node_calls.Consistency.LINEARIZABLE:
             return node_calls.Records(store.index, store.term, True, (), why, self.node.id)
         records = cast(
-            tuple[AnyRecord, ...], tuple(record for table in call.tables for record in _select(store, table, call))
+            tuple[AnyRecord, ...],
+            tuple(record for table in call.tables for record in _select_records(store, table, call)),
         )
         return node_calls.Records(store.index, store.term, bool(why), records, node=self.node.id)
 
     async def _get_key(self, call: node_calls.GetKey) -> node_calls.Records:
-        manager = self._manager(call)
-        why = await self._confirm(manager, call.consistency, call.timeout_s)
+        manager = self._require_manager()
+        why = await self._confirm_read(manager, call.consistency, call.timeout_s)
         store = manager.consensus.store
         if why and call.consistency is node_calls.Consistency.LINEARIZABLE:
             return node_calls.Records(store.index, store.term, True, (), why, self.node.id)
@@ -270,20 +271,20 @@ class Answers:
                 rows.attestation = attestation
                 return rows
         return self._key_rows(
-            call, await self._confirm(self._manager(call), node_calls.Consistency.LINEARIZABLE, call.timeout_s)
+            call, await self._confirm_read(self._require_manager(), node_calls.Consistency.LINEARIZABLE, call.timeout_s)
         )
 
     def _attest(self, call: Attest | GetKeys) -> Attestation:
         """Return this manager's attestation for a client's quorum read."""
         _check_count(len(call.asked), QUORUM_NODES_MAX, "nodes")
-        attestation = self._manager(call).consensus.attest(call.asked)
+        attestation = self._require_manager().consensus.attest(call.asked)
         if attestation is None:
             raise CallRejected("stops", f"{self.node.name} is shutting down")
         return attestation
 
     def _key_rows(self, call: GetKeys, why: str) -> KeyRows:
         """Return as many rows as fit in an answer, or a refusal if `why` gives a reason."""
-        store = self._manager(call).consensus.store
+        store = self._require_manager().consensus.store
         rows = [] if why else store.key_rows(call.keys)
         sizes = [0 if row is None else len(row.value) for row in rows]
         if sum(sizes) > KEYS_BYTES_MAX:
@@ -293,7 +294,7 @@ class Answers:
     # ---- changes ----
 
     async def _transfer(self, call: node_calls.TransferLeadership) -> node_calls.Done:
-        consensus = self._manager(call).consensus
+        consensus = self._require_manager().consensus
         answered = trio.Event()
         reasons: list[str] = []
 
@@ -333,7 +334,7 @@ def _check_count(count: int, limit: int, noun: str) -> None:
         raise CallRejected("too-many", f"{count} {noun}, at most {limit} in one call")
 
 
-def _select(store: Store, table: str, call: node_calls.ListRecords) -> list[Record]:
+def _select_records(store: Store, table: str, call: node_calls.ListRecords) -> list[Record]:
     if table == KeyValue.TABLE:
         return list(store.keys(call.prefix))
     if table == Task.TABLE and (call.service_id or call.node_id):

@@ -61,7 +61,7 @@ class NodeLeadership:
             raise OutcomeUnknown(outcome.reason)
         raise (LeadershipLost if outcome.rule in LOST_RULES else ProposalRefused)(outcome.reason)
 
-    async def confirmed(self) -> None:
+    async def confirm_leadership(self) -> None:
         """Wait until a quorum confirms that this node is still the leader. Raises LeadershipLost."""
         reason = await self._consensus.reads.confirm(self._confirm_timeout_s)
         if reason:
@@ -149,13 +149,13 @@ class LeadershipKeeper:
         self._scope: trio.CancelScope | None = None
         self.open_term = 0  # the term whose loops are running; 0 if none are
 
-    def role_changed(self, effect: RoleChanged) -> None:
+    def on_role_changed(self, effect: RoleChanged) -> None:
         self._elected = effect if effect.role is Role.LEADER else None
         if self._scope is not None:
             self._scope.cancel()
         self._wakeup.set()
 
-    def applied(self, _index: int) -> None:
+    def on_applied(self, _index: int) -> None:
         if self._elected is not None and not self.open_term:
             self._wakeup.set()
 

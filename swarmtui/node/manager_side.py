@@ -20,11 +20,11 @@ from swarmtui.node.replication.consensus import Consensus
 from swarmtui.node.replication.disk import Disk
 from swarmtui.node.replication.peers import Peers
 from swarmtui.node.replication.wiring import Wiring
-from swarmtui.node.replication.writes import Forward, Writes
+from swarmtui.node.replication.writes import Forward, WriteRouter
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.refusals import event_data, in_real_time
 from swarmtui.node.reporting.store_events import report_store_changes
-from swarmtui.node.sessions import Sessions
+from swarmtui.node.sessions import SessionRouter
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Cluster
@@ -138,9 +138,9 @@ class ManagerSide:
             log_worker,
             self.consensus.feed,
             self.consensus.feed_and_step,
-            self._installed,
-            self.compaction.discarded,
-            self._report_disk,
+            self._load_installed_snapshot,
+            self.compaction.free_discarded,
+            self._emit_disk_event,
         )
         self.keeper = LeadershipKeeper(self.consensus, events, election_timeout_s=raft.election_timeout_s)
         self._log_worker = log_worker
@@ -149,7 +149,7 @@ class ManagerSide:
         self._has_followed = False  # whether this node has followed another leader since it started
         self._disk_problem = ""  # low free space or missing permissions; "" if the disk is fine
         restored = recovered.storage.restored
-        self._campaigns_first = self._is_first_at_genesis(restored)
+        self._campaigns_first = self._should_campaign_first(restored)
         # Drop this reference to the recovered entries, so that the core can free them.
         recovered.storage.restored = attrs.evolve(restored, entries=())
         self._gaps: trio.MemorySendChannel[float] | None = None
@@ -158,7 +158,7 @@ class ManagerSide:
     def attach(
         self,
         peers: Peers,
-        sessions: Sessions,
+        sessions: SessionRouter,
         forward: Forward,
         reachable: Callable[[], list[str]],
         callbacks: MembershipCallbacks,
@@ -170,7 +170,7 @@ class ManagerSide:
         self.lost = LostNodes(self.store, callbacks.members_changed)
         self.members = ConsensusMembers(self.consensus, self.node.id, peers.is_manager)
         timeout_s = self.manifest.raft.election_timeout_s
-        writes = Writes(self.node.id, self.consensus, forward, reachable, timeout_s)
+        writes = WriteRouter(self.node.id, self.consensus, forward, reachable, timeout_s)
         return ManagerParts(
             self.consensus,
             writes,
@@ -202,10 +202,10 @@ class ManagerSide:
             send=self._peers.send_raft,
             disk=self.disk.enqueue,
             begin_disk=self.disk.begin,
-            role_changed=self._role_changed,
-            applied=self._applied,
+            role_changed=self._on_role_changed,
+            applied=self._on_applied,
             status_changed=status_changed,
-            members_changed=self._members_changed,
+            members_changed=self._on_members_changed,
             expelled=self._membership_callbacks.expelled,
             flush=self._peers.outgoing.flush,
         )
@@ -244,7 +244,7 @@ class ManagerSide:
         down = any(cluster.shutting_down for cluster in self.store.all(Cluster))
         return self.consensus.status().role is Role.LEADER and not down
 
-    def _is_first_at_genesis(self, restored: Restored) -> bool:
+    def _should_campaign_first(self, restored: Restored) -> bool:
         new = restored.snapshot is None and len(restored.entries) == GENESIS_LAST_INDEX and not restored.hard_state.vote
         return new and self.manifest.managers[0].id == self.node.id
 
@@ -254,29 +254,29 @@ class ManagerSide:
         """Feed a batch of Raft messages from one peer to the core."""
         self.consensus.feed_and_step(*[Received(message) for message in messages])
 
-    def peer_connected(self, node_id: str) -> None:
+    def on_peer_connected(self, node_id: str) -> None:
         for member in self.consensus.member_ids(node_id):
             self.consensus.feed(Reachable(member))
         self._on_status_change()
         self.members.changed()
 
-    def peer_disconnected(self, node_id: str) -> None:
+    def on_peer_disconnected(self, node_id: str) -> None:
         for member in self.consensus.member_ids(node_id):
             self.consensus.feed(Unreachable(member))
         self._on_status_change()  # a leader may have lost its quorum
-        self._sessions.disconnected(node_id)
+        self._sessions.on_disconnected(node_id)
 
-    def peer_refused(self, node_id: str) -> None:
+    def on_peer_refused(self, node_id: str) -> None:
         """Handle a refused dial to a disconnected peer. If that peer was the leader, report its death to Raft."""
         core = self.consensus.core
         if node_of(core.role.leader) == node_id and node_id != self.node.id:
             self.consensus.feed(LeaderLost(core.role.leader, core.term))
 
-    def _members_changed(self) -> None:
+    def _on_members_changed(self) -> None:
         self.members.changed()
         self._membership_callbacks.members_changed()
 
-    def gap(self) -> None:
+    def on_gap(self) -> None:
         """Notify the manager's loops that this process was suspended, so that their timeouts start again."""
         if self._gaps is not None:
             try:
@@ -286,7 +286,7 @@ class ManagerSide:
 
     # ---- effects ----
 
-    def _role_changed(self, effect: RoleChanged) -> None:
+    def _on_role_changed(self, effect: RoleChanged) -> None:
         names = {member.id: member.name for member in self.consensus.status().configuration.members}
         leader = names.get(effect.leader, effect.leader)
         if effect.role is Role.PRE_CANDIDATE:
@@ -305,19 +305,19 @@ class ManagerSide:
         )
         self._role_since = trio.current_time()
         self._has_followed = self._has_followed or effect.leader not in ("", self.node.id)
-        self._sessions.leader_changed(effect.leader)
-        self.keeper.role_changed(effect)
+        self._sessions.on_leader_changed(effect.leader)
+        self.keeper.on_role_changed(effect)
 
-    def _applied(self, index: int) -> None:
-        self.keeper.applied(index)
-        self.compaction.applied(index)
+    def _on_applied(self, index: int) -> None:
+        self.keeper.on_applied(index)
+        self.compaction.on_applied(index)
 
-    async def _installed(self, effect: InstallSnapshot) -> None:
+    async def _load_installed_snapshot(self, effect: InstallSnapshot) -> None:
         before = self.store.freeze()
         state = await self.disk.run_with_retries(_read_snapshot_file, self.recovered.snapshots, effect.mark, before)
-        self.consensus.installed(effect, state)
+        self.consensus.on_snapshot_installed(effect, state)
         self.compaction.release(before)
-        self.compaction.installed(effect.mark)
+        self.compaction.on_snapshot_installed(effect.mark)
         self.events.emit(
             "raft",
             f"snapshot {effect.mark.index} installed",
@@ -326,7 +326,7 @@ class ManagerSide:
             data={"what": "snapshot installed"},
         )
 
-    def _report_disk(self, text: str) -> None:
+    def _emit_disk_event(self, text: str) -> None:
         self.events.emit("raft", text)
 
     # ---- leadership ----
@@ -367,8 +367,8 @@ class ManagerSide:
         while True:
             problem, refuses = await self._log_worker.run(self._check_disk)
             if bool(problem) != bool(self._disk_problem):
-                self._report_disk(problem or f"{self.node.name}'s disk has recovered")
-            self._disk_problem, self.consensus.proposals.closed = problem, problem if refuses else ""
+                self._emit_disk_event(problem or f"{self.node.name}'s disk has recovered")
+            self._disk_problem, self.consensus.proposals.refusal_reason = problem, problem if refuses else ""
             self.disk.forget_refusal()
             await self._record_progress()
             await trio.sleep(DISK_CHECK_INTERVAL_S)
@@ -384,7 +384,10 @@ class ManagerSide:
             return f"{name}'s disk has {free} bytes free, {reserve} are reserved; free some space", True
         if not storage.may_change():
             how = "restore write permission, for example with chmod -R u+w"
-            return f"{name} cannot write to {storage.path}: {how}", storage.room_share() < READ_ONLY_RESERVE_SHARE
+            return (
+                f"{name} cannot write to {storage.path}: {how}",
+                storage.free_segment_share() < READ_ONLY_RESERVE_SHARE,
+            )
         return "", False
 
     async def _record_progress(self) -> None:

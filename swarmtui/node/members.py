@@ -17,7 +17,7 @@ from swarmtui.raft.core import RaftCore
 from swarmtui.raft.status import Status
 
 
-def by_nodes(status: Status) -> Status:
+def with_node_ids(status: Status) -> Status:
     """Return the status with each member ID replaced by its node ID."""
     if all(node_of(member.id) == member.id for member in status.configuration.members):
         return status  # the usual case
@@ -27,11 +27,11 @@ def by_nodes(status: Status) -> Status:
         leader=node_of(status.leader),
         heard=tuple(node_of(id) for id in status.heard),
         peers={node_of(id): peer for id, peer in status.peers.items()},
-        configuration=_configuration_by_nodes(status.configuration),
+        configuration=_configuration_with_node_ids(status.configuration),
     )
 
 
-def _configuration_by_nodes(configuration: Configuration) -> Configuration:
+def _configuration_with_node_ids(configuration: Configuration) -> Configuration:
     def named(members: tuple[Member, ...]) -> tuple[Member, ...]:
         return tuple({node_of(member.id): attrs.evolve(member, id=node_of(member.id)) for member in members}.values())
 

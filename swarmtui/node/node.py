@@ -26,7 +26,7 @@ from swarmtui.node.reporting.observers import Observers
 from swarmtui.node.reporting.refusals import Refusals
 from swarmtui.node.role_switch import RoleSwitch
 from swarmtui.node.secret_delivery import provide_value
-from swarmtui.node.sessions import Sessions
+from swarmtui.node.sessions import SessionRouter
 from swarmtui.objects.dispatch import (
     Assignment,
     DispatchMessage,
@@ -88,9 +88,9 @@ class Node:
         self._callers: dict[str, rpc.Caller] = {}
         addresses = handover.managers or {node.id: node.address for node in manifest.managers}
         self._manager_addresses = ManagerAddresses(addresses)
-        peer_events = PeerEvents(self._peer_connected, self._peer_disconnected, self._peer_refused)
+        peer_events = PeerEvents(self._on_peer_connected, self._on_peer_disconnected, self._on_peer_refused)
         self.peers = Peers(entry.id, self._dial, self._serve_peer, peer_events)
-        self.sessions = Sessions(
+        self.sessions = SessionRouter(
             entry.id, self.peers.send_agent, self._to_local_agent, self._probe, self._provide_value
         )
         self._connector = AgentConnector(self._send_from_agent, self._agent_managers)
@@ -180,7 +180,7 @@ class Node:
         self.events.emit("gap", gap_text, data={"seconds": round(seconds, 3)})
         self.agent.on_gap()
         if self._side is not None:
-            self._side.gap()
+            self._side.on_gap()
 
     # ---- roles ----
 
@@ -208,14 +208,14 @@ class Node:
     def _become_worker(self) -> None:
         self.answers.manager = None
         self.observers.set_manager(lambda: None, None)
-        self.sessions.leader_changed("")
-        self._connector.disconnected(self.entry.id)
+        self.sessions.on_leader_changed("")
+        self._connector.on_disconnected(self.entry.id)
         self._update_wanted_peers()
 
     def _update_wanted_peers(self) -> None:
         """Update the peers to stay connected to: the known managers and, on the leader, the nodes that are down."""
         lost = {} if self._side is None else self._side.lost.addresses
-        self.peers.set_wanted({**lost, **self._manager_addresses.to_dial(self._side)})
+        self.peers.set_wanted({**lost, **self._manager_addresses.addresses_to_dial(self._side)})
 
     # ---- connections ----
 
@@ -269,18 +269,18 @@ class Node:
         else:
             self.sessions.from_agent(peer_id, message)  # type: ignore[arg-type]
 
-    def _peer_connected(self, node_id: str) -> None:
+    def _on_peer_connected(self, node_id: str) -> None:
         if self._side is not None:
-            self._side.peer_connected(node_id)
+            self._side.on_peer_connected(node_id)
 
-    def _peer_disconnected(self, node_id: str) -> None:
-        self._connector.disconnected(node_id)
+    def _on_peer_disconnected(self, node_id: str) -> None:
+        self._connector.on_disconnected(node_id)
         if self._side is not None:
-            self._side.peer_disconnected(node_id)
+            self._side.on_peer_disconnected(node_id)
 
-    def _peer_refused(self, node_id: str) -> None:
+    def _on_peer_refused(self, node_id: str) -> None:
         if self._side is not None:
-            self._side.peer_refused(node_id)
+            self._side.on_peer_refused(node_id)
 
     async def _forward(self, node_id: str, call: Propose, timeout_s: float) -> Proposed:
         caller = self._callers.get(node_id)
@@ -306,7 +306,7 @@ class Node:
         """Return the managers that the agent may use: this node if it is a voter, or else the connected ones."""
         if self._side is not None and self._side.is_voter:
             return [self.entry.id]
-        managers = self._manager_addresses.to_dial(self._side)
+        managers = self._manager_addresses.addresses_to_dial(self._side)
         return [node_id for node_id in self.peers.connected() if node_id in managers or self.peers.is_manager(node_id)]
 
     def _send_from_agent(self, via: str, message: DispatchMessage) -> bool:

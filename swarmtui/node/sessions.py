@@ -59,7 +59,7 @@ class LeaderPort:
 
     def receive(self, key: SessionKey, message: DispatchMessage) -> None:
         if isinstance(message, SessionEnded):
-            self.broken(key, message.reason)
+            self.on_session_broken(key, message.reason)
             return
         if isinstance(message, ValueWanted):
             if key in self.sessions and (given := self._provide_value(key.node_id, message)) is not None:
@@ -74,7 +74,7 @@ class LeaderPort:
         except trio.BrokenResourceError:
             self.send(key, SessionEnded(key.session, "this manager is no longer the leader"))
 
-    def broken(self, key: SessionKey, reason: str) -> None:
+    def on_session_broken(self, key: SessionKey, reason: str) -> None:
         if key not in self.sessions:
             return
         self.sessions.discard(key)
@@ -84,7 +84,7 @@ class LeaderPort:
             return  # the dispatcher will notice the missing heartbeats instead
 
 
-class Sessions:
+class SessionRouter:
     """Routes the AGENT channel of one manager."""
 
     def __init__(
@@ -171,17 +171,17 @@ class Sessions:
             for key in port.sessions:
                 self._send_to_session(key, SessionEnded(key.session, "the leader changed", self._leader))
 
-    def leader_changed(self, leader_id: str) -> None:
+    def on_leader_changed(self, leader_id: str) -> None:
         if leader_id != self._leader:
             self._leader = leader_id
             self._end_relays("the leader changed")
 
-    def disconnected(self, peer_id: str) -> None:
+    def on_disconnected(self, peer_id: str) -> None:
         """End the sessions that depended on the connection to this peer."""
         if self._port is not None:
             for key in [key for key in self._port.sessions if peer_id in (key.via, key.node_id)]:
                 if key.via == peer_id or key.via == self._node_id:
-                    self._port.broken(key, "connection closed")
+                    self._port.on_session_broken(key, "connection closed")
         elif peer_id == self._leader:
             self._end_relays("the connection to the leader was closed")
         elif peer_id in self._relayed:

@@ -27,8 +27,8 @@ def choose_nodes(
         count,
         nodes,
         fits=lambda usage: refusal(usage, sample) is None,
-        rank=lambda usage: (usage.penalty(version, now), usage.active_of(sample.service_id), usage.active),
-        load=lambda usage: usage.active_of(sample.service_id),
+        rank=lambda usage: (usage.penalty(version, now), usage.active_task_count(sample.service_id), usage.active),
+        load=lambda usage: usage.active_task_count(sample.service_id),
         levels=[_spread_value(key) for key in spread_keys(sample)],
         put=put,
     )

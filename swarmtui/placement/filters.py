@@ -44,7 +44,7 @@ def _meets_constraints(usage: NodeUsage, task: Task) -> bool:
 
 def _below_max_replicas(usage: NodeUsage, task: Task) -> bool:
     limit = task.spec.placement.max_replicas
-    return not limit or usage.active_of(task.service_id) < limit
+    return not limit or usage.active_task_count(task.service_id) < limit
 
 
 FILTERS = (

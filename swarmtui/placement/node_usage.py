@@ -52,7 +52,7 @@ class NodeUsage:
     _memory_bytes: int = 0
     _failures: dict[Version, deque[float]] = attrs.field(factory=dict)
 
-    def active_of(self, service_id: str) -> int:
+    def active_task_count(self, service_id: str) -> int:
         return self._active_by_service.get(service_id, 0)
 
     @property
@@ -66,14 +66,14 @@ class NodeUsage:
         if not is_tracked(task):
             return
         self.tasks[task.id] = task
-        self._count(task, 1)
+        self._adjust_counts(task, 1)
 
     def drop(self, task_id: str) -> None:
         task = self.tasks.pop(task_id, None)
         if task is not None:
-            self._count(task, -1)
+            self._adjust_counts(task, -1)
 
-    def _count(self, task: Task, sign: int) -> None:
+    def _adjust_counts(self, task: Task, sign: int) -> None:
         reserved = task.spec.resources.reservations
         self._nano_cpus += sign * reserved.nano_cpus
         self._memory_bytes += sign * reserved.memory_bytes

@@ -49,7 +49,7 @@ def plan_moves(
             and matches_spec(task, service, node_usage.node)
         ):
             movable.setdefault(task.node_id, []).append(task)
-    balance = _Balance(sample_of(service), usage, now)
+    balance = _Balance(sample_task(service), usage, now)
     moves: list[Move] = []
     moved = True
     while moved:  # one move can make another worthwhile
@@ -66,7 +66,7 @@ def plan_moves(
     return tuple(moves)
 
 
-def sample_of(service: Service) -> Task:
+def sample_task(service: Service) -> Task:
     """Build a task from the service's current spec, to test against the filters."""
     return Task(
         id="",
@@ -87,9 +87,9 @@ class _Balance:
         for node_id, node_usage in usage.nodes.items():
             path = (*(node_attribute(node_usage.node, key) or "" for key in spread_keys(sample)), node_id)
             self._groups[node_id] = [path[: depth + 1] for depth in range(len(path))]
-            self._count(node_id, node_usage.active_of(sample.service_id))
+            self._adjust_counts(node_id, node_usage.active_task_count(sample.service_id))
 
-    def _count(self, node_id: str, more: int) -> None:
+    def _adjust_counts(self, node_id: str, more: int) -> None:
         for group in self._groups[node_id]:
             self._counts[group] += more
 
@@ -102,11 +102,11 @@ class _Balance:
     def move(self, task: Task) -> Move | None:
         """Find a better node for the task, update the counts and return the move. Return None if there is none."""
         self._usage.drop(task.id)
-        self._count(task.node_id, -1)
+        self._adjust_counts(task.node_id, -1)
         best = best_node(self._sample, list(self._usage.nodes.values()), self._now)
         target = task.node_id
         if best is not None and self.loads(best.node.id) < self.loads(task.node_id):
             target = best.node.id
         self._usage.put(attrs.evolve(task, node_id=target))
-        self._count(target, 1)
+        self._adjust_counts(target, 1)
         return None if target == task.node_id else Move(task.slot, task.id, target)

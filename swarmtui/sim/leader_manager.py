@@ -123,7 +123,7 @@ class LeaderManager:
     def check_members(self) -> None:
         """Notify the manager if the Raft membership has changed."""
         if self.memberships is not None and self.memberships.have_changed():
-            self.manager.members_changed(self.moment)
+            self.manager.on_members_changed(self.moment)
             self.step_soon()
 
     # ---- agents ----

@@ -229,7 +229,7 @@ class SimulatedNode:
         self.requests.flush()
         while True:
             effects = core.drain()
-            self.requests.reads.drained()
+            self.requests.reads.close_ticket()
             if core.log.commit > self.commit_seen:
                 sim.observer.check_commit(self, core.log.commit)
                 self.commit_seen = core.log.commit
@@ -382,7 +382,7 @@ class SimulatedNode:
         self.machine = self._new_machine()
         self.machine.load(self.disk.snapshots[mark])
         self.snapshot_due_after = mark.index + self.sim.parameters.snapshot_entries
-        self.requests.proposals.snapshot_installed(mark.index)
+        self.requests.proposals.on_snapshot_installed(mark.index)
         self.sim.observer.check_restored_snapshot(self, self.machine.index, self.machine.digest)
         self.sim.counts["snapshots installed"] += 1
 

@@ -104,18 +104,18 @@ class Requests:
 
     def on_accepted(self, effect: Accepted) -> None:
         if not self.leader_requests.settle(effect):
-            self.proposals.accepted(effect)
+            self.proposals.on_accepted(effect)
 
     def on_refused(self, effect: Refused) -> None:
         if not self.leader_requests.settle(effect):
-            self.proposals.refused(effect)
+            self.proposals.on_refused(effect)
 
     def on_applied(self, entry: Entry, results: Sequence[Result]) -> None:
         """Resolve an applied entry's proposals. If this node appended the entry, check it as an acknowledged write."""
         if entry.kind is EntryKind.TRANSACTIONS and entry.term in self.terms_led:
             self.sim.observer.check_acknowledged_write(self.node, entry.index, entry.term)
             self.sim.counts["writes"] += 1
-        self.proposals.applied(entry.index, entry.term, results)
+        self.proposals.on_applied(entry.index, entry.term, results)
 
     # ---- changes of the members, transfers of leadership ----
 

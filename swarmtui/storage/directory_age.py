@@ -61,9 +61,9 @@ def check_age(node_directory: Path, raft: Path, now: Seen, last: int, files: Fil
 
     `now` has the recovered term and commit index, and `last` is the last index of the recovered log.
     """
-    inner = _read(raft / SEEN_FILE, now.member, files)
-    outer = _read(outer_marker_path(node_directory), now.member, files)
-    noted = _read(progress_path(node_directory), now.member, files)
+    inner = _read_marker(raft / SEEN_FILE, now.member, files)
+    outer = _read_marker(outer_marker_path(node_directory), now.member, files)
+    noted = _read_marker(progress_path(node_directory), now.member, files)
     outer = attrs.evolve(outer, term=max(outer.term, noted.term), commit=max(outer.commit, noted.commit))
     _refuse_older(node_directory, inner, outer, now, last)
     return max(inner.starts, outer.starts)
@@ -101,7 +101,7 @@ def record_progress(node_directory: Path, seen: Seen, files: FileOps = REAL) -> 
     replace_file(path, encode_json(seen).encode(), files, durable=False)
 
 
-def _read(path: Path, member: str, files: FileOps) -> Seen:
+def _read_marker(path: Path, member: str, files: FileOps) -> Seen:
     """Read a marker file. If it is missing, malformed or from another member, return zero progress."""
     nothing = Seen(member=member)
     try:

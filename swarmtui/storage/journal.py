@@ -36,13 +36,13 @@ class Journal:
 
     def write(self, now: float, new_events: Iterable[Timed], state: Callable[[], Iterable[Timed]]) -> None:
         """Append events. In a new file or after a failed write, also append the full `state()`."""
-        data = _encoded(new_events)
+        data = _encode_lines(new_events)
         try:
             if shutil.disk_usage(self._directory).free < self._reserve_bytes + len(data):
                 self.close()
                 return
             if self._file is None or self._needs_rotation(now, data):
-                data = b"\n" + data + _encoded(state())  # the previous line may be incomplete
+                data = b"\n" + data + _encode_lines(state())  # the previous line may be incomplete
                 self._open(now)
                 if self._needs_rotation(now, data):
                     os.replace(self._directory / NEWER, self._directory / OLDER)
@@ -76,7 +76,7 @@ class Journal:
             self._began = now
 
 
-def _encoded(items: Iterable[Timed]) -> bytes:
+def _encode_lines(items: Iterable[Timed]) -> bytes:
     return b"".join(encode_line(moment, item) for moment, item in items)
 
 

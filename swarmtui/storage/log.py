@@ -240,7 +240,7 @@ class RaftStorage:
         """Whether files can be created and deleted in the log's directory."""
         return self.files.may_change(self.path)
 
-    def room_share(self) -> float:
+    def free_segment_share(self) -> float:
         """Return the fraction of the newest segment that is still free."""
         return 0 if self._tail is None else 1 - self._tail.offset / self._tail.size
 

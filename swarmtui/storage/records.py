@@ -121,12 +121,12 @@ def _decode_record(body: bytes, position: int) -> tuple[Record, int]:
         head=indexes.get(Flag.HEAD),
         truncate=indexes.get(Flag.TRUNCATE),
         hard_state=hard_state,
-        entries=_entries(body[position:stop]),
+        entries=_decode_entries(body[position:stop]),
     )
     return record, stop
 
 
-def _entries(records: bytes) -> tuple[Entry, ...]:
+def _decode_entries(records: bytes) -> tuple[Entry, ...]:
     if len(records) > 4 and records[4] > ENTRY_FORMAT:
         raise NewerRecord(records[4])
     try:

@@ -8,7 +8,7 @@ keep the new epoch from being confused with the old one:
   majority must not reappear with different content.
 - `TERMS_SKIPPED` terms are skipped. Agents obey the highest (term, index) that they have seen, which may come from a
   leader that this manager never knew.
-- Index and term also start above a bound derived from the clock (`reached_by`), as a backup may be restored twice.
+- Index and term also start above a bound derived from the clock (`index_and_term_bounds`), as a backup may be restored twice.
 - All other members are marked `removed`, so their messages are ignored.
 
 The epoch starts with a snapshot of the state at the log's end, which the caller provides. Renaming that snapshot into
@@ -45,7 +45,7 @@ class NoSurvivor(StorageError):
     """This manager cannot begin a new epoch."""
 
 
-def reached_by(now: float) -> tuple[int, int]:
+def index_and_term_bounds(now: float) -> tuple[int, int]:
     """Return an index and a term that no log can have reached by `now`, or zeros if the clock is unset."""
     age_s = max(0.0, now - FIRST_DAY_S)
     return int(age_s * INDEXES_PER_SECOND), int(age_s * TERMS_PER_SECOND)
@@ -105,7 +105,7 @@ def epoch_of(summary: LogSummary, member: Member) -> tuple[int, int, Configurati
 def begin_epoch(storage: RaftStorage, member: Member, state: State, now: float = 0.0) -> SnapshotMark:
     """Durably make this log's manager the only voter. Raises NoSurvivor, DiskRefuses or DiskFailure."""
     index, term, configuration = epoch_of(summarize_log(storage.restored), member)
-    index_by_now, term_by_now = reached_by(now)
+    index_by_now, term_by_now = index_and_term_bounds(now)
     index, term = max(index, index_by_now), max(term, term_by_now)
     mark = storage.snapshots.save(index, term, configuration, state(index, term))
     # The new epoch is now committed. If the process dies here, `open` does the remaining cleanup.

@@ -52,10 +52,10 @@ class SecretsKey:
 
     def fingerprint(self, name: str, value: bytes | bytearray) -> str:
         """Return a keyed hash of a secret's name and value. Without the key, guesses cannot be checked against it."""
-        return hmac.digest(self._derived(f"fingerprint of {name.lower()}"), value, "sha256").hex()
+        return hmac.digest(self._derive_key(f"fingerprint of {name.lower()}"), value, "sha256").hex()
 
     def _cipher(self) -> AESGCM:
-        return AESGCM(self._derived("encryption"))
+        return AESGCM(self._derive_key("encryption"))
 
-    def _derived(self, purpose: str) -> bytes:
+    def _derive_key(self, purpose: str) -> bytes:
         return hmac.digest(self._random, purpose.encode(), "sha256")

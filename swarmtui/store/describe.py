@@ -28,10 +28,10 @@ def describe_entry(data: bytes, store: Store | None = None) -> str:
         _, encoded = decode_transactions(data)
         lines = [describe_encoded(each, store) for each in encoded[:TRANSACTIONS_SHOWN]]
     except Exception as error:
-        return _clean(f"unreadable: {error}")
+        return _printable_line(f"unreadable: {error}")
     if len(encoded) > TRANSACTIONS_SHOWN:
         lines.append(f"and {len(encoded) - TRANSACTIONS_SHOWN} more")
-    return _clean("; ".join(lines)) if lines else "no transactions"
+    return _printable_line("; ".join(lines)) if lines else "no transactions"
 
 
 def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
@@ -39,7 +39,7 @@ def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
         transaction, more = codec.decode_first_writes(encoded, OPERATIONS_SHOWN)
         return describe(transaction, store, more)
     except Exception as error:
-        return _clean(f"unreadable: {error}")
+        return _printable_line(f"unreadable: {error}")
 
 
 def describe(transaction: Transaction, store: Store | None = None, more: int = 0) -> str:
@@ -49,35 +49,35 @@ def describe(transaction: Transaction, store: Store | None = None, more: int = 0
     writes: list[Operation] = [operation for operation in transaction.operations if not isinstance(operation, Require)]
     shown = writes or list(transaction.operations)
     try:
-        words = [_operation(operation, store) for operation in shown[:OPERATIONS_SHOWN]]
+        words = [_describe_operation(operation, store) for operation in shown[:OPERATIONS_SHOWN]]
     except Exception as error:
-        return _clean(f"cannot be described: {error}")
+        return _printable_line(f"cannot be described: {error}")
     if len(shown) + more > OPERATIONS_SHOWN:
         words.append(f"and {len(shown) + more - OPERATIONS_SHOWN} more")
-    return _clean(", ".join(words)) if words else "nothing"
+    return _printable_line(", ".join(words)) if words else "nothing"
 
 
-def _operation(operation: Operation, store: Store | None) -> str:
+def _describe_operation(operation: Operation, store: Store | None) -> str:
     if isinstance(operation, Put):
-        return _put(operation)
+        return _describe_put(operation)
     if isinstance(operation, Advance):
-        return _advance(operation, store)
+        return _describe_advance(operation, store)
     if isinstance(operation, Create):
-        return _create(operation.record, store)
+        return _describe_create(operation.record, store)
     if isinstance(operation, Update):
-        return _update(operation.record, store)
+        return _describe_update(operation.record, store)
     if isinstance(operation, Remove):
         return f"remove {_title_by_id(operation.table, operation.id, store)}"
     return f"require {_title_by_id(operation.table, operation.id, store)}"
 
 
-def _put(put: Put) -> str:
+def _describe_put(put: Put) -> str:
     if put.expected is None:
-        return f"put {put.key} = {_value(put.value)}"
-    return f"put {put.key} = {_value(put.value)} if version {put.expected}"
+        return f"put {put.key} = {_describe_value(put.value)}"
+    return f"put {put.key} = {_describe_value(put.value)} if version {put.expected}"
 
 
-def _value(value: bytes) -> str:
+def _describe_value(value: bytes) -> str:
     try:
         text = value[: VALUE_LENGTH_MAX * 4].decode()
     except UnicodeDecodeError:
@@ -89,26 +89,26 @@ def _value(value: bytes) -> str:
     return text or '""'
 
 
-def _create(record: Record, store: Store | None) -> str:
+def _describe_create(record: Record, store: Store | None) -> str:
     if isinstance(record, Service):
-        return f"create service {record.name} {_mode(record)}"
+        return f"create service {record.name} {_describe_mode(record)}"
     if isinstance(record, Task):
         where = f" on {_node_name(record.node_id, store)}" if record.node_id else ""
         return f"create task {_task_name(record, store)}{where}"
     if isinstance(record, KeyValue):
-        return f"put {record.id} = {_value(record.value)}"
+        return f"put {record.id} = {_describe_value(record.value)}"
     if isinstance(record, Secret | Config) and record.generation > 1:
         return f"new value of {_title(record)}"
     return f"create {_title(record)}"
 
 
-def _mode(service: Service) -> str:
+def _describe_mode(service: Service) -> str:
     if (job := service.job_status) is not None and job.iteration:
         return f"run {job.iteration}{'' if job.is_running else ' finished'}"
     return f"replicas {service.mode.replicas}" if isinstance(service.mode, ReplicatedMode) else service.mode.WORD
 
 
-def _progress(service: Service) -> str:
+def _describe_progress(service: Service) -> str:
     """Describe the service's update if it is unfinished or finishes with this write."""
     status = service.update_status
     # A finished status stays in the record, so compare its time with the previous write (`updated_at`).
@@ -127,12 +127,12 @@ _UPDATE_WORDS = {
 }
 
 
-def _update(record: Record, store: Store | None) -> str:
+def _describe_update(record: Record, store: Store | None) -> str:
     if isinstance(record, Service):
-        return f"service {record.name} {'stopped, ' if record.stopped else ''}{_progress(record)}{_mode(record)}"
+        return f"service {record.name} {'stopped, ' if record.stopped else ''}{_describe_progress(record)}{_describe_mode(record)}"
     if isinstance(record, Node):
         availability = "" if record.spec.availability is Availability.ACTIVE else f" {record.spec.availability.value}"
-        return f"node {record.name} {record.status.state.value}{availability}{_colon(record.status.message)}"
+        return f"node {record.name} {record.status.state.value}{availability}{_colon_suffix(record.status.message)}"
     if isinstance(record, Task):
         return f"task {_task_name(record, store)} {record.status.state.name.lower()}"
     if isinstance(record, Lease):
@@ -148,7 +148,7 @@ _DESIRED_STATE_VERBS = {
 }
 
 
-def _advance(operation: Advance, store: Store | None) -> str:
+def _describe_advance(operation: Advance, store: Store | None) -> str:
     task = store.get(Task, operation.task_id) if store is not None else None
     name = _task_name(task, store) if task is not None else operation.task_id[:ID_SHOWN]
     lines = []
@@ -156,14 +156,14 @@ def _advance(operation: Advance, store: Store | None) -> str:
     if status is not None and operation.node_id and status.state is TaskState.ASSIGNED:
         lines.append(f"task {name} assigned to {_node_name(operation.node_id, store)}")
     elif status is not None:
-        lines.append(f"task {name} {status.state.name.lower()}{_colon(status.error)}")
+        lines.append(f"task {name} {status.state.name.lower()}{_colon_suffix(status.error)}")
     if desired is not None:
         verb = _DESIRED_STATE_VERBS.get(desired)
         lines.append(f"{verb} task {name}" if verb else f"task {name} to be {desired.name.lower()}")
     return ", ".join(lines) or f"task {name}"
 
 
-def _colon(text: str) -> str:
+def _colon_suffix(text: str) -> str:
     return f": {text}" if text else ""
 
 
@@ -192,7 +192,7 @@ def _node_name(node_id: str, store: Store | None) -> str:
     return node.name if node is not None else node_id[:ID_SHOWN]
 
 
-def _clean(line: str) -> str:
+def _printable_line(line: str) -> str:
     """Replace unprintable characters with spaces, and cut the line at LINE_LENGTH_MAX."""
     printable = "".join(letter if letter.isprintable() else " " for letter in line[: LINE_LENGTH_MAX + 1])
     return printable if len(printable) <= LINE_LENGTH_MAX else printable[: LINE_LENGTH_MAX - 1] + "…"

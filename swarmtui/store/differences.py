@@ -32,28 +32,30 @@ def differences(before: Any, after: Any, path: str = "") -> Iterator[tuple[str, 
     if type(before) is type(after) and attrs.has(type(before)):
         for field in attrs.fields(type(before)):
             if field.name not in STAMPED:
-                yield from differences(getattr(before, field.name), getattr(after, field.name), _join(path, field.name))
+                yield from differences(
+                    getattr(before, field.name), getattr(after, field.name), _join_path(path, field.name)
+                )
     elif isinstance(before, Mapping) and isinstance(after, Mapping):
         for key in sorted({*before, *after}):
-            yield from differences(before.get(key), after.get(key), _join(path, key))
+            yield from differences(before.get(key), after.get(key), _join_path(path, key))
     else:
         yield path, before, after
 
 
-def _join(path: str, name: str) -> str:
+def _join_path(path: str, name: str) -> str:
     return f"{path}.{name}" if path else name
 
 
 def differences_text(before: Any, after: Any) -> str:
     """Summarise the differences, such as `mode.replicas 3 -> 5, labels.tier - -> front`."""
     found = list(differences(before, after))
-    shown = [f"{path} {_short(old)} -> {_short(new)}".strip() for path, old, new in found[:DIFFERENCES_MAX]]
+    shown = [f"{path} {_short_text(old)} -> {_short_text(new)}".strip() for path, old, new in found[:DIFFERENCES_MAX]]
     if len(found) > DIFFERENCES_MAX:
         shown.append(f"{len(found) - DIFFERENCES_MAX} more")
     return ", ".join(shown)
 
 
-def _short(value: Any) -> str:
+def _short_text(value: Any) -> str:
     if value is None:
         return "-"
     if isinstance(value, bytes):
@@ -64,7 +66,7 @@ def _short(value: Any) -> str:
     return text if len(text) <= VALUE_LENGTH_MAX else text[: VALUE_LENGTH_MAX - 1] + "…"
 
 
-def changed_since(stored: Record, expected: int, proposed: Record | None = None) -> str:
+def describe_changes_since(stored: Record, expected: int, proposed: Record | None = None) -> str:
     """Describe what changed in `stored` since version `expected`, as far as the record itself shows.
 
     `proposed` is the rejected record. It was built from the older version, so comparing the two reveals the changed

@@ -65,8 +65,8 @@ class Sessions:
         """Advance the clock to an entry's timestamp, and expire idle sessions."""
         if time > self.clock:
             self.clock = time
-            while self._by_id and self._oldest().used + SESSION_IDLE_S < time:
-                self._expire(self._oldest())
+            while self._by_id and self._oldest_session().used + SESSION_IDLE_S < time:
+                self._expire(self._oldest_session())
 
     def enter(self, id: int, serial: int, lowest: int, since: int, index: int) -> ClientSession | Result:
         """Look up or open a request's session.
@@ -90,7 +90,7 @@ class Sessions:
         if kept is not None:
             return Result(Verdict.DONE, kept) if type(kept) is int else kept  # type: ignore[return-value]
         if lowest > session.lowest:
-            self._discard(session, min(lowest, serial))
+            self._discard_results(session, min(lowest, serial))
         return session
 
     def keep(self, session: ClientSession, serial: int, result: Result) -> None:
@@ -104,17 +104,17 @@ class Sessions:
         self._results += 1
         if len(results) > SESSION_RESULTS_MAX or session.text > SESSION_TEXT_MAX:
             serials = sorted(session.results)
-            self._discard(session, 1 + serials[(len(serials) - 1) // 2])
+            self._discard_results(session, 1 + serials[(len(serials) - 1) // 2])
         while self._results > RESULTS_MAX and len(self._by_id) > 1:
-            self._expire(self._oldest())
+            self._expire(self._oldest_session())
 
     def _open(self, id: int, since: int) -> ClientSession:
         session = self._by_id[id] = ClientSession(id, since, self.clock)
         if len(self._by_id) > SESSIONS_MAX:
-            self._expire(self._oldest())
+            self._expire(self._oldest_session())
         return session
 
-    def _oldest(self) -> ClientSession:
+    def _oldest_session(self) -> ClientSession:
         return next(iter(self._by_id.values()))
 
     def _expire(self, session: ClientSession) -> None:
@@ -122,7 +122,7 @@ class Sessions:
         self._results -= len(session.results)
         self.floor = max(self.floor, session.since)
 
-    def _discard(self, session: ClientSession, lowest: int) -> None:
+    def _discard_results(self, session: ClientSession, lowest: int) -> None:
         """Discard the results with serials below `lowest`."""
         results = session.results
         few = lowest - session.lowest <= len(results)

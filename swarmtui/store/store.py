@@ -152,7 +152,7 @@ class Store:
                     watch.offer(index, changes)
         return watch
 
-    def without_effect(self, first: int, last: int) -> frozenset[int]:
+    def indexes_without_effect(self, first: int, last: int) -> frozenset[int]:
         """Return the indexes in [first, last] whose entries changed nothing, such as refusals and duplicates.
 
         Entries that are not applied yet or no longer in the history are left out.

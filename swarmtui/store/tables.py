@@ -89,14 +89,14 @@ def _name(record: Record) -> str:
 class ValueTable(Table[V]):
     """Secrets or configs. Each name has one record per generation."""
 
-    def _named(self, name: str) -> Iterator[V]:
+    def _records_named(self, name: str) -> Iterator[V]:
         return (one for one in self.rows.values() if one.name.lower() == name.lower())
 
     def by_name(self, name: str) -> V | None:
-        return max(self._named(name), key=lambda one: one.generation, default=None)
+        return max(self._records_named(name), key=lambda one: one.generation, default=None)
 
     def uniqueness_error(self, record: V) -> str | None:
-        for other in self._named(record.name):
+        for other in self._records_named(record.name):
             if other.generation == record.generation and other.id != record.id:
                 return f"{record.TABLE} {record.name} already exists (id {other.id})"
         return None
@@ -249,7 +249,7 @@ class KeyTable(Table[KeyValue]):
         elif before is not None:
             self.shards.remove(before.id)
 
-    def of_lease(self, lease: str) -> list[str]:
+    def keys_of_lease(self, lease: str) -> list[str]:
         """Return the lease's keys, sorted."""
         return sorted(self._leased.get(lease, ()))
 

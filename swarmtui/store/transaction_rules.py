@@ -28,7 +28,7 @@ from swarmtui.objects.operations import (
 )
 from swarmtui.objects.records import Config, KeyValue, Lease, Record, Secret, Service, Task, with_versions
 from swarmtui.objects.secret_references import ids_in_use, references_of
-from swarmtui.store.differences import changed_since, spec_of
+from swarmtui.store.differences import describe_changes_since, spec_of
 from swarmtui.store.tables import Table, Tables
 from swarmtui.store.watch import Change
 
@@ -98,7 +98,7 @@ class Draft:
             raise Refusal(
                 Verdict.ABSENT, f"lease {after.lease} does not exist: it was given up, or not renewed in time"
             )
-        if len(self.tables.kv.of_lease(after.lease)) >= LEASE_KEYS_MAX:
+        if len(self.tables.kv.keys_of_lease(after.lease)) >= LEASE_KEYS_MAX:
             raise Refusal(Verdict.INVALID, f"a lease holds at most {LEASE_KEYS_MAX} keys")
 
     def release_ports(self, transaction: Transaction) -> None:
@@ -163,7 +163,7 @@ def _update(draft: Draft, operation: Update) -> None:
         raise Refusal(Verdict.INVALID, f"an update of {_title(stored)} must name the version that it replaces")
     _check_versions(stored, operation.version, operation.spec_version, record)
     if operation.version is None:
-        record = _spec_only(stored, record)
+        record = _with_spec_from(stored, record)
     if isinstance(stored, Task) and isinstance(record, Task):
         _check_states_increase(stored, record)
     spec_stays = spec_of(record) == spec_of(stored)
@@ -174,7 +174,7 @@ def _update(draft: Draft, operation: Update) -> None:
     draft.write(table, record.id, stored, updated)
 
 
-def _spec_only(stored: Any, record: Any) -> Any:
+def _with_spec_from(stored: Any, record: Any) -> Any:
     """Return the stored record with the spec of `record`, keeping the fields that the system has written meanwhile."""
     if isinstance(record, Service):
         return attrs.evolve(
@@ -212,7 +212,7 @@ def _remove(draft: Draft, operation: Remove) -> None:
         _check_unused(draft, stored)
     draft.write(table, operation.id, stored, None)
     if operation.table == Lease.TABLE:
-        for key in draft.tables.kv.of_lease(operation.id):
+        for key in draft.tables.kv.keys_of_lease(operation.id):
             draft.write(draft.tables.kv, key, draft.tables.kv.get(key), None)
 
 
@@ -316,7 +316,9 @@ def _check_versions(
         return
     if found != expected:
         text = f"update out of sequence: {_title(stored)} is at {what} {found}, expected {expected}"
-        raise Refusal(Verdict.CONFLICT, f"{text}: {changed_since(stored, expected, proposed)}", expected, found)
+        raise Refusal(
+            Verdict.CONFLICT, f"{text}: {describe_changes_since(stored, expected, proposed)}", expected, found
+        )
 
 
 def _title(record: Record) -> str:

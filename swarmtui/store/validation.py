@@ -73,7 +73,7 @@ def check(transaction: Transaction, encoded_bytes: int | None = None) -> str | N
     return None
 
 
-def examine(encoded: bytes) -> tuple[str | None, Collection[tuple[str, str]]]:
+def validate_encoded(encoded: bytes) -> tuple[str | None, Collection[tuple[str, str]]]:
     """Validate an encoded transaction. Return the error, if any, and the objects that it may write."""
     one = decode_one_put(encoded)
     if one is not None and len(encoded) <= VALUE_BYTES_MAX and _is_certainly_valid(one):

@@ -57,7 +57,7 @@ class Authority:
         issuer = x509.load_pem_x509_certificate(self.certificate_pem)
         issuer_key = cast(ec.EllipticCurvePrivateKey, serialization.load_pem_private_key(self.key_pem, None))
         builder = (
-            _builder(
+            _certificate_builder(
                 _subject(self.cluster_id, str(role), node_id, name), issuer.subject, CERTIFICATE_VALIDITY_DAYS, now
             )
             .public_key(key.public_key())
@@ -78,7 +78,7 @@ def create_authority(cluster_id: str, *, now: float | None = None) -> Authority:
     key = ec.generate_private_key(ec.SECP256R1())
     subject = _subject(cluster_id, "authority", f"swarmtui {cluster_id}", "")
     certificate = (
-        _builder(subject, subject, AUTHORITY_VALIDITY_DAYS, now)
+        _certificate_builder(subject, subject, AUTHORITY_VALIDITY_DAYS, now)
         .public_key(key.public_key())
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         .add_extension(_key_usage(signs_certificates=True), critical=True)
@@ -109,7 +109,7 @@ def _subject(cluster_id: str, role: str, common_name: str, name: str) -> x509.Na
     return x509.Name(attributes)
 
 
-def _builder(
+def _certificate_builder(
     subject: x509.Name, issuer: x509.Name, validity_days: int, at: float | None = None
 ) -> x509.CertificateBuilder:
     now = datetime.datetime.fromtimestamp(time.time() if at is None else at, datetime.UTC)

@@ -74,7 +74,7 @@ def _plain_codec(cls: type) -> _Codec:
     return _Codec(lambda message: (converter.unstructure(message), b""), read_fields)
 
 
-def _hooks_without(cls: type, *names: str) -> tuple[Callable[[Any], Any], Callable[[Any, Any], Any]]:
+def _hooks_omitting_fields(cls: type, *names: str) -> tuple[Callable[[Any], Any], Callable[[Any, Any], Any]]:
     """Return cattrs hooks that omit the fields `names` when encoding and pass them through unchanged when decoding."""
     omitted: dict[str, Any] = {name: override(omit=True) for name in names}
     passed: dict[str, Any] = {name: override(struct_hook=lambda value, _: value) for name in names}
@@ -85,7 +85,7 @@ def _hooks_without(cls: type, *names: str) -> tuple[Callable[[Any], Any], Callab
 
 def _blob_codec(cls: type, field: str, pack: Callable[[Any], bytes], unpack: Callable[[bytes], Any]) -> _Codec:
     """Return a codec that puts one field in the blob and the others in the head."""
-    write, read = _hooks_without(cls, field)
+    write, read = _hooks_omitting_fields(cls, field)
 
     def read_fields(fields: Any, blob: bytes) -> Any:
         fields[field] = unpack(blob)

@@ -183,7 +183,7 @@ class Connection:
         """Refuse the peer instead of greeting it: send a Goodbye with the reason, and end the connection."""
         try:
             await self._send_directly(Goodbye(reason[:REASON_LENGTH_MAX], rule))
-            await self._linger()
+            await self._discard_input_briefly()
         except (trio.BrokenResourceError, trio.ClosedResourceError):
             self._end(HUNG_UP)
         self._end(reason)
@@ -363,10 +363,10 @@ class Connection:
             self._queue_goodbye(reason)
         with trio.move_on_after(GOODBYE_TIMEOUT_S):
             await self._writer_done.wait()
-        await self._linger()
+        await self._discard_input_briefly()
         self._end(reason)
 
-    async def _linger(self) -> None:
+    async def _discard_input_briefly(self) -> None:
         """Discard input briefly, so that the peer can read the Goodbye before the socket closes."""
         with trio.move_on_after(LINGER_TIMEOUT_S):
             try:

@@ -65,7 +65,7 @@ class LinkFaults:
             return None
         return fault
 
-    def for_peer(self, peer: Identity) -> LinkFault | None:
+    def fault_for_peer(self, peer: Identity) -> LinkFault | None:
         """Return the fault on the link to a peer. The admin, the observer and the host never have one."""
         return self.fault(peer.node_id) if self._faults and peer.is_on_node else None
 

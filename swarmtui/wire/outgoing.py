@@ -34,7 +34,11 @@ class Outgoing:
     @property
     def is_cut(self) -> bool:
         """Whether outgoing frames are being dropped."""
-        return self._faults is not None and (fault := self._faults.for_peer(self._peer)) is not None and fault.cut_out
+        return (
+            self._faults is not None
+            and (fault := self._faults.fault_for_peer(self._peer)) is not None
+            and fault.cut_out
+        )
 
     @property
     def next_due(self) -> float | None:
@@ -44,7 +48,7 @@ class Outgoing:
     def put(self, queue: Queue, frame: bytes) -> bool:
         """Queue a frame. Return True if a fault or slow motion delays or drops it."""
         total_delay_s = NODE_CLOCK.transit_s if queue.channel is Channel.RAFT else 0.0
-        if self._faults is not None and (fault := self._faults.for_peer(self._peer)) is not None:
+        if self._faults is not None and (fault := self._faults.fault_for_peer(self._peer)) is not None:
             delay_s = self._faults.delay_s(fault)
             if delay_s is None and not fault.cut_out and queue.channel is not Channel.RAFT:
                 delay_s = RETRANSMIT_S
@@ -53,7 +57,7 @@ class Outgoing:
                 return True
             total_delay_s += delay_s * NODE_CLOCK.beat_share
         due = NODE_CLOCK.links.now() + total_delay_s if total_delay_s else 0.0
-        queue.added(len(frame))
+        queue.count_added(len(frame))
         if due or self._delayed:  # a frame never overtakes a delayed one
             due = max(due, self._delayed[-1][0] if self._delayed else due)
             self._delayed.append((due, queue, frame))
@@ -87,7 +91,7 @@ class Outgoing:
             while queue.frames and (not frames or size + len(queue.frames[0]) <= SEND_BYTES_MAX):
                 frame = queue.frames.popleft()
                 self._ready -= 1
-                queue.taken(len(frame))
+                queue.count_removed(len(frame))
                 if cut:
                     self.record_loss(queue.channel)
                     continue

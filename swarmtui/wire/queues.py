@@ -53,12 +53,12 @@ class Queue:
         fits_budget = bytes_waiting <= budget.bytes_max - budget.bytes_waiting
         return self.frames_waiting < self.frames_max and bytes_waiting <= self.bytes_max and fits_budget
 
-    def added(self, size: int) -> None:
+    def count_added(self, size: int) -> None:
         self.frames_waiting += 1
         self.bytes_waiting += size
         self.budget.bytes_waiting += size
 
-    def taken(self, size: int) -> None:
+    def count_removed(self, size: int) -> None:
         self.frames_waiting -= 1
         self.bytes_waiting -= size
         self.budget.bytes_waiting -= size

@@ -239,4 +239,4 @@ async def test_a_client_that_stalls_past_the_timeout_still_receives_the_attestat
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(stall_and_receive)
-        assert await quorum_reads._collect([request]) == [Attestation("a", 1)]
+        assert await quorum_reads._collect_attestations([request]) == [Attestation("a", 1)]

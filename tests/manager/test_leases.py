@@ -77,7 +77,7 @@ def test_a_new_leader_restarts_the_ttl(cluster: MiniCluster) -> None:
 def test_a_reported_suspension_restarts_the_ttl(cluster: MiniCluster) -> None:
     cluster.run(1.0)
     cluster.now += HOLDER.ttl_s - 1 + OVERSLEPT_S / 2
-    cluster.manager.gap(cluster.now)
+    cluster.manager.on_gap(cluster.now)
     cluster.run(HOLDER.ttl_s - 1)
     assert is_held(cluster)
 

@@ -68,7 +68,7 @@ class FakeLeadership:
             raise fault
         return result
 
-    async def confirmed(self) -> None:
+    async def confirm_leadership(self) -> None:
         await trio.sleep(0.002)
         self.rounds += 1
 

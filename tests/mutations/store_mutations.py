@@ -92,8 +92,8 @@ MUTATIONS = (
         name="spec-update-overwrites-the-status",
         rule="an update by spec version leaves what the system wrote",
         file="swarmtui/store/transaction_rules.py",
-        old="    if operation.version is None:\n        record = _spec_only(stored, record)",
-        new="    if False:\n        record = _spec_only(stored, record)",
+        old="    if operation.version is None:\n        record = _with_spec_from(stored, record)",
+        new="    if False:\n        record = _with_spec_from(stored, record)",
         tests=OPERATIONS,
     ),
     Mutation(

@@ -72,7 +72,7 @@ def test_compacted_entries_are_freed_in_slices(monkeypatch: pytest.MonkeyPatch) 
         newest=lambda: None, discarded=SimpleNamespace(free=lambda: map(done.append, ["freed"]))
     )
     never: Any = None
-    Compaction(never, files, InlineWorker(), never, never).discarded(entries)  # type: ignore[arg-type]
+    Compaction(never, files, InlineWorker(), never, never).free_discarded(entries)  # type: ignore[arg-type]
     assert done == [
         "freed",
         "given back, 3208 are left",
@@ -137,7 +137,7 @@ def test_managers_stagger_their_snapshots(own: str, due_mib: float) -> None:
     compaction._wakeup = SimpleNamespace(set=lambda: rung.append(written))  # type: ignore[assignment]
     while not rung:
         written = round(written + 0.1, 1)
-        compaction.applied(1)
+        compaction.on_applied(1)
     assert rung == [due_mib]
 
 
@@ -173,7 +173,7 @@ async def test_discarded_files_and_entries_are_freed_off_the_log_thread(
     never: Any = None
     aside = SimpleNamespace(begin=lambda over, work, steps: done.extend(steps))
     compaction = Compaction(never, files, aside, never, never)  # type: ignore[arg-type]
-    disk = Disk(log, files, InlineWorker(), never, never, installed, compaction.discarded)  # type: ignore[arg-type]
+    disk = Disk(log, files, InlineWorker(), never, never, installed, compaction.free_discarded)  # type: ignore[arg-type]
     nursery.start_soon(disk.run)
     disk.enqueue(effect)
     assert disk.begin(lambda: True) is None
@@ -204,13 +204,13 @@ async def test_installing_a_snapshot_reuses_unchanged_rows() -> None:
     side: Any = SimpleNamespace(
         recovered=SimpleNamespace(snapshots=SimpleNamespace(open_chunks=lambda mark: leader.freeze().chunks())),
         store=follower,
-        consensus=SimpleNamespace(installed=lambda effect, state: follower.adopt(state)),
-        compaction=SimpleNamespace(release=release.append, installed=lambda mark: None),
+        consensus=SimpleNamespace(on_snapshot_installed=lambda effect, state: follower.adopt(state)),
+        compaction=SimpleNamespace(release=release.append, on_snapshot_installed=lambda mark: None),
         events=SimpleNamespace(emit=lambda *what, **about: None),
         disk=SimpleNamespace(run_with_retries=InlineWorker().run),
     )
     mark = SnapshotMark(2, 1, ALONE, 1, "")
-    await ManagerSide._installed(side, InstallSnapshot(mark, ()))
+    await ManagerSide._load_installed_snapshot(side, InstallSnapshot(mark, ()))
     now = follower.freeze().tables["kv"]
     assert [key for key in now if now[key] is own[key]] == ["a"]
     assert follower.digest() == leader.digest()

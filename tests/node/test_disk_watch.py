@@ -42,7 +42,7 @@ def test_disk_problems_are_reported_and_refuse_writes_only_when_space_is_short(
         path=Path("/raft"),
         free_bytes=gone if free is None else lambda: free,
         may_change=lambda: may_change,
-        room_share=lambda: room,
+        free_segment_share=lambda: room,
     )
     text, closed = check_disk(storage)
     assert text.startswith(expected)

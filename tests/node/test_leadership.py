@@ -59,11 +59,11 @@ async def settled() -> None:
 
 async def test_the_loops_start_only_when_the_first_entry_is_applied(keeper):
     keeper, consensus, loops, _ = keeper
-    keeper.role_changed(leads(2, first_index=5))
+    keeper.on_role_changed(leads(2, first_index=5))
     await settled()
     assert loops.open == []
     consensus.store.index = 5
-    keeper.applied(5)
+    keeper.on_applied(5)
     await settled()
     assert loops.open == [2]
 
@@ -71,11 +71,11 @@ async def test_the_loops_start_only_when_the_first_entry_is_applied(keeper):
 async def test_a_new_terms_loops_wait_until_the_previous_ones_have_exited(keeper):
     keeper, consensus, loops, _ = keeper
     consensus.store.index = 9
-    keeper.role_changed(leads(2))
+    keeper.on_role_changed(leads(2))
     await settled()
     loops.slow_end = trio.Event()
-    keeper.role_changed(FOLLOWS)
-    keeper.role_changed(leads(4))
+    keeper.on_role_changed(FOLLOWS)
+    keeper.on_role_changed(leads(4))
     await settled()
     assert loops.open == [2]  # cancelled, but not finished yet
     loops.slow_end.set()
@@ -86,9 +86,9 @@ async def test_a_new_terms_loops_wait_until_the_previous_ones_have_exited(keeper
 async def test_stepping_down_cancels_the_loops(keeper):
     keeper, consensus, loops, _ = keeper
     consensus.store.index = 9
-    keeper.role_changed(leads(2))
+    keeper.on_role_changed(leads(2))
     await settled()
-    keeper.role_changed(FOLLOWS)
+    keeper.on_role_changed(FOLLOWS)
     await settled()
     assert loops.open == []
 
@@ -97,7 +97,7 @@ async def test_a_failed_loop_is_reported_and_restarted(keeper):
     keeper, consensus, loops, events = keeper
     consensus.store.index = 9
     loops.fail_first = True
-    keeper.role_changed(leads(2))
+    keeper.on_role_changed(leads(2))
     await trio.sleep(RESTART_DELAY_S * 2)
     assert loops.begun == [2, 2]
     assert loops.open == [2]

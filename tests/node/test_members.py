@@ -4,7 +4,7 @@ import attrs
 
 from swarmtui.manager.membership import AddMember, Membership, MoveMember, RemoveMember
 from swarmtui.node.addresses import ManagerAddresses
-from swarmtui.node.members import by_nodes, initial_configuration, to_raft_change
+from swarmtui.node.members import initial_configuration, to_raft_change, with_node_ids
 from swarmtui.objects.dispatch import Assignment
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.membership import member_id, node_of
@@ -45,7 +45,7 @@ def test_a_member_id_equals_its_node_id_until_another_promotion():
 
 
 def test_the_status_uses_node_ids():
-    converted = by_nodes(STATUS)
+    converted = with_node_ids(STATUS)
     assert (converted.vote, converted.leader, converted.heard, set(converted.peers)) == (
         "c",
         "c",
@@ -56,19 +56,19 @@ def test_the_status_uses_node_ids():
     plain = attrs.evolve(
         STATUS, configuration=Configuration((A, B)), vote="a", leader="b", heard=("a",), peers={"b": PEER}
     )
-    assert by_nodes(plain) is plain
+    assert with_node_ids(plain) is plain
 
 
 def test_a_node_with_a_leaving_and_a_joining_member_is_listed_once():
     both = Configuration((A, Member("c.1", "n3", "h:3")), outgoing=(A, B), learners=(C2,))
-    converted = by_nodes(attrs.evolve(STATUS, configuration=both))
+    converted = with_node_ids(attrs.evolve(STATUS, configuration=both))
     assert [member.id for member in converted.configuration.members] == ["a", "b", "c"]
 
 
 def test_a_node_that_was_removed_and_rejoined_is_listed_as_a_voter():
     """A configuration that listed the node as both voter and removed would be invalid."""
     back = Configuration((A, B, C2), removed=("c", "c.1"))
-    converted = by_nodes(attrs.evolve(STATUS, configuration=back))
+    converted = with_node_ids(attrs.evolve(STATUS, configuration=back))
     assert [member.id for member in converted.configuration.voters] == ["a", "b", "c"]
 
 
@@ -109,27 +109,27 @@ def test_a_former_manager_redirects_to_the_current_managers():
     assert not lost.update(former.redirect("s", "no manager"))  # the former manager knows nothing newer yet
     former.update(assignment(4, 1, b="h:2"))
     assert lost.update(former.redirect("s", "no manager"))
-    assert lost.to_dial(None) == {"b": "h:2"}
+    assert lost.addresses_to_dial(None) == {"b": "h:2"}
 
 
 def test_a_worker_dials_the_managers_that_the_newest_leader_names():
     known = ManagerAddresses({"a": "h:1"})
-    assert known.to_dial(None) == {"a": "h:1"}
+    assert known.addresses_to_dial(None) == {"a": "h:1"}
     assert known.update(assignment(3, 7, a="h:1", b="h:2"))
     assert not known.update(assignment(3, 8, a="h:1", b="h:2"))
     assert not known.update(assignment(2, 9, a="h:9"))
     assert not known.update(assignment(4, 1))
-    assert known.to_dial(None) == {"a": "h:1", "b": "h:2"}
+    assert known.addresses_to_dial(None) == {"a": "h:1", "b": "h:2"}
 
 
 def test_a_member_dials_the_members_and_a_joining_node_every_known_manager():
     known = ManagerAddresses({"a": "h:1", "z": "h:9"})
-    assert known.to_dial(FakeMembers({"a": "h:1", "b": "h:2"})) == {"a": "h:1", "b": "h:2"}
-    assert known.to_dial(FakeMembers({"b": "h:2"}, is_member=False)) == {"a": "h:1", "z": "h:9", "b": "h:2"}
+    assert known.addresses_to_dial(FakeMembers({"a": "h:1", "b": "h:2"})) == {"a": "h:1", "b": "h:2"}
+    assert known.addresses_to_dial(FakeMembers({"b": "h:2"}, is_member=False)) == {"a": "h:1", "z": "h:9", "b": "h:2"}
 
 
 def test_the_hosts_address_is_used_until_the_log_changes_it():
     known = ManagerAddresses({"b": "h:22"})
-    assert known.to_dial(FakeMembers({"a": "h:1", "b": "h:2"}))["b"] == "h:22"
-    assert known.to_dial(FakeMembers({"a": "h:1", "b": "h:2"}))["b"] == "h:22"
-    assert known.to_dial(FakeMembers({"a": "h:1", "b": "h:23"}))["b"] == "h:23"
+    assert known.addresses_to_dial(FakeMembers({"a": "h:1", "b": "h:2"}))["b"] == "h:22"
+    assert known.addresses_to_dial(FakeMembers({"a": "h:1", "b": "h:2"}))["b"] == "h:22"
+    assert known.addresses_to_dial(FakeMembers({"a": "h:1", "b": "h:23"}))["b"] == "h:23"

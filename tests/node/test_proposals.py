@@ -181,6 +181,6 @@ async def test_an_unencodable_transaction_is_refused_without_affecting_the_other
 
 async def test_a_full_disk_refuses_writes_with_the_rule_disk(sole_leader):
     consensus, _ = sole_leader
-    consensus.proposals.closed = "n1's disk has 3 bytes free, 10 are reserved; free some space"
+    consensus.proposals.refusal_reason = "n1's disk has 3 bytes free, 10 are reserved; free some space"
     (outcome,) = await consensus.proposals.submit([put("k", b"v")], consensus.status().term, 5)
     assert (outcome.fate, outcome.rule) == (Fate.REFUSED, "disk")

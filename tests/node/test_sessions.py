@@ -3,7 +3,7 @@
 import trio
 
 from swarmtui.manager.leadership import SessionBroken, SessionKey
-from swarmtui.node.sessions import Sessions
+from swarmtui.node.sessions import SessionRouter
 from swarmtui.objects.dispatch import Assignment, Beat, Register, Registered, Relay, ReportReceived, SessionEnded
 from swarmtui.objects.records import NodeDescription
 
@@ -17,7 +17,7 @@ class RecordedSessions:
         self.sent: list[tuple[str, object]] = []
         self.to_agent: list[object] = []
         self.connected = connected
-        self.sessions = Sessions(HERE, self._send, self.to_agent.append, self._probe)
+        self.sessions = SessionRouter(HERE, self._send, self.to_agent.append, self._probe)
 
     def _send(self, peer: str, message: object) -> bool:
         if self.connected:
@@ -52,7 +52,7 @@ async def test_the_leader_passes_its_own_agents_messages_to_the_dispatcher():
 
 async def test_a_follower_relays_in_both_directions():
     wired = RecordedSessions()
-    wired.sessions.leader_changed(LEADER)
+    wired.sessions.on_leader_changed(LEADER)
     wired.sessions.from_agent(WORKER, register(WORKER))
     assert wired.sent == [(LEADER, Relay(WORKER, register(WORKER)))]
     answer = Registered("s", 1, 1.0, 3.0)
@@ -80,9 +80,9 @@ async def test_a_node_may_register_only_itself():
 
 async def test_relayed_sessions_end_when_the_leader_changes():
     wired = RecordedSessions()
-    wired.sessions.leader_changed(LEADER)
+    wired.sessions.on_leader_changed(LEADER)
     wired.sessions.from_agent(HERE, register(HERE))
-    wired.sessions.leader_changed("another")
+    wired.sessions.on_leader_changed("another")
     (ended,) = wired.to_agent
     assert isinstance(ended, SessionEnded)
     assert ended.leader_id == "another"
@@ -90,9 +90,9 @@ async def test_relayed_sessions_end_when_the_leader_changes():
 
 async def test_messages_from_a_deposed_leader_are_dropped():
     wired = RecordedSessions()
-    wired.sessions.leader_changed(LEADER)
+    wired.sessions.on_leader_changed(LEADER)
     wired.sessions.from_agent(HERE, register(HERE))
-    wired.sessions.leader_changed("another")
+    wired.sessions.on_leader_changed("another")
     wired.to_agent.clear()
     wired.sessions.from_manager(LEADER, Relay(HERE, Assignment("s", 1, 1, True, ())))
     assert wired.to_agent == []
@@ -100,7 +100,7 @@ async def test_messages_from_a_deposed_leader_are_dropped():
 
 async def test_an_agent_cannot_send_dispatcher_messages():
     wired = RecordedSessions()
-    wired.sessions.leader_changed(LEADER)
+    wired.sessions.on_leader_changed(LEADER)
     wired.sessions.from_agent(WORKER, Assignment("s", 9, 9, True, ()))
     assert wired.sent == []
 
@@ -124,9 +124,9 @@ async def test_a_lost_connection_breaks_the_sessions_that_it_carried_and_no_othe
     wired.sessions.from_manager("n2", Relay("far", register("far", "relayed")))
     wired.sessions.from_agent(HERE, register(HERE, "own"))
     received(port)
-    wired.sessions.disconnected("n2")
+    wired.sessions.on_disconnected("n2")
     assert received(port) == [(SessionKey("far", "relayed", "n2"), SessionBroken("connection closed"))]
-    wired.sessions.disconnected(WORKER)
+    wired.sessions.on_disconnected(WORKER)
     assert [key.session for key, _ in received(port)] == ["direct"]
 
 
@@ -139,6 +139,6 @@ async def test_without_a_leader_the_session_ends_immediately():
 
 async def test_a_relay_that_cannot_be_sent_ends_the_session():
     wired = RecordedSessions(connected=False)
-    wired.sessions.leader_changed(LEADER)
+    wired.sessions.on_leader_changed(LEADER)
     wired.sessions.from_agent(HERE, register(HERE))
     assert isinstance(wired.to_agent[0], SessionEnded)

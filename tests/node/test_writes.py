@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from swarmtui.node.node import Node
-from swarmtui.node.replication.writes import LOST_LEADER_S, Lost, NotSent, Writes
+from swarmtui.node.replication.writes import LOST_LEADER_S, Lost, NotSent, WriteRouter
 from swarmtui.objects.operations import Put, Result, Transaction, Verdict
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.wire.node_calls import Fate, Outcome, Propose, Proposed
@@ -31,7 +31,7 @@ class FakeConsensus:
     def leadership(self):
         return self.leader, 3
 
-    async def leadership_changed(self):
+    async def wait_for_leader_change(self):
         await self._change.wait()
         self._change = trio.Event()
 
@@ -62,8 +62,8 @@ class Peer:
         return Proposed((answer,))
 
 
-def writes(consensus: FakeConsensus, peer: Peer, reachable=("id2", "id3", "id4")) -> Writes:
-    return Writes("id2", consensus, peer, lambda: reachable, 0.5)
+def writes(consensus: FakeConsensus, peer: Peer, reachable=("id2", "id3", "id4")) -> WriteRouter:
+    return WriteRouter("id2", consensus, peer, lambda: reachable, 0.5)
 
 
 async def test_a_leader_proposes_the_write_itself(autojump_clock):

@@ -121,6 +121,6 @@ def test_a_manager_that_does_nothing_is_noticed(monkeypatch: pytest.MonkeyPatch)
 
 
 def test_an_update_that_replaces_nothing_is_noticed(monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr("swarmtui.manager.orchestrator.update_slots._is_exhausted", lambda slots, slot: True)
+    monkeypatch.setattr("swarmtui.manager.orchestrator.update_slots._is_out_of_restarts", lambda slots, slot: True)
     with pytest.raises(SimulationFailure, match="no old task is meant to run"):
         SimulatedCluster(1, CALM).run()

@@ -122,7 +122,7 @@ def test_no_key_outlives_its_lease_and_the_index_of_leases_agrees(log: list[byte
     for each in (store, restored):
         for lease in ("a", "b", "c"):
             keys = sorted(key.id for key in each.all(KeyValue) if key.lease == lease)
-            assert each._tables.kv.of_lease(lease) == keys
+            assert each._tables.kv.keys_of_lease(lease) == keys
             assert not keys or each.get(Lease, lease) is not None
 
 

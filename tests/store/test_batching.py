@@ -8,7 +8,7 @@ from swarmtui.objects import codec
 from swarmtui.objects.operations import Operation, Put, Remove, Transaction
 from swarmtui.store import batching
 from swarmtui.store.batching import KV, Batcher, written
-from swarmtui.store.validation import KEY_BYTES_MAX, VALUE_BYTES_MAX, check, examine
+from swarmtui.store.validation import KEY_BYTES_MAX, VALUE_BYTES_MAX, check, validate_encoded
 
 
 def transaction(*operations: Operation, session: int = 0, serial: int = 0) -> Transaction:
@@ -31,14 +31,14 @@ CASES = {
 
 @pytest.mark.parametrize(("decoded", "is_valid"), CASES.values(), ids=CASES)
 def test_an_encoded_transaction_is_validated_like_a_decoded_one(decoded: Transaction, is_valid: bool) -> None:
-    fault, objects = examine(codec.encode(decoded))
+    fault, objects = validate_encoded(codec.encode(decoded))
     assert (fault, list(objects)) == (check(decoded), written(decoded))
     assert (fault is None) is is_valid
 
 
 @pytest.mark.parametrize("data", [b"no transaction", b""])
 def test_bytes_that_are_no_transaction_are_invalid(data: bytes) -> None:
-    assert examine(data)[0] is not None
+    assert validate_encoded(data)[0] is not None
 
 
 def test_a_refused_transaction_leaves_the_entry_unchanged() -> None:

@@ -117,9 +117,9 @@ async def test_a_forbidden_call_of_a_task_is_refused_unhandled_and_reported(call
 def test_a_tasks_links_break_with_those_of_its_node() -> None:
     faults = LinkFaults()
     faults.set((LinkFault(N1, cut_in=True),))
-    assert faults.for_peer(Identity(CLUSTER, PeerRole.TASK, N1)) is not None
-    assert faults.for_peer(Identity(CLUSTER, PeerRole.TASK, N2)) is None
-    assert faults.for_peer(Identity(CLUSTER, PeerRole.ADMIN, N1)) is None
+    assert faults.fault_for_peer(Identity(CLUSTER, PeerRole.TASK, N1)) is not None
+    assert faults.fault_for_peer(Identity(CLUSTER, PeerRole.TASK, N2)) is None
+    assert faults.fault_for_peer(Identity(CLUSTER, PeerRole.ADMIN, N1)) is None
 
 
 # ---- observers ----

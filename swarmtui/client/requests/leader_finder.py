@@ -104,9 +104,9 @@ class LeaderFinder:
             )
         except CallFailed as error:
             answer = error
-        return self._interpret(caller, call, answer)
+        return self._to_outcomes(caller, call, answer)
 
-    def _interpret(self, caller: Caller, call: Propose, answer: Answer | CallFailed) -> tuple[Outcome, ...] | None:
+    def _to_outcomes(self, caller: Caller, call: Propose, answer: Answer | CallFailed) -> tuple[Outcome, ...] | None:
         """Convert an answer or failure to outcomes, or to None if the call had no effect. Raises Refused."""
         peer = caller.connection.identity
         manager = peer.name or peer.node_id

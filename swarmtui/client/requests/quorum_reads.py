@@ -85,7 +85,7 @@ class QuorumReads:
         rows = await self._request_rows(source, GetKeys(keys, asked=ids))
         if rows is None or rows.attestation is None or rows.refused:
             return rows  # without an attestation, the source has confirmed or refused the read itself
-        if (attestations := await _collect(requests)) is None:
+        if (attestations := await _collect_attestations(requests)) is None:
             return None
         if rows.may_be_served(attestations):
             return rows
@@ -165,7 +165,7 @@ class QuorumReads:
         return []
 
 
-async def _collect(requests: list[_AttestationRequest]) -> list[Attestation] | None:
+async def _collect_attestations(requests: list[_AttestationRequest]) -> list[Attestation] | None:
     """Wait briefly for the attestations. Return None unless all of them arrive."""
     for _ in range(2):  # wait twice, in case this process stalled during the first wait
         with trio.move_on_after(ATTESTATION_TIMEOUT_S / 2):

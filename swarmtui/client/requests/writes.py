@@ -96,7 +96,7 @@ class Writes:
         """Write one transaction and return its result. Raises a ClientError unless it was applied."""
         if not isinstance(transaction, OnePut):
             self._connections.versions.check(transaction)
-        await self._prepare()
+        await self._prepare_session()
         write = self._new_write(transaction, timeout_s)
         self._submitting += 1
         try:
@@ -120,13 +120,13 @@ class Writes:
     async def submit_all(self, transactions: Sequence[Transaction], timeout_s: float) -> tuple[Outcome, ...]:
         """Write the transactions in one call and return their outcomes. Raises a ClientError if they cannot be sent."""
         self._connections.versions.check(tuple(transactions))
-        await self._prepare()
+        await self._prepare_session()
         writes = [self._new_write(transaction, timeout_s) for transaction in transactions]
         if writes:
             await self._deliver(writes)
         return tuple([write.final_outcome() for write in writes])
 
-    async def _prepare(self) -> None:
+    async def _prepare_session(self) -> None:
         """Fetch a recent log index if a new session needs one, and check for cancellation."""
         if not self._connections.index_seen:
             await self._finder.search()
@@ -192,10 +192,10 @@ class Writes:
                     write.finish(error)
         else:
             for write, outcome in zip(writes, outcomes, strict=True):
-                self._record(write, outcome)
+                self._record_outcome(write, outcome)
         return [write for write in writes if not write.finished.is_set()]
 
-    def _record(self, write: _Write, outcome: Outcome) -> None:
+    def _record_outcome(self, write: _Write, outcome: Outcome) -> None:
         """Record the outcome of one attempt, and finish the write unless it must be sent again."""
         result = outcome.result
         if result is not None:

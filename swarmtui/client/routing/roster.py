@@ -29,7 +29,7 @@ class Roster:
         self._entries: dict[str, NodeEntry] = {}  # keyed by both name and ID, because every write looks one up
         self._links: dict[str, Link] = {}  # keyed by node ID
         self._build_index()
-        self._loaded_stamp = self._stamp()
+        self._loaded_stamp = self._file_stamp()
         self._checked_at = float("-inf")  # check on first use, in case the file changed while connecting
 
     @property
@@ -69,7 +69,7 @@ class Roster:
         nodes = self._manifest.nodes
         self._entries = {node.id: node for node in nodes} | {node.name: node for node in nodes}
 
-    def _stamp(self) -> tuple[int, int]:
+    def _file_stamp(self) -> tuple[int, int]:
         """Return the file's inode and modification time, to detect that it was replaced."""
         try:
             found = os.stat(self._file)
@@ -84,7 +84,7 @@ class Roster:
             self._refresh()
 
     def _refresh(self) -> None:
-        stamp = self._stamp()
+        stamp = self._file_stamp()
         if stamp == self._loaded_stamp:
             return
         try:

@@ -8,7 +8,7 @@
               cluster's certificates
 
 The new log starts `INDEXES_SKIPPED` above the backup's index, and above any index that a log could have reached by now
-(`reached_by`). The old cluster, or another one restored from the same backup, may have kept running, and a version that
+(`index_and_term_bounds`). The old cluster, or another one restored from the same backup, may have kept running, and a version that
 a client read there must not reappear here with different content. Every manager starts with the same snapshot, and
 terms start over.
 """
@@ -36,7 +36,7 @@ from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
 from swarmtui.storage.backup import BackupRefused, Head, check_backup, read_state
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.log import GENESIS_TERM, RaftStorage
-from swarmtui.storage.recovery import INDEXES_SKIPPED, reached_by
+from swarmtui.storage.recovery import INDEXES_SKIPPED, index_and_term_bounds
 from swarmtui.storage.secrets_key import KEY_FILE
 from swarmtui.storage.snapshots import SnapshotFiles
 from swarmtui.store import Frozen, MalformedSnapshot
@@ -151,7 +151,7 @@ def initial_state(state: Frozen, manifest: Manifest, before: Manifest) -> Frozen
     """Return the new cluster's initial state. `before` is the old cluster's manifest."""
     created_at = manifest.created_at
     index = state.index + INDEXES_SKIPPED
-    index = max(index, reached_by(created_at)[0])
+    index = max(index, index_and_term_bounds(created_at)[0])
 
     def table(*records: Record) -> dict[str, Record]:
         return {

@@ -112,9 +112,9 @@ class NodeHealthMonitor(Reconciler):
             self.silence.forget(node_id)
         self.mark_dirty([node_id])
 
-    def gap(self, now: float) -> None:
+    def on_gap(self, now: float) -> None:
         """Restart all timeouts, because this process was suspended."""
-        self.silence.gap(now)
+        self.silence.on_gap(now)
         for missing in self._missing.values():
             missing.since = now
 
@@ -143,7 +143,7 @@ class NodeHealthMonitor(Reconciler):
     def _expire_heartbeats(self, moment: Moment) -> None:
         if is_shutting_down(self.store):
             if self.silence.deadline is not None and self.silence.deadline <= moment.now:
-                self.silence.gap(moment.now)
+                self.silence.on_gap(moment.now)
             return
         for node_id, silent_s in self.silence.pop_expired(moment.now):
             self._set_verdict(node_id, NodeState.DOWN, f"no heartbeat for {silent_s:.1f} s")

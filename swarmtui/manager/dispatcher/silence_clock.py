@@ -3,7 +3,7 @@
 A heartbeat can also seem to be missing because this process was suspended or busy. Two rules guard against that:
 
 - A node expires only at a second check, shortly after its timeout, so that unread messages are processed first.
-- All timeouts restart if a check runs much later than scheduled, or if the caller reports a suspension (`gap`).
+- All timeouts restart if a check runs much later than scheduled, or if the caller reports a suspension (`on_gap`).
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class SilenceClock:
     def forget(self, node_id: str) -> None:
         self._nodes.pop(node_id, None)
 
-    def gap(self, now: float) -> None:
+    def on_gap(self, now: float) -> None:
         """Restart every timeout, because this process was suspended."""
         for timeout in self._nodes.values():
             timeout.since = now
@@ -57,7 +57,7 @@ class SilenceClock:
         if self._check_at is None or now < self._check_at:
             return []
         if now > self._check_at + OVERSLEPT_S:
-            self.gap(now)
+            self.on_gap(now)
             return []
         found: list[tuple[str, float]] = []
         for node_id, timeout in list(self._nodes.items()):

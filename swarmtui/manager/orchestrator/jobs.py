@@ -56,7 +56,7 @@ class JobOrchestrator(Orchestrator):
         mode, status = service.mode, job_status_of(service)
         if service.stopped:
             halted = self._final_status(service, moment) if status.is_running else status
-            return self._write_status(service, timetable.unplanned(halted)) or self.stop_all(service)
+            return self._write_status(service, timetable.without_next_run(halted)) or self.stop_all(service)
         if is_run_requested(service):
             return self._begin_run(service, mode, moment, ordered_by=service.spec_version)
         steps, is_busy = yield from self._plan_steps(service, moment)
@@ -165,7 +165,7 @@ def _may_run(task: Task, slots: Slots) -> bool:
 
 def _refreshed_status(service: Service, mode: JobMode, moment: Moment) -> JobStatus:
     """Return the job's status, updated for the current spec and time."""
-    status = timetable.planned(job_status_of(service), mode, moment.wall)
+    status = timetable.with_next_run(job_status_of(service), mode, moment.wall)
     if status.spec_version == service.spec_version:
         return status
     return attrs.evolve(

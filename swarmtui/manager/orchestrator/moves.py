@@ -41,7 +41,7 @@ def drain_step(slots: Slots, slot: Slot) -> Step | None:
     if old.status.state is not TaskState.RUNNING:
         return None
     if not successors:
-        if _is_exhausted(slots, slot, node.spec_version):
+        if _is_out_of_restarts(slots, slot, node.spec_version):
             return NO_STEP
         return _begin_move(slots, slot, UpdateOrder.START_FIRST, node.name, Cause.DRAINED.value)
     if any(map(slots.is_lost, successors)):
@@ -51,7 +51,7 @@ def drain_step(slots: Slots, slot: Slot) -> Step | None:
     return _hand_over(slots, old, successors[-1])
 
 
-def _is_exhausted(slots: Slots, slot: Slot, drained_at: int) -> bool:
+def _is_out_of_restarts(slots: Slots, slot: Slot, drained_at: int) -> bool:
     """Whether a successor has failed during this drain and the restart policy allows no other."""
     last = slot.tasks[-1]
     return (
@@ -117,7 +117,7 @@ def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
     for move in slots.service.moves:
         if (slot := by_number.get(move.slot)) is None:
             continue
-        if reason := _why_abort(slots, slot):
+        if reason := _abort_reason(slots, slot):
             return Rebalance(ends=f"aborted: {reason}")
         old, new = slot.runnable[0], slot.runnable[-1]
         if new.id == move.task_id:
@@ -135,7 +135,7 @@ def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
     return Rebalance(steps, "" if steps else "finished")
 
 
-def _why_abort(slots: Slots, slot: Slot) -> str:
+def _abort_reason(slots: Slots, slot: Slot) -> str:
     for task in slot.runnable:
         if slots.is_lost(task):
             return f"{task.name} exited: {why_ended(task)}" if ended_by_itself(task) else f"{task.name} lost its node"

@@ -50,7 +50,7 @@ class Reaper(Reconciler):
                 ):
                     self._mark_tasks(list(self.store.tasks(service_id=service.id)))
                 elif is_under_way(before) and not is_under_way(service):
-                    self._mark_tasks([task for task in self.store.tasks(service_id=service.id) if _is_history(task)])
+                    self._mark_tasks([task for task in self.store.tasks(service_id=service.id) if _is_past_task(task)])
             case Cluster() as cluster:
                 before = change.before
                 if not isinstance(before, Cluster) or before.task_history_limit != cluster.task_history_limit:
@@ -90,7 +90,7 @@ class Reaper(Reconciler):
             return []
         by_age = sorted(tasks, key=creation_order)
         occupied = any(map(is_runnable, tasks))
-        history = [task for task in (by_age if occupied else by_age[:-1]) if _is_history(task)]
+        history = [task for task in (by_age if occupied else by_age[:-1]) if _is_past_task(task)]
         if service is not None and is_under_way(service):
             decides = self._deciding_task(service, by_age)
             history = [task for task in history if task is not decides and not task.by_update]
@@ -124,14 +124,14 @@ def is_removable(task: Task) -> bool:
     )
 
 
-def _is_history(task: Task) -> bool:
+def _is_past_task(task: Task) -> bool:
     """Whether the task will never run again and its orchestrator has already handled its end."""
     return not is_runnable(task) and (has_ended(task) or task.status.state < TaskState.ASSIGNED)
 
 
 def _adds_history(before: object, task: Task) -> bool:
     """Whether the change may require pruning the slot: the task is new, or has just become history."""
-    return not isinstance(before, Task) or (_is_history(task) and not _is_history(before))
+    return not isinstance(before, Task) or (_is_past_task(task) and not _is_past_task(before))
 
 
 def _max_attempts(service: Service) -> int:

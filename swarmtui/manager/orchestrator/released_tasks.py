@@ -102,7 +102,7 @@ class Releaser(Reconciler):
         if cluster_of(self.store).shutting_down:
             return None
         others = self._retired_tasks(task)
-        first_seen, not_before = self._timing(task, others, moment)
+        first_seen, not_before = self._first_seen_and_release_times(task, others, moment)
         if moment.now < not_before:
             self.requeue_at(key, not_before)
             return None
@@ -143,7 +143,7 @@ class Releaser(Reconciler):
         tasks = slot_tasks(self.store, slot_key(task))
         return sorted((other for other in tasks if other.id != task.id and not is_runnable(other)), key=creation_order)
 
-    def _timing(self, task: Task, others: list[Task], moment: Moment) -> tuple[float, float]:
+    def _first_seen_and_release_times(self, task: Task, others: list[Task], moment: Moment) -> tuple[float, float]:
         """Return when this leader first saw the task, and when its restart delay ends."""
         known = self._timings.get(task.id)
         if known is not None:

@@ -26,10 +26,10 @@ def is_due(status: JobStatus, mode: JobMode, wall: float) -> bool:
     return status.planned_for == _schedule_key(mode) and 0 < status.next_at <= wall
 
 
-def planned(status: JobStatus, mode: JobMode, wall: float) -> JobStatus:
+def with_next_run(status: JobStatus, mode: JobMode, wall: float) -> JobStatus:
     """Return the status with `next_at` in the future, or cleared if there is no usable schedule."""
     if not mode.schedule:
-        return unplanned(status)
+        return without_next_run(status)
     if status.planned_for == _schedule_key(mode):
         tolerance_s = CORRECTION_S if has_time_of_day(mode.schedule) else FREQUENT_CORRECTION_S
         if status.planned_at - tolerance_s <= wall < status.next_at:
@@ -37,11 +37,11 @@ def planned(status: JobStatus, mode: JobMode, wall: float) -> JobStatus:
     try:
         next_at = next_time(mode.schedule, mode.timezone, wall)
     except ValueError:  # the cluster was restored on a machine that lacks the time zone
-        return unplanned(status)
+        return without_next_run(status)
     return attrs.evolve(status, next_at=next_at, planned_at=wall, planned_for=_schedule_key(mode))
 
 
-def unplanned(status: JobStatus) -> JobStatus:
+def without_next_run(status: JobStatus) -> JobStatus:
     return attrs.evolve(status, next_at=0.0, planned_at=0.0, planned_for="")
 
 

@@ -127,9 +127,9 @@ class _Rollout:
         self._is_mixed = bool(self._replaced) or any(has_old_task(slots, slot) for slot, _ in taken)
         self.is_all_new = not self._next and not self._is_mixed
         self._finished = [
-            (task, self._finish_time(task)) for task in self._tasks_created_by_update() if _has_finished(task)
+            (task, self._finish_time(task)) for task in self._tasks_created_by_update() if _has_started_or_ended(task)
         ]
-        self._is_proven = any(self._proves_version(task, when) for task, when in self._finished)
+        self._is_proven = any(self._shows_version_works(task, when) for task, when in self._finished)
         self._steps: list[Step] = []
         self._busy: list[Slot] = []
         for slot, stage in taken:
@@ -152,7 +152,7 @@ class _Rollout:
             return UpdatePlan(tuple(self._steps))
         slots = self._slots
         busy = {slot for slot in self._busy if had_node(slots, slot)}
-        if self._needs_caution:
+        if self._bad_version_can_harm:
             busy |= {slot for slot in self._wanted if is_failing(slots, slot)}
         busy |= {slot for slot in self._restarting if any(map(slots.matches_spec, slot.runnable))}
         steps, deadline = self._start_replacements(len(busy))
@@ -207,7 +207,7 @@ class _Rollout:
     # ---- pace
 
     @property
-    def _needs_caution(self) -> bool:
+    def _bad_version_can_harm(self) -> bool:
         """Whether a bad version could still do harm: old tasks are still running, and failures are not ignored."""
         is_risky = any(not has_ended(task) for slot in self._next for task in slot.runnable)
         return is_risky and self.config.failure_action is not FailureAction.CONTINUE
@@ -219,7 +219,7 @@ class _Rollout:
         at once would replace every slot before its failure is noticed.
         """
         delay_s = self.config.delay_ns / SECOND_NS
-        if self._needs_caution and not self._is_proven:
+        if self._bad_version_can_harm and not self._is_proven:
             delay_s = max(delay_s, HEALTHY_AFTER_S)
         return [when + delay_s for _, when in self._finished if when + delay_s > self._slots.moment.now]
 
@@ -233,7 +233,7 @@ class _Rollout:
             return [task for task in tasks if self._slots.matches_spec(task)]
         return []
 
-    def _proves_version(self, task: Task, finished_at: float) -> bool:
+    def _shows_version_works(self, task: Task, finished_at: float) -> bool:
         slots = self._slots
         is_checked = enabled_health_check(task.spec.container_spec) is not None
         is_healthy = is_checked or finished_at + HEALTHY_AFTER_S <= slots.moment.now
@@ -255,7 +255,7 @@ class _Rollout:
         return self._finished_at.setdefault(task.id, moment.now - max(0.0, moment.wall - task.status.timestamp))
 
 
-def _has_finished(task: Task) -> bool:
+def _has_started_or_ended(task: Task) -> bool:
     return task.status.state >= TaskState.RUNNING
 
 

@@ -42,14 +42,14 @@ def stage_of(slots: Slots, slot: Slot) -> Stage:
     if _needs_retry(slots, slot):
         return Stage.NEXT
     if (new := new_task_of(slots, slot)) is None:
-        return Stage.LEFT_ALONE if _is_exhausted(slots, slot) else Stage.NEXT
+        return Stage.LEFT_ALONE if _is_out_of_restarts(slots, slot) else Stage.NEXT
     return Stage.HANDING_OVER if new.status.state >= TaskState.RUNNING else Stage.STARTING
 
 
 def new_task_of(slots: Slots, slot: Slot) -> Task | None:
     """Return the up-to-date task that should take over the slot, if there is one."""
-    clean = [task for task in _current_tasks(slot) if slots.matches_spec(task)]
-    return _most_advanced(clean) if clean else None
+    up_to_date = [task for task in _current_tasks(slot) if slots.matches_spec(task)]
+    return _most_advanced_task(up_to_date) if up_to_date else None
 
 
 def waits_for_dependency(slots: Slots, slot: Slot) -> bool:
@@ -110,7 +110,7 @@ def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
     task = slots.next_task(slot, start_first=start_first)
     old = _current_tasks(slot)
     # The slot may also hold a task from an earlier failed update. Keep only the task that is serving.
-    serving = _most_advanced(old) if start_first else None
+    serving = _most_advanced_task(old) if start_first else None
     shutdowns = set_all_desired([one for one in old if one is not serving], TaskState.SHUTDOWN)
     operations: tuple[Operation, ...] = (*shutdowns, Create(task))
     node = slots.node(old[0].node_id)
@@ -133,7 +133,7 @@ def _is_done(slots: Slots, slot: Slot) -> bool:
     return task.status.state is TaskState.RUNNING and slots.matches_spec(task)
 
 
-def _most_advanced(tasks: Sequence[Task]) -> Task:
+def _most_advanced_task(tasks: Sequence[Task]) -> Task:
     return max(tasks, key=lambda task: (not has_ended(task), task.status.state, -task.spec_version))
 
 
@@ -147,7 +147,7 @@ def _attempts_at_version(slots: Slots, slot: Slot) -> list[Task]:
     return tried[::-1]
 
 
-def _is_exhausted(slots: Slots, slot: Slot) -> bool:
+def _is_out_of_restarts(slots: Slots, slot: Slot) -> bool:
     """Whether an up-to-date task has ended in this slot and may not be restarted."""
     tried = _attempts_at_version(slots, slot)
     if not tried:

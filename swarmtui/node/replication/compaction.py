@@ -61,12 +61,12 @@ class Compaction:
         self._wakeup = Wakeup()
         self._requested = False
 
-    def installed(self, mark: SnapshotMark) -> None:
+    def on_snapshot_installed(self, mark: SnapshotMark) -> None:
         """Restart the count towards the next snapshot, after installing one from the leader."""
         self._last_index, self._last_bytes = mark.index, mark.size_bytes
         self._last_transactions = self._consensus.transactions_applied
 
-    def applied(self, index: int) -> None:
+    def on_applied(self, index: int) -> None:
         if self._is_due(index):
             self._wakeup.set()
 
@@ -96,7 +96,7 @@ class Compaction:
         """Free a frozen state in the background, and return its memory to the system."""
         self._worker.begin(_ignore_result, _run_steps_and_trim, throttled(frozen.release_incrementally()))
 
-    def discarded(self, dropped: list[Entry]) -> None:
+    def free_discarded(self, dropped: list[Entry]) -> None:
         """Free the disk space of discarded log segments and snapshots, and the dropped entries, in the background."""
         self._worker.begin(_ignore_result, _run_steps, throttled(self._snapshots.discarded.free()))
         self._worker.begin(_ignore_result, _run_steps, throttled(_free_entries(dropped)))

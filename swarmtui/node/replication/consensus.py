@@ -22,7 +22,7 @@ from collections.abc import Callable, Collection, Sequence
 import attrs
 import trio
 
-from swarmtui.node.members import by_nodes
+from swarmtui.node.members import with_node_ids
 from swarmtui.node.replication.leader_requests import LeaderRequests
 from swarmtui.node.replication.proposals import Proposals
 from swarmtui.node.replication.reads import Reads
@@ -134,7 +134,7 @@ class Consensus:
         """The leader's node ID ("" if unknown) and the term. Cheaper than `status`, since every write needs it."""
         return node_of(self.core.role.leader), self.core.term
 
-    async def leadership_changed(self) -> None:
+    async def wait_for_leader_change(self) -> None:
         """Wait until this node learns of a new leader or loses the current one."""
         await self._waiting_for_leader.park()
 
@@ -164,7 +164,7 @@ class Consensus:
 
     def status(self) -> Status:
         """Return the core's status, with members identified by node ID and the timer in real seconds."""
-        status = by_nodes(self.core.status(NODE_CLOCK.now()))
+        status = with_node_ids(self.core.status(NODE_CLOCK.now()))
         left_s, total_s, pace = status.timer_left_s, status.timer_total_s, NODE_CLOCK.factor
         if pace == 1 or left_s is None or total_s is None:
             return status
@@ -278,7 +278,7 @@ class Consensus:
     def _drain(self) -> list[Effect]:
         """Take the core's effects, and notify `reads`, so that later reads wait for a new quorum confirmation."""
         effects = self.core.drain()
-        self.reads.drained()
+        self.reads.close_ticket()
         return effects
 
     def _carry_out(self, effects: Sequence[Effect], wiring: Wiring) -> None:
@@ -293,11 +293,11 @@ class Consensus:
                     self._to_apply.extend(entries)
                 case Accepted():
                     if not self._requests.settle(effect):
-                        self.proposals.accepted(effect)
+                        self.proposals.on_accepted(effect)
                 case Refused():
                     if not self._requests.settle(effect):
                         self._raft_events.refused("write", effect.why)
-                        self.proposals.refused(effect)
+                        self.proposals.on_refused(effect)
                 case ReadReady() | ReadRefused():
                     if isinstance(effect, ReadRefused):
                         self._raft_events.refused("read", effect.why)
@@ -329,15 +329,15 @@ class Consensus:
                 self.transactions_applied += len(results)
             else:
                 store.skip(index, entry.term)
-            self.proposals.applied(index, entry.term, results)  # any kind of entry can overwrite a proposal
+            self.proposals.on_applied(index, entry.term, results)  # any kind of entry can overwrite a proposal
             if size_bytes >= APPLY_SLICE_BYTES or trio.current_time() >= until:
                 break
         self.core.feed(Applied(index), NODE_CLOCK.now())
         wiring.applied(index)
 
-    def installed(self, effect: InstallSnapshot, state: Frozen) -> None:
+    def on_snapshot_installed(self, effect: InstallSnapshot, state: Frozen) -> None:
         """Replace the store's contents with `state`, from a leader's snapshot that is now on disk."""
         self._to_apply.clear()
         self.store.adopt(state)
-        self.proposals.snapshot_installed(effect.mark.index)
+        self.proposals.on_snapshot_installed(effect.mark.index)
         self.feed(SnapshotInstalled(effect.mark))

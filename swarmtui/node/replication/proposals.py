@@ -26,7 +26,7 @@ from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.entries import EntryKind
 from swarmtui.raft.inputs import Input, Proposed
 from swarmtui.store.batching import Batcher
-from swarmtui.store.validation import examine
+from swarmtui.store.validation import validate_encoded
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import Fate, Outcome
 from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, OVERWRITTEN
@@ -112,7 +112,7 @@ class Proposals:
         self._ticket = 0  # numbers each proposal, to match it with the core's Accepted or Refused
         self._count = 0
         self._all_decided = Wakeup()
-        self.closed = ""  # why new calls are refused, such as a full disk; "" normally
+        self.refusal_reason = ""  # why new calls are refused, such as a full disk; "" normally
 
     @property
     def count(self) -> int:
@@ -166,11 +166,11 @@ class Proposals:
             return call
         self._calls[call] = None
         self._count += count
-        if self.closed:
-            self._fail_rest(call, Outcome(Fate.REFUSED, rule="disk", reason=self.closed))
+        if self.refusal_reason:
+            self._fail_undecided(call, Outcome(Fate.REFUSED, rule="disk", reason=self.refusal_reason))
         elif self._count > WAITING_MAX:
             reason = f"{WAITING_MAX} writes are already waiting; try again later"
-            self._fail_rest(call, Outcome(Fate.REFUSED, rule="overload", reason=reason))
+            self._fail_undecided(call, Outcome(Fate.REFUSED, rule="overload", reason=reason))
         else:
             entries = self._open.get(term)
             if entries is None:
@@ -188,11 +188,11 @@ class Proposals:
         try:
             transactions = bundle.parts()
         except MalformedObject as error:
-            self._fail_rest(call, Outcome(Fate.REFUSED, rule="invalid", reason=str(error)))
+            self._fail_undecided(call, Outcome(Fate.REFUSED, rule="invalid", reason=str(error)))
             return
         call_slice: _CallSlice | None = None
         for position, transaction in enumerate(transactions):
-            fault, written = examine(transaction)
+            fault, written = validate_encoded(transaction)
             if fault is not None:
                 self._fail_slice(_CallSlice(call, position, 1), Outcome(Fate.REFUSED, rule="invalid", reason=fault))
                 call_slice = None
@@ -223,7 +223,7 @@ class Proposals:
 
     # ---- deciding ----
 
-    def accepted(self, effect: Accepted) -> None:
+    def on_accepted(self, effect: Accepted) -> None:
         """Record the log indexes at which the core has appended a proposal's entries."""
         for index, entry in enumerate(self._flushed.pop(effect.ticket, []), effect.first_index):
             before = self._appended.get(index)
@@ -231,13 +231,13 @@ class Proposals:
                 self._displaced.setdefault(index, []).append(before)
             self._appended[index] = (effect.term, entry.slices)
 
-    def refused(self, effect: Refused) -> None:
+    def on_refused(self, effect: Refused) -> None:
         """Refuse the calls of a proposal that the core did not append."""
         outcome = Outcome(Fate.REFUSED, rule=effect.rule, reason=effect.reason)
         for entry in self._flushed.pop(effect.ticket, []):
             self._fail_slices(entry.slices, outcome)
 
-    def applied(self, index: int, term: int, results: Sequence[Result]) -> None:
+    def on_applied(self, index: int, term: int, results: Sequence[Result]) -> None:
         """Resolve the calls that wait for `index`, given the term and results of the entry applied there."""
         found = self._appended.pop(index, None)
         if found is None:
@@ -262,7 +262,7 @@ class Proposals:
             self._decide_slice(call_slice, outcomes[begin:end])
             begin = end
 
-    def snapshot_installed(self, index: int) -> None:
+    def on_snapshot_installed(self, index: int) -> None:
         """Mark the writes up to `index` as unknown, because a snapshot has replaced their entries."""
         reason = f"its entry was replaced by a snapshot; {CHECK_BEFORE_RETRY}"
         outcome = Outcome(Fate.UNKNOWN, rule="snapshot", reason=reason)
@@ -273,18 +273,18 @@ class Proposals:
     def expire(self, call: PendingCall, timeout_s: float) -> None:
         """Decide a call that has timed out. Does nothing if it is already decided."""
         if call.undecided:
-            self._withdraw(call)
+            self._withdraw_unflushed(call)
             reason = f"appended but not known to be committed after {timeout_s:g} s; {CHECK_BEFORE_RETRY}"
-            self._fail_rest(call, Outcome(Fate.UNKNOWN, rule="timeout", reason=reason))
+            self._fail_undecided(call, Outcome(Fate.UNKNOWN, rule="timeout", reason=reason))
 
     def abandon(self, why: str) -> None:
         """Decide all calls now, because the driver is stopping."""
         reason = f"appended but not known to be committed, and {why}; {CHECK_BEFORE_RETRY}"
         for call in list(self._calls):
-            self._withdraw(call)
-            self._fail_rest(call, Outcome(Fate.UNKNOWN, rule=LOST, reason=reason))
+            self._withdraw_unflushed(call)
+            self._fail_undecided(call, Outcome(Fate.UNKNOWN, rule=LOST, reason=reason))
 
-    def _withdraw(self, call: PendingCall) -> None:
+    def _withdraw_unflushed(self, call: PendingCall) -> None:
         """Remove a call's unflushed transactions and refuse them, since they were never appended."""
         outcome = Outcome(Fate.REFUSED, rule="timeout", reason="the leader was too busy to accept it in time")
         for open_entries in self._open.values():
@@ -294,7 +294,7 @@ class Proposals:
                 for call_slice in withdrawn:
                     self._fail_slice(call_slice, outcome)
 
-    def _fail_rest(self, call: PendingCall, outcome: Outcome) -> None:
+    def _fail_undecided(self, call: PendingCall, outcome: Outcome) -> None:
         """Give one outcome to all undecided transactions of a call."""
         if call.undecided:
             call.outcomes = [outcome if known is None else known for known in call.outcomes]

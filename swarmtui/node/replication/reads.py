@@ -53,19 +53,19 @@ class Reads:
         self._open_batch = self._waiting[self._ticket] = [callback]
         self._feed(ReadAsked(self._ticket))
 
-    def drained(self) -> None:
+    def close_ticket(self) -> None:
         """Start a new ticket for later reads, because the current one's quorum request may already be sent."""
         self._open_batch = None
 
     def settle(self, effect: ReadReady | ReadRefused) -> None:
-        self._finish(effect.ticket, "" if isinstance(effect, ReadReady) else effect.reason)
+        self._finish_ticket(effect.ticket, "" if isinstance(effect, ReadReady) else effect.reason)
 
     def abandon(self, why: str) -> None:
         """Fail all pending reads, because the driver is stopping."""
         self._open_batch = None
         for ticket in list(self._waiting):
-            self._finish(ticket, why)
+            self._finish_ticket(ticket, why)
 
-    def _finish(self, ticket: int, reason: str) -> None:
+    def _finish_ticket(self, ticket: int, reason: str) -> None:
         for callback in self._waiting.pop(ticket, ()):
             callback(reason)

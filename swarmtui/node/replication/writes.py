@@ -35,7 +35,7 @@ Forward = Callable[[str, Propose, float], Awaitable[Proposed]]
 """Sends a call to the node with the given ID, with a timeout. Raises NotSent or Lost."""
 
 
-class Writes:
+class WriteRouter:
     """Handles the Propose calls that one manager receives."""
 
     def __init__(
@@ -70,14 +70,14 @@ class Writes:
             with NODE_CLOCK.move_on_at(
                 leader_deadline if not self._consensus.leadership[0] else NODE_CLOCK.now() + RETRY_INTERVAL_S
             ):
-                await self._consensus.leadership_changed()
+                await self._consensus.wait_for_leader_change()
 
     async def _wait_if_leader_reported_dead(self, call: Propose) -> None:
         """If the client saw the leader die before this node did, wait briefly for the leader to change."""
         if call.lost and call.lost != self._node_id:
             with trio.move_on_after(LOST_LEADER_S):
                 while self._consensus.leadership[0] == call.lost:
-                    await self._consensus.leadership_changed()
+                    await self._consensus.wait_for_leader_change()
 
     async def _attempt(self, call: Propose, left_s: float) -> tuple[Outcome, ...] | str:
         """Propose or forward the call once. Return its outcomes, or the reason why it should be retried."""

@@ -78,7 +78,7 @@ class Events:
         skip = max(0, seq + 1 - self._ring[0].seq)
         return [self._ring[position].event(self._node) for position in range(skip, min(len(self._ring), skip + limit))]
 
-    def first_of(self, kinds: Collection[str], after: int) -> int:
+    def first_seq_of_kinds(self, kinds: Collection[str], after: int) -> int:
         """Return the sequence number of the first event of these kinds that follows `after`, or 0."""
         newer = islice(reversed(self._ring), self._seq - after)
         return min((event.seq for event in newer if event.kind in kinds), default=0)

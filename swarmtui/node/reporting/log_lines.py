@@ -15,7 +15,7 @@ def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) 
     held_first, held_last = core.log.base + 1, core.log.last
     start, stop = max(first, held_first, last - LOG_RANGE_MAX + 1), min(last, held_last)
     entries = core.entries(start, stop) if start <= stop else []
-    idle = store.without_effect(start, stop)
+    idle = store.indexes_without_effect(start, stop)
     lines = tuple(
         LogLine(
             entry.index,

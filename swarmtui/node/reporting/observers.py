@@ -67,7 +67,7 @@ class Observers:
     def status_changed(self) -> None:
         """Wake the observers because the Raft status may have changed. Save a state summary for new Raft events."""
         if self._last_checked_seq != self._events.seq:
-            if seq := self._events.first_of(MARKED_KINDS, self._last_checked_seq):
+            if seq := self._events.first_seq_of_kinds(MARKED_KINDS, self._last_checked_seq):
                 self._event_marks[seq] = self.mark()
                 if len(self._event_marks) > EVENT_MARKS_MAX:
                     del self._event_marks[next(iter(self._event_marks))]

@@ -73,7 +73,7 @@ def _describe_node(_store: Store, before: Record | None, after: Record | None) -
     return ""
 
 
-def _replicas(service: Service) -> str:
+def _describe_replicas(service: Service) -> str:
     replicas = replicas_of(service.mode)
     return "every node" if replicas is None else str(replicas)
 
@@ -82,11 +82,11 @@ def _describe_service(_store: Store, before: Record | None, after: Record | None
     if not isinstance(after, Service):
         return f"service {before.name} removed" if isinstance(before, Service) else ""
     if not isinstance(before, Service):
-        return f"service {after.name} created, replicas {_replicas(after)}"
+        return f"service {after.name} created, replicas {_describe_replicas(after)}"
     if before.stopped is not after.stopped:
         return f"service {after.name} {'stopped' if after.stopped else 'started'}"
-    if _replicas(before) != _replicas(after):
-        return f"service {after.name} scaled {_replicas(before)} → {_replicas(after)}"
+    if _describe_replicas(before) != _describe_replicas(after):
+        return f"service {after.name} scaled {_describe_replicas(before)} → {_describe_replicas(after)}"
     if before.spec != after.spec:
         return f"service {after.name} {'restarted' if _is_restart(before, after) else 'updated'}"
     if before.update_status != after.update_status and after.update_status is not None:

@@ -23,7 +23,7 @@ from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.storage.directory import open_node_directory
 from swarmtui.storage.directory_age import Seen, record_start
 from swarmtui.storage.log import RaftStorage
-from swarmtui.storage.recovery import INDEXES_SKIPPED, TERMS_SKIPPED, reached_by
+from swarmtui.storage.recovery import INDEXES_SKIPPED, TERMS_SKIPPED, index_and_term_bounds
 from tests.host.helpers import small_file
 
 
@@ -112,8 +112,8 @@ def test_a_later_epoch_starts_at_a_higher_index_and_term(cluster: Cluster, clock
     cluster.lose("n1")
     clock(now + 60)
     second = force_new_cluster(cluster.layout.directory, "n2")
-    assert (first.index, first.term) == reached_by(now)
-    assert (second.index, second.term) == reached_by(now + 60)
+    assert (first.index, first.term) == index_and_term_bounds(now)
+    assert (second.index, second.term) == index_and_term_bounds(now + 60)
 
 
 def test_a_removed_manager_can_neither_start_nor_be_recovered_from(

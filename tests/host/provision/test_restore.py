@@ -25,7 +25,7 @@ from swarmtui.raft.effects import HardState, Write
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.storage.backup import BackupWriter, Head
 from swarmtui.storage.log import RaftStorage
-from swarmtui.storage.recovery import INDEXES_SKIPPED, reached_by
+from swarmtui.storage.recovery import INDEXES_SKIPPED, index_and_term_bounds
 from swarmtui.store import Frozen, Store
 from tests.host.helpers import small_file
 
@@ -95,7 +95,7 @@ def test_every_restored_manager_starts_with_the_same_state(backup: Path, tmp_pat
         store.adopt(frozen)
         digests.add(store.digest())
         assert storage.restored.snapshot is not None
-        assert storage.restored.snapshot.index == frozen.index == reached_by(manifest.created_at)[0]
+        assert storage.restored.snapshot.index == frozen.index == index_and_term_bounds(manifest.created_at)[0]
         assert {voter.id for voter in storage.restored.configuration.voters} == {n.id for n in manifest.managers}
         assert (storage.restored.hard_state.term, frozen.term) == (1, 1)
     assert len(digests) == 1

@@ -331,7 +331,7 @@ def test_a_reported_suspension_restarts_all_timeouts(cluster: MiniCluster) -> No
     for name in cluster.agents:
         cluster.pause(name)
     cluster.now += 60.0
-    cluster.manager.gap(cluster.now)
+    cluster.manager.on_gap(cluster.now)
     cluster.run(2.5)
     for name in cluster.agents:
         cluster.resume(name)
