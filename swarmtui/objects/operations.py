@@ -115,7 +115,7 @@ class Transaction:
 
 
 class Verdict(enum.StrEnum):
-    """The outcome of applying a transaction."""
+    """The status code of a `Result`: whether the store applied the transaction, or why it did not."""
 
     DONE = "done"
     CONFLICT = "conflict"  # not at the expected version: `update out of sequence`

@@ -21,7 +21,7 @@ DELAY_MS_MAX = 60_000.0  # for a link fault's delay and jitter
 
 
 class Fate(enum.StrEnum):
-    """How a write ended. An UNKNOWN write may still be applied; only its client may retry it, in the same session."""
+    """The status code of an `Outcome`. An UNKNOWN write may still be applied; only its client may retry it."""
 
     DONE = "done"
     REFUSED = "refused"
@@ -113,7 +113,7 @@ class Propose:
 
 @attrs.define
 class Outcome:
-    """The outcome of one transaction.
+    """What a client learns about one transaction: its `Fate`, and the store's `Result` if it got that far.
 
     `result` is set if the store applied or rejected the transaction. For a failure, `reason` is a sentence and `rule` a
     short name: one of `rules`, a store verdict, or a purely informative one such as overload, disk or invalid.
