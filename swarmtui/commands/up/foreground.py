@@ -154,5 +154,5 @@ async def _run_showing_errors(act: Step, context: Context) -> bool:
 
 
 async def _follow_output(options: UpOptions, context: Context) -> None:
-    values = {"follow": True, "tail": "all", "raw": options.no_log_prefix, "timestamps": options.timestamps}
+    values = {"follow": True, "raw": options.no_log_prefix, "timestamps": options.timestamps}
     await show_logs(context, Arguments(values), ())
