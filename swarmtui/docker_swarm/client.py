@@ -283,7 +283,7 @@ class DockerSwarm:
             await self.verify()
         prefix = "" if path == "/_ping" else f"/v{self.api_version}"
         suffix = f"?{urlencode(query)}" if query else ""
-        url = f"http://docker{prefix}{quote(path, safe='/:@', errors='replace')}" + (suffix)
+        url = f"http://docker{prefix}{quote(path, safe='/:@', errors='replace')}" + suffix
         is_slow = path.startswith(REGISTRY_ROUTE) or not self._dialer.dials
         limit_s = SLOW_RESPONSE_LIMIT_S if is_slow else RESPONSE_LIMIT_S
         limits = {"write": limit_s, "pool": limit_s, "read": None if is_stream else limit_s}
@@ -357,7 +357,7 @@ class DockerSwarm:
             raise NotAManager(f"swarm mode has failed on {name}: {one_line(swarm.text('Error'))}")
         managers = ", ".join(sorted(one.text("Addr").rpartition(":")[0] for one in swarm.each("RemoteManagers")))
         hint = f" ({managers})" if managers else ""
-        raise NotAManager(f"{name} is a worker node; use a context for a manager" + (hint))
+        raise NotAManager(f"{name} is a worker node; use a context for a manager" + hint)
 
 
 def version_numbers(version: str) -> tuple[int, ...]:

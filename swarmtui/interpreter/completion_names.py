@@ -104,7 +104,7 @@ async def fetch_names(cluster: Cluster, kind: str, typed: str) -> list[Completio
         return [Completion(found.key) for found in await cluster.kv.list(typed, consistency=Consistency.STALE)]
     if kind in ("secret", "config"):
         values = cluster.secrets if kind == "secret" else cluster.configs
-        return [Completion(found.name, kind) for found in await (values).list()]
+        return [Completion(found.name, kind) for found in await values.list()]
     if kind == "stack":
         from swarmtui.objects.stacks import stack_of
 

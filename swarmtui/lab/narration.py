@@ -142,7 +142,7 @@ class Receipt:
         if refusal:
             return f"denies {request.source} its vote: {'it already ' if refusal.rule == 'voted' else ''}{refusal}"
         waits = "" if self.core.hard_state_is_durable else " (the reply waits for the disk)"
-        vote = f"votes for {request.source}" + (waits)
+        vote = f"votes for {request.source}" + waits
         if request.term == self.term and self.vote not in ("", request.source):
             return f"{vote}, although it already voted for {self.vote} in this term"
         if request.last_term < self.core.log.last_term:

@@ -132,7 +132,7 @@ class Incident:
     def _writes_text(self, now: float, quorum: Quorum) -> str | None:
         if quorum.health.stops_writes:
             since = self.began if self.writes_after_s is None else self.last_fault_at
-            return f"no writes for {format_duration(now - (since))}"
+            return f"no writes for {format_duration(now - since)}"
         if self.writes_after_s is not None:
             return f"writes stopped for {format_duration(self.writes_after_s)}"
         if self.leader_after:

@@ -300,7 +300,7 @@ class LogBook:
             cell = self._cell(name, index, shown[0] if shown else None)
             cells.append(cell)
             holds_entry = cell.committed or (shown is not None and cell.term == shown[0])
-            if name in voters and not cell.differs and (holds_entry):
+            if name in voters and not cell.differs and holds_entry:
                 holders += 1
         term, kind, text = shown if shown else (None, "", "")
         return LogRow(

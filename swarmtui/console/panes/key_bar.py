@@ -100,11 +100,11 @@ class KeyBar(LineWidget):
             elif not self.is_output:
                 yield "0", "nodes"
             pane_keys = OUTPUT_PANE_KEYS if self.is_output else LIST_PANE_KEYS
-            yield from (self._key_hint(key, key.bar, view) for key in (pane_keys))
+            yield from (self._key_hint(key, key.bar, view) for key in pane_keys)
             return
         is_named = False
         keys_by_kind = TARGET_KEYS if view.picture.can.injects_faults else SWARM_TARGET_KEYS
-        for key in (*(keys_by_kind)[target.kind], *ANY_TARGET_KEYS):
+        for key in (*keys_by_kind[target.kind], *ANY_TARGET_KEYS):
             shown, word = self._key_hint(
                 key, key_label(key.id, key.bar, target, view) if key.changes else key.bar, view
             )
