@@ -48,7 +48,7 @@ def read_ports(table: Table, is_container: bool) -> tuple[PortConfig, ...]:
         with table.problems.collecting():
             if isinstance(item, dict):
                 read_long_port = _read_long_container_port if is_container else _read_long_port
-                ports.append((read_long_port)(item, path, table.problems))
+                ports.append(read_long_port(item, path, table.problems))
             else:
                 parse_short_port = parse_container_port if is_container else _parse_process_port
                 ports.append(_read_short_port(item, path, parse_short_port))

@@ -111,8 +111,8 @@ def read_reference(table: Table) -> FileReference:
     """Read one reference in the long syntax. Raises InvalidClusterFile."""
     name = table.text("source")
     uid, gid = (table.read(key, lambda value: as_integer(value, 0, OWNER_MAX), None) for key in ("uid", "gid"))
-    mode = table.read("mode", parse_mode, None)
-    return FileReference(name, table.text("target", "") or name, uid=uid, gid=gid, mode=mode)
+    target = table.text("target", "") or name
+    return FileReference(name, target, uid=uid, gid=gid, mode=table.read("mode", parse_mode, None))
 
 
 def secret_variables(sources: Iterable[ValueSource]) -> set[str]:
