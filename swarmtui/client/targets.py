@@ -282,7 +282,7 @@ def _no_such_role_message(argument: str, view: Names) -> str:
         return "there is no leader; specify a node, or try again after the election"
     is_service = any(service.name == argument for service in view.services)
     hint = f", or service/{argument} for the service" if is_service else ""
-    return f"no {argument} is running; specify a node" + (hint)
+    return f"no {argument} is running; specify a node" + hint
 
 
 def _no_such_target_message(argument: str, candidates: Sequence[Target], kinds: Collection[Kind]) -> str:

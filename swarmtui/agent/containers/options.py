@@ -139,7 +139,7 @@ async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) ->
         container = await _wait_for_container(engine, name, body["Labels"], states) if is_service else name
         owners.append(container + access)
         inspected = await engine.inspect(container)
-        inherited |= {mount["Destination"]: _mount_entry(mount) for mount in (inspected)["Mounts"]}
+        inherited |= {mount["Destination"]: _mount_entry(mount) for mount in inspected["Mounts"]}
     for mount in spec.mounts:
         inherited.pop(posixpath.normpath(mount.target), None)
     # Drop this slot's anonymous volumes where they would hide an inherited mount.

@@ -129,7 +129,7 @@ class _LogReader:
         if isinstance(line, LogGap):
             nodes = ", ".join(sorted({self._node_names.get(id, id) for id in line.node_ids}))
             problem = f"cannot read the logs on {nodes}" if nodes else line.text
-            self._context.out.show(Note(f"{service.name}: " + (problem)))
+            self._context.out.show(Note(f"{service.name}: " + problem))
             return None
         if line.time not in self._request.span or not self._targets & {service.id, line.node_id, line.task_id}:
             return None
