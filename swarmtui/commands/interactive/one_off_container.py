@@ -60,8 +60,8 @@ async def one_off_container(
     env = project.surroundings(shell)
     task = Task(id=new_id(), service_id=new_id(), service_name=service.name, spec=service.task_template)
     labels = {CLUSTER: env.manifest.id or task.id, TASK: task.id}
-    publishable = tuple(one for one in service.endpoint_spec.ports if _can_publish(one))
-    ports = publishable if request.publishes_ports else ()
+    wanted = service.endpoint_spec.ports if request.publishes_ports else ()
+    ports = tuple(one for one in wanted if _can_publish(one))
     try:
         with scratch_directory(project.base, "run") as private:
             async with engine_at(find_engine(shell)) as engine:
