@@ -97,7 +97,7 @@ def _is_directory(directory: Path) -> bool:
 
 
 class Renewals:
-    """Renews certificates periodically for the host. Errors are only logged, as there is ample time to retry."""
+    """Renews certificates periodically for the host. Errors are only logged, because there is ample time to retry."""
 
     def __init__(self, layout: Layout, log: Log) -> None:
         self._layout = layout

@@ -26,7 +26,7 @@ def credentials_of(directory: Path, role: str, *, now: float | None = None) -> C
             raise
     else:
         if not _may_issue(layout, role):
-            return found  # the server will report that it has expired
+            return found  # the server will report that the certificate has expired
     from swarmtui.datadir.certificates import reissue_credentials  # `cryptography` is slow to import
 
     return reissue_credentials(layout, role, now)

@@ -72,7 +72,7 @@ def _holds_original(other: Path, cluster_id: str, is_at_home: bool) -> bool:
             return False
         theirs = read_manifest(other)
     except PermissionError:
-        return True  # assume a copy, which is safe: it keeps its data as a new cluster
+        return True  # assume that ours is a copy, which is safe: a copy keeps its data as a new cluster
     except UnreadableCluster:
         return False
     is_copy = bool(theirs.home) and not is_same_directory(Path(theirs.home), other)

@@ -29,7 +29,7 @@ class HostInfo:
     """The contents of `host.json`.
 
     `address` is the host's TLS address, `lock` the inode of the `host.lock` that it holds, and `command_socket` the
-    path of its warm process's socket. `process` combines the fields that identify its process.
+    socket of its preloaded command process. `process` combines the fields that identify the host's process.
     """
 
     pid: int
@@ -62,7 +62,7 @@ def read_info(layout: Layout) -> HostInfo | None:
         info = HostInfo.at(
             str(fields["address"]), process, int(fields.get("lock", 0)), str(fields.get("command_socket", ""))
         )
-        # Two early releases wrote no version. They can be told apart by their keys.
+        # Two early releases wrote no version, so it is inferred from the keys in the file.
         version = fields.get("version", "0.5.0" if "command_socket" in fields else FIRST_RELEASE)
         return attrs.evolve(info, version=str(version))
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
@@ -104,7 +104,7 @@ def served_directory(info: HostInfo) -> Path | None:
         return None
     served = directory_in_title(arguments) or Path(arguments[-1])
     seen = Path(f"/proc/{info.pid}/root{served}")
-    is_accessible = os.path.exists(seen)  # not accessible from another user namespace
+    is_accessible = os.path.exists(seen)  # false if the host is in another user namespace
     return seen if is_accessible and not is_same_directory(seen, served) else served
 
 

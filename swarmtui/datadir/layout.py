@@ -8,10 +8,10 @@ import attrs
 
 from swarmtui.objects.manifest import NodeEntry, raft_directory
 
-CLUSTER_FILE_NAME = "cluster.toml"  # next to the directory, unless the user names another file
+CLUSTER_FILE_NAME = "cluster.toml"  # next to `.swarmtui/`, unless the user names another file
 DIRECTORY_NAME = ".swarmtui"
-NEW_DIRECTORY_NAME = ".swarmtui.new"  # the directory while it is being created; deleted if it is found unlocked
-OLD_DIRECTORY_NAME = ".swarmtui.old"  # the previous directory, while it is being replaced
+NEW_DIRECTORY_NAME = ".swarmtui.new"  # `.swarmtui/` while it is being created; deleted if it is found unlocked
+OLD_DIRECTORY_NAME = ".swarmtui.old"  # the previous `.swarmtui/`, while it is being replaced
 
 
 @attrs.frozen

@@ -37,7 +37,7 @@ def transactions_to_stop(directory: Path, services: Collection[Service]) -> list
 
 
 def record_expected_digests(directory: Path, digests: Collection[str] | None) -> None:
-    """Record the digests of the services that `up` will apply. Others are held back, unless `digests` is None."""
+    """Record the digests of the services that `up` will apply. Other services must wait; None lets all start."""
     _write(directory / DIGESTS_NAME, digests)
 
 

@@ -70,9 +70,9 @@ def _rebuild_from_nodes(directory: Path) -> Manifest | None:
         try:
             birth = decode_json(path.read_bytes(), NodeBirth)
         except (OSError, MalformedObject):
-            continue  # the node reports this when it starts
+            continue  # the node reports its unreadable file when it starts
         own = birth.manifest.node(birth.node_id)
-        if own is not None and own.name == path.parent.name:  # otherwise it is misplaced or half created
+        if own is not None and own.name == path.parent.name:  # skip a misplaced or half-created node directory
             births.append((birth.manifest, own))
     if not births:
         return None

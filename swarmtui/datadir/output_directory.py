@@ -7,8 +7,8 @@ project, where no file watcher sees it.
     STATE/output/RANDOM/NODE/         a node's journal
     STATE/output/RANDOM/NODE/TASK/    one task's output
 
-A moved project takes `output-path` along. So does a copy, but the owner then still names the same directory, so the
-copy gets none of it. A cluster without an output directory keeps its output in `.swarmtui/`.
+A moved project takes `output-path` along. So does a copy, but the original still claims the output directory, so the
+copy cannot use it. A cluster without an output directory keeps its output in `.swarmtui/`.
 
 A deleted project looks the same as one that was moved and has not started since. Such output is therefore kept, within
 limits. Output is disposable, so no function here raises OSError. All of them block.
@@ -30,7 +30,7 @@ from swarmtui.datadir.user_state import state_directory
 from swarmtui.storage.files import replace_file
 from swarmtui.storage.journal import NEWER, OLDER
 
-OWNER_NAME = ".owner"  # no node's name starts with a dot
+OWNER_NAME = ".owner"  # the leading dot avoids a clash with a node's name
 ORPHANS_MAX = 20
 ORPHAN_BYTES_MAX = 256 * 1024 * 1024  # the total output kept for clusters that are gone
 ORPHAN_AGE_MAX_S = 30 * 24 * 3600.0
@@ -60,7 +60,8 @@ def claim_output(directory: Path) -> None:
             _write_path(Layout(directory).output_path, output)
         _write_path(output / OWNER_NAME, directory.absolute())
         for task in output.glob("*/*/"):
-            if not (Layout(directory).node(task.parent.name).tasks / task.name).exists():  # its node's files were lost
+            # The node no longer has this task's files.
+            if not (Layout(directory).node(task.parent.name).tasks / task.name).exists():
                 shutil.rmtree(task, ignore_errors=True)
 
 
@@ -91,7 +92,7 @@ def prune_orphans(now: float) -> None:
     orphans: list[tuple[float, int, Path]] = []
     with suppress(OSError):
         for output in _output_root().iterdir():
-            with suppress(OSError):  # another cluster is pruning it
+            with suppress(OSError):  # another cluster may be deleting the same output
                 if not _is_claimed(output):
                     orphans.append((*_last_use_and_size(output), output))
     kept, kept_bytes = 0, 0

@@ -65,7 +65,9 @@ class ProcessName:
         return self.start_ticks or self.start_time
 
     def find(self) -> psutil.Process | None:
-        """Return this process unless it has exited or is a zombie. psutil rechecks it before each signal."""
+        """Return the psutil process, or None if it has exited or is a zombie. psutil guards signals against pid
+        reuse.
+        """
         if self.boot_id != boot_id() or self.pid <= 1:
             return None
         try:

@@ -11,7 +11,7 @@ NOWHERE = Path(os.devnull) / "no-home-directory"  # a path that cannot exist or 
 
 
 def state_directory() -> Path:
-    """Return the directory for cluster notes, task output and the default cluster, or NOWHERE without a home."""
+    """Return the per-user state directory, or NOWHERE if the user has no home directory."""
     try:
         found = platformdirs.user_state_path("swarmtui")
     except RuntimeError:  # older platformdirs versions return a path that starts with ~ instead

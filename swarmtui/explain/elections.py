@@ -39,7 +39,7 @@ REASON_TEXTS: Mapping[str, str] = {
     "conflict/missing": "it has no entry {index}; {other} retries after entry {go_on_at}",
     "no-quorum": "it reaches {answering} managers, itself included; it needs {needed}",
 }
-"""Common reasons, phrased from the reporting node's point of view. Others use the event's own text."""
+"""The text of common reasons, from the reporting node's point of view. Other reasons use the event's own text."""
 
 
 def describe_reason(event: Event, other: str = "") -> str:

@@ -101,7 +101,7 @@ def _describe_commit(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> t
     committers = {name: copy for name, copy in copies.items() if copy.holders}
     for name, copy in sorted(committers.items(), key=lambda item: item[1].counted_term):
         majority = f"on disk at {join_names(copy.holders)}: a majority."
-        # 0.5.0 does not report the term of the commit. If the node is still in the entry's term, it must be that one.
+        # 0.5.0 does not report the commit's term. A node that is still in the entry's term committed it in that term.
         if (copy.counted_term or facts.standings.get(name, Standing()).term) == entry.term:
             return f"It was committed when the leader knew it to be {majority}", [rules.COMMIT]
         if copy.counted_term:

@@ -30,8 +30,8 @@ class Standing:
 class Facts:
     """A cluster at one moment.
 
-    `events` are oldest first. `standings` holds the responding nodes by name. `leader` is "" unless a leader has a
-    quorum.
+    `events` are oldest first. `standings` holds each responding node's Raft state, by name. `leader` is "" unless a
+    leader has a quorum.
     """
 
     now: float

@@ -23,14 +23,14 @@ from swarmtui.placement.node_usage import NodeUsage, cluster_usage, is_active, v
 from swarmtui.placement.rebalance import plan_moves, sample_task, why_no_rebalance
 
 HEADINGS = ("NODE", "OWN", "ALL", "WHY")
-TASKS_NAMED = 2  # how many tasks a node's row names at most
+TASKS_NAMED = 2  # the most tasks that are named in one node's row
 MIB = 1024 * 1024
 
 PlacementCounts = Mapping[str, tuple[int, int]]
 
 
 def placement_counts(facts: Facts, service_id: str) -> PlacementCounts:
-    """Map each task ID to the number of tasks (same service, total) that its node had when it was scheduled."""
+    """Map each task ID to its node's load when it was scheduled: (tasks of the same service, all tasks)."""
     found: dict[str, tuple[int, int]] = {}
     for event in facts.events:
         if event.object == service_id and (had := event.data.get("had")):

@@ -69,7 +69,7 @@ class Judge:
     def record(self, error: InvariantViolation, node: Node) -> None:
         violation = self._to_violation(error, node)
         if violation.harm is Harm.ENTRY_LOST and Harm.WRITE_LOST in self.violations:
-            return  # a lost write is already a lost entry
+            return  # a lost write is not reported again as a lost entry
         if violation.harm is not Harm.OTHER or not self.violations:  # ignore mere consequences of earlier violations
             self.violations.setdefault(violation.harm, violation)
 

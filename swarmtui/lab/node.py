@@ -18,7 +18,7 @@ INITIAL_VALUE = "0"
 OPTIONS = RaftOptions(
     heartbeat_s=1.0,
     election_timeout_s=1e9,  # only a move expires a timer
-    append_bytes_max=1,  # one entry per message; otherwise a new leader's no-op entry would hide Figure 8
+    append_bytes_max=1,  # one entry per message, or a leader's no-op would prevent the paper's Figure 8
 )
 
 
@@ -31,7 +31,7 @@ class Node:
         genesis = Entry(1, 1, EntryKind.CONFIGURATION, encode_configuration(members))
         self.disk = SimulatedDisk(members, genesis, random.Random(0))
         self.is_stalled = False
-        self.elected_by: tuple[str, ...] = ()  # the voters in the last election that it won
+        self.elected_by: tuple[str, ...] = ()  # the nodes that voted for this one in the last election that it won
         self.core: RaftCore | None = None
         self._core_class = core_class
         self._random = random.Random(id)

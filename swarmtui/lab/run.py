@@ -16,7 +16,7 @@ from swarmtui.lab.narration import Event, Kind
 from swarmtui.lab.script import InvalidScript, Script, Step
 
 MOVES_MAX = 10_000
-MARKS_MAX = 100  # limited because each mark keeps a copy of the cluster
+MARKS_MAX = 100  # limit on `mark` moves, because each keeps a copy of the cluster
 # Copies of the cluster get larger as a run gets longer, so checkpoints are dense only near the target position.
 NEAR_CHECKPOINT_MOVES, FAR_CHECKPOINT_MOVES = 25, 1000
 NEAR_MOVES = 50
@@ -92,7 +92,9 @@ class Run:
         return earlier.cluster
 
     def play_all(self) -> None:
-        """Play to the end, or to a `rewind` that would undo a violation. Raises InvalidScript for an invalid move."""
+        """Play to the end, but stop before a `rewind` that would undo a violation. Raises InvalidScript for a bad
+        move.
+        """
         try:
             self.go_to(len(self.steps))
         except InvalidMove as error:
@@ -132,7 +134,7 @@ class Run:
             self._checkpoints[self.position] = pickle.dumps(self.cluster)
 
     def _marks(self) -> list[int]:
-        """Return the position after each `mark` so far. Each has a checkpoint."""
+        """Return the position after each `mark` move so far. Each of these positions has a checkpoint."""
         return [at for at in self._checkpoints if at and self.steps[at - 1].move == "mark"]
 
     def _rewind(self) -> str:

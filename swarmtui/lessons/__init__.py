@@ -2,7 +2,7 @@
 
     lesson        the data model
     lesson_file   parses and validates a lesson file
-    figures       the cluster values that text and conditions can refer to
+    figures       the variables (cluster values) that text and conditions can use
     course        a lesson's pages and the student's position
     autoplay      when the demo tour turns a page
     tour.toml     the lesson that `swarmtui demo` plays

@@ -30,7 +30,7 @@ class Page:
     is_last: bool = False
     leads_to: Step | None = None
     filter: str = ""
-    commands: str = ""  # the commands of `plays`, with placeholders filled in
+    commands: str = ""  # the commands that the step `plays` runs, with placeholders filled in
 
     @property
     def is_off_course(self) -> bool:

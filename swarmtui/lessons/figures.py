@@ -1,4 +1,4 @@
-"""The cluster values that a lesson can refer to (`leader`, `n2.term`, `web.running`), and conditions on them."""
+"""The variables that a lesson can use (`leader`, `n2.term`, `web.running`), called figures, and conditions on them."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import NodeReport
 
-NONE = "none"  # the value is missing, or its node is not responding
+NONE = "none"  # a variable's value if it is missing or its node is not responding
 KEYS = "kv."
 OUTCOME = "client.outcome"
 CLUSTER_FIGURES = ("leader", "leaders", "term", "commit", "faults", "raft.voters", "raft.quorum", OUTCOME)
@@ -102,7 +102,7 @@ class Condition:
         return (found == wanted) == (self.sign == "==")
 
     def describe(self, figures: Figures) -> str:
-        """Describe the condition, to follow "waiting for" or "expected"."""
+        """Describe the condition as a phrase that can follow "waiting for" or "expected"."""
         found, wanted = figures.get(self.figure, NONE), fill_placeholders(self.value, figures)
         if (self.figure, self.sign) == ("leader", "!="):
             return "a leader" if wanted == NONE else f"a leader other than {wanted}"

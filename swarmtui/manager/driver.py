@@ -16,7 +16,7 @@ from swarmtui.manager.sizes import ESTIMATED_BYTES_MAX, estimate_bytes
 from swarmtui.objects.operations import OPERATIONS_MAX, Operation, Require, Transaction, Verdict
 
 IN_FLIGHT_MAX = 16
-"""Pending transactions per loop. Beyond this, work accumulates into larger batches."""
+"""The most pending transactions per loop. Beyond this, work accumulates into larger batches."""
 
 
 @attrs.frozen(eq=False)

@@ -21,7 +21,7 @@ from swarmtui.objects.records import Cluster
 from swarmtui.store import Change, Store
 
 BATCH_SIZE = 200  # keys or slots to process before yielding to other tasks
-PENDING_OPERATIONS_MAX = 300  # per loop; applying more at once would delay the managers' heartbeats
+PENDING_OPERATIONS_MAX = 300  # per loop; applying more at once would delay Raft heartbeats
 RETRY_FIRST_S = 0.02
 RETRY_MAX_S = 1.0
 
@@ -64,7 +64,7 @@ class Decision:
 
 
 def cluster_of(store: Store) -> Cluster:
-    """Return the Cluster record, which holds the cluster's settings. `genesis` creates it before any loop runs."""
+    """Return the Cluster record, which holds the cluster's settings. It is created before any loop runs."""
     clusters = store.all(Cluster)
     return clusters[0] if clusters else _DEFAULT_CLUSTER
 

@@ -195,7 +195,7 @@ class Scheduler(ControlLoop):
         return Decision(keys, tuple(operations), _narrate_assignment(placed, task_counts) if task_counts else ())
 
     def _mark_unplaced(self, tasks: list[Task], reasons: Iterable[Filter], moment: Moment) -> list[Decision]:
-        """Mark tasks as unplaced, and write the reason into each status that does not have it yet."""
+        """Mark tasks that fit no node as unplaced, and write the reason into their statuses if it is new."""
         error = explain(reasons)
         self._unplaced.update(task.id for task in tasks)
         unexplained = [task for task in tasks if task.status.error != error]

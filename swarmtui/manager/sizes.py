@@ -12,7 +12,7 @@ OPERATION_BYTES = 400
 """An operation's size without its variable-length strings."""
 
 ESTIMATED_BYTES_MAX = TRANSACTION_BYTES_MAX // 2
-"""Half the real limit, because the estimate may be too low by a factor of two."""
+"""Half the transaction size limit, because an estimate may be too low by a factor of two."""
 
 
 def estimate_bytes(operation: Operation) -> int:

@@ -80,7 +80,7 @@ def slot_tasks(store: Store, key: SlotKey) -> Sequence[Task]:
 
 
 def preferred_node(store: Store, task: Task) -> str:
-    """Return the ID of the node that a rebalance chose or that has a reusable container, or "" if there is none."""
+    """Return the ID of the task's preferred node, or "": a rebalance target, or a node with a reusable container."""
     if task.node_hint or not keeps_container(task):
         return task.node_hint
     last = max((one for one in slot_tasks(store, slot_key(task)) if one.node_id), key=creation_order, default=None)

@@ -46,12 +46,12 @@ class ManagerAddresses:
         return before != self._announced
 
     def redirect(self, session: str, reason: str) -> SessionEnded:
-        """Return a message that redirects an agent, which took this node for a manager, to the current managers."""
+        """Return a message that redirects an agent to the current managers, because this node is not a manager."""
         term, index = self._announced_at
         return SessionEnded(session, reason, term=term, index=index, managers=self._announced)
 
     def addresses_to_dial(self, side: Members | None) -> dict[str, str]:
-        """Return the addresses to dial, keyed by node ID. A Raft member dials the members, other nodes all managers."""
+        """Return the addresses to dial, keyed by node ID: the Raft members, or all managers if this node is not one."""
         if side is None:
             return dict(self._announced)
         logged = side.addresses()

@@ -233,7 +233,7 @@ class Answers:
         limit_s = min(timeout_s, 2 * self.election_timeout_s)
         if (
             consistency is node_calls.Consistency.VIEW
-        ):  # in slow motion, wait for two round trips rather than a whole election
+        ):  # in slow motion, limit the wait to two round trips, not a whole election
             limit_s = self.election_timeout_s / NODE_CLOCK.factor + 4 * NODE_CLOCK.transit_s
         return await manager.consensus.reads.confirm(limit_s)
 

@@ -31,7 +31,7 @@ from swarmtui.wire.rules import NOT_LEADER, OVERWRITTEN, WRONG_TERM
 
 log = logging.getLogger("swarmtui.node")
 
-PROPOSAL_TIMEOUT_S = 30.0  # for the manager's own transactions; a step-down usually comes first
+PROPOSAL_TIMEOUT_S = 30.0  # for the manager's own transactions; a leader usually steps down before this expires
 LOST_RULES = frozenset({NOT_LEADER, WRONG_TERM, OVERWRITTEN})
 RESTART_DELAY_S = 1.0  # after a manager loop failed unexpectedly
 

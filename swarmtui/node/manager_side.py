@@ -46,7 +46,7 @@ from swarmtui.stretched_clock import NODE_CLOCK
 READ_ONLY_RESERVE_SHARE = 1 / 8  # the part of the last log segment that is kept for votes on a read-only disk
 DISK_CHECK_INTERVAL_S = 5.0
 GENESIS_LAST_INDEX = 1
-CLIENTS_FIRST_S = 0.02  # how long a new leader serves waiting clients before it starts its loops
+CLIENTS_FIRST_S = 0.02  # how long a new leader serves waiting clients before it starts its control loops
 STARTUP_GRACE_S = 3.0  # after a cold start, a refused dial may only mean that the peer is not listening yet
 
 
@@ -65,7 +65,7 @@ class Recovered:
     storage: RaftStorage
     snapshots: SnapshotFiles
     store: Store
-    seen: Seen  # the recorded progress, including this start
+    seen: Seen  # the start count, term and commit index, as recorded at this start
 
 
 def open_disk(directory: Path, member_id: str, introduction: Configuration | None = None) -> Recovered:
@@ -191,7 +191,7 @@ class ManagerSide:
 
     @property
     def is_member(self) -> bool:
-        """Whether this node's own log lists it as a member, and therefore lists every peer that it needs."""
+        """Whether this node's own log lists it as a Raft member. If so, the log also lists all its peers."""
         return self.node.member_id in self.consensus.core.members.ids
 
     async def run(
@@ -391,7 +391,7 @@ class ManagerSide:
         return "", False
 
     async def _record_progress(self) -> None:
-        """Record the durable term and commit index outside the Raft directory, to detect a later rollback of it."""
+        """Record the durable term and commit index outside the Raft directory, to detect a restored older copy."""
         core, known = self.consensus.core, self.recovered.seen
         if not core.hard_state_is_durable:
             return

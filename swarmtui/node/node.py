@@ -55,7 +55,7 @@ from swarmtui.wire.responder import Responder, answer_calls
 
 GAP_CHECK_INTERVAL_S = 0.25
 TRANSFER_TIMEOUTS = 2  # election timeouts to wait for a leadership transfer at shutdown
-TRANSFER_MESSAGES = 5  # a transfer takes the last entries, their reply, TimeoutNow, a vote request and a vote
+TRANSFER_MESSAGES = 5  # messages in a transfer: last entries, their reply, TimeoutNow, vote request, vote
 
 
 class CannotListen(Exception):

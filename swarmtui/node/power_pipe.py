@@ -22,7 +22,7 @@ HANDOVER_BYTES_MAX = 1024 * 1024
 
 
 class BadHandover(Exception):
-    """Standard input does not start with the host's handover, probably because the node was started by hand."""
+    """Standard input lacks the host's startup data, probably because the node was started by hand."""
 
 
 @attrs.frozen
@@ -35,7 +35,7 @@ class Handover:
 
 
 def read_handover(fd: int) -> Handover:
-    """Read the handover, blocking until the host has written it. Raises BadHandover."""
+    """Read the startup data, blocking until the host has written it. Raises BadHandover."""
     line = b""
     while not line.endswith(b"\n"):
         byte = os.read(fd, 1)

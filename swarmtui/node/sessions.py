@@ -102,7 +102,7 @@ class SessionRouter:
         self._provide_value = provide_value
         self._leader = ""
         self._port: LeaderPort | None = None
-        self._relayed: dict[str, str] = {}  # on a follower: the relayed session of each node ID
+        self._relayed: dict[str, str] = {}  # on a follower: node ID -> the session that is relayed for that node
 
     # ---- from agents ----
 

@@ -94,9 +94,7 @@ class _Balance:
             self._counts[group] += more
 
     def loads(self, node_id: str) -> list[int]:
-        """Return the number of tasks in each group that contains the node, widest first, and then on the node
-        itself.
-        """
+        """Return the task counts of the groups that contain the node, widest first, followed by the node's own."""
         return [self._counts[group] for group in self._groups[node_id]]
 
     def move(self, task: Task) -> Move | None:

@@ -29,7 +29,7 @@ class Ballot:
         self.voted_at: float | None = None
         self.owed: VoteReply | None = None
         self.changed = False
-        self._sequence = 0  # the Write that makes (term, vote) durable
+        self._sequence = 0  # sequence number of the Write that makes (term, vote) durable
         self._commit_taken = known.commit
 
     def may_vote_for(self, candidate: str) -> bool:
@@ -45,7 +45,7 @@ class Ballot:
         self._sequence = sequence
 
     def is_durable(self, completed: int) -> bool:
-        """Return whether the term and vote are durable, given that Writes up to `completed` are."""
+        """Return whether the term and vote are durable. `completed` is the last durable Write's sequence number."""
         return completed >= self._sequence
 
     def take_hard_state(self, commit: int) -> HardState | None:

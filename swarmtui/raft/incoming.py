@@ -23,7 +23,7 @@ def on_chunk(core: RaftState, message: SnapshotChunk) -> None:
     if mark.index <= core.log.commit:
         if mark.index <= core.log.durable:
             _reply(core, mark, mark.size_bytes, installed=True)
-        return  # if not yet durable, the entries are acknowledged once they are
+        return  # entries that are not durable yet are acknowledged later
     if core.incoming.is_installing:
         return
     arriving = core.incoming.arriving

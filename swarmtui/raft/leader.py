@@ -26,7 +26,7 @@ class Leader:
     """The leader of the current term.
 
     `first_index` is the no-op entry appended on election; committing it commits all earlier entries (section 8). Peer
-    timeouts count from `silent_since` at the earliest: the election or the last Gap.
+    timeouts count from `silent_since` at the earliest: the election or the end of the last suspension.
     """
 
     kind = Role.LEADER
@@ -108,7 +108,7 @@ class Leader:
         """Step down and return False if no quorum has replied within an election timeout (etcd's CheckQuorum)."""
         core, patience_s = self.core, self.core.options.election_timeout_s
         heard_at = self.quorum_heard_at()
-        if core.now < heard_at + patience_s:  # same sum as the deadline, or rounding could cause endless ticks
+        if core.now < heard_at + patience_s:  # compute this exactly like the deadline, or rounding could tick forever
             self._report_contact(heard_at)
             return True
         core.become_follower(core.ballot.term, "", self._lost_quorum_reason(patience_s))

@@ -33,7 +33,7 @@ ENTRY_OVERHEAD_BYTES = 22  # size of a record's header
 class Restored:
     """The state recovered from disk.
 
-    `configuration` is that of the latest snapshot, or the initial one if there is no snapshot. `entries` may overlap
+    `configuration` comes from the latest snapshot, or is the initial one if there is none. `entries` may overlap
     the snapshot, because some are kept for slow followers.
     """
 
@@ -263,7 +263,7 @@ class Log:
         return self._outstanding[0].issued_at if self._outstanding else None
 
     def reset_write_timers(self, now: float) -> None:
-        """Restart the timeouts of pending Writes after a Gap, so that the disk is not considered stuck."""
+        """Restart the timeouts of pending Writes after the machine slept, so that the disk is not considered stuck."""
         for write in self._outstanding:
             write.issued_at = now
 

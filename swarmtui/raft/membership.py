@@ -160,7 +160,7 @@ class LeaderMembership:
         core, members = self.core, self.core.members
         for peer in members.previous.members:
             if peer.id in members.removed and peer.id != core.node_id:
-                own_membership.tell_removed(core, peer.id)  # it no longer receives AppendEntries
+                own_membership.tell_removed(core, peer.id)  # a removed peer no longer receives AppendEntries
         if core.node_id in members.voters:
             self.advance()
         else:
@@ -193,7 +193,7 @@ class LeaderMembership:
             others = [promotion.id for promotion in current.promotions if promotion.instead_of != self.core.node_id]
             first = [id for id in ready if id in others]
             if why.name == "leader-leaves/nobody" and first and len(first) < len(ready):
-                self._promote(current, first)  # one of these can take over and then replace this leader
+                self._promote(current, first)  # once promoted, one of these can take over as leader
             else:
                 self._report_delay(ready, why)
             return

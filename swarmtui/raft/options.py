@@ -22,7 +22,7 @@ class RaftOptions:
     commit_notice_s: float = 0.003  # delay before an idle follower is sent a new commitIndex
     append_bytes_max: int = 1024 * 1024  # size of the entries in one AppendEntries
     inflight_messages_max: int = 256  # unacknowledged AppendEntries per peer
-    inflight_bytes_max: int = 2 * 1024 * 1024  # per peer; sending this burst to a lagging peer delays writes
+    inflight_bytes_max: int = 2 * 1024 * 1024  # per peer; a larger burst to a lagging peer would delay writes
     uncommitted_bytes_max: int = 64 * 1024 * 1024  # unapplied backlog above which a node refuses new entries
     reads_waiting_max: int = 10_000
     read_timeout_s: float = 1.0  # how long a follower waits for a read index

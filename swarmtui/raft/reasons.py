@@ -11,7 +11,7 @@ from typing import Any
 
 import attrs
 
-SAID_LENGTH_MAX = 200  # limit on the text of a reason that this version does not know
+SAID_LENGTH_MAX = 200  # the longest text shown for a reason that this version does not know
 
 REASONS: Mapping[str, str] = {
     # entering a role

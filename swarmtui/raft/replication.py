@@ -157,7 +157,7 @@ class Replication:
             self._reset_progress(progress, message)
             return
         if progress.state is REPLICATE and not progress.may_restart_probe(self.core.now, self.core.options.heartbeat_s):
-            return  # each reordered message would resend a whole window; the next heartbeat retries
+            return  # probing for every reordered message would resend too much; the next heartbeat retries
         progress.probe(log.search(min(message.conflict_index, at), message.conflict_term) + 1)
 
     def _reset_progress(self, progress: Progress, message: AppendReply) -> None:

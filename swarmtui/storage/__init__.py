@@ -20,7 +20,7 @@ Other modules:
 
     snapshots, backup  snapshot files, and the whole state in one file
     directory          the directory's identity and lock; directory_age detects a restored older copy
-    recovery           starts a new epoch after permanent quorum loss
+    recovery           makes one manager the only voter after permanent quorum loss
     journal            recent events
     secrets_key        the key that encrypts secrets
     deletion, errors   removal of obsolete files, and the exceptions

@@ -83,7 +83,7 @@ class BackupWriter:
     def __init__(self, path: Path, head: Head, *, replace: bool = False) -> None:
         with _wrap_write_errors(path):
             exists, is_file = path.exists(), path.is_file()
-        if exists and not is_file:  # the rename would replace a device, for example
+        if exists and not is_file:  # the final rename must not replace a special file, such as a device
             raise BackupRefused(path, "is not a regular file; choose another name")
         if exists and not replace:
             raise BackupExists(path)
@@ -137,7 +137,7 @@ def _wrap_write_errors(path: Path) -> Iterator[None]:
 def check_backup(path: Path) -> Head:
     """Verify a backup's checksum and return its header. Raises BackupRefused."""
     with _open_for_reading(path) as (file, size):
-        head = _read_header(path, file)  # first, so that a newer format is not reported as damage
+        head = _read_header(path, file)  # read before the checksum, so that a newer format is not called damaged
         file.seek(0)
         sha, left = hashlib.sha256(), size - _DIGEST_BYTES
         while left > 0 and (data := file.read(min(READ_BYTES, left))):

@@ -23,7 +23,7 @@ class Discarded:
 
     def __init__(self, files: FileOps) -> None:
         self.files = files
-        self._unlinked: deque[tuple[File, int]] = deque()  # with their sizes
+        self._unlinked: deque[tuple[File, int]] = deque()  # each file with its size
 
     def __len__(self) -> int:
         return len(self._unlinked)
@@ -61,7 +61,7 @@ class Discarded:
                     file.truncate(left)
                     yield
             except OSError:
-                pass  # closing it frees the rest
+                pass  # closing the file frees its remaining space
             finally:
                 file.close()
             yield

@@ -119,12 +119,12 @@ def _restore_advice(node_directory: Path) -> str:
 
 
 def _check_format(path: Path, text: bytes) -> None:
-    """Raise NewerFormat for a newer file. This comes before decoding, which may fail on it for other reasons."""
+    """Raise NewerFormat if the file's format is newer. Call this before decoding, whose error would be misleading."""
     try:
         plain = json.loads(text)
         formats = [plain.get("format", 0), plain.get("manifest", {}).get("format", 0)]
         newest = max(number for number in formats if isinstance(number, int))
     except (ValueError, AttributeError):
-        return  # the decoder reports this, with the position
+        return  # decoding reports the malformed JSON later, with its position
     if newest > MANIFEST_FORMAT:
         raise NewerFormat(path, "manifest", newest, MANIFEST_FORMAT)

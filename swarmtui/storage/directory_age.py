@@ -39,7 +39,7 @@ class OlderDirectory(StorageError):
 
 @attrs.frozen(kw_only=True)
 class Seen:
-    """A manager's recorded progress. `member` is its Raft member ID."""
+    """A manager's recorded start count, term and commit index. `member` is its Raft member ID."""
 
     member: str
     starts: int = 0
@@ -70,7 +70,7 @@ def check_age(node_directory: Path, raft: Path, now: Seen, last: int, files: Fil
 
 
 def accept_as_current(node_directory: Path) -> None:
-    """Delete the outer markers, so that the directory is trusted as it is. Raises OSError."""
+    """Delete the marker files outside the directory, so that it is trusted as it is. Raises OSError."""
     for path in (outer_marker_path(node_directory), progress_path(node_directory)):
         path.unlink(missing_ok=True)
 

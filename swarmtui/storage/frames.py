@@ -47,7 +47,7 @@ class Frame:
 
 @attrs.frozen
 class End:
-    """The end of the log: only zeros follow, or the remains of a torn frame, which `torn` then describes."""
+    """The end of the log: only zeros or a partly written (torn) frame follow. `torn` describes such a frame."""
 
     offset: int
     torn: str | None = None
@@ -147,7 +147,8 @@ def _classify_bad_checksum(data: bytes, offset: int, stop: int, number: int, see
 
 
 def _is_zero(data: bytes, start: int) -> bool:
-    return data.endswith(bytes(max(0, len(data) - start)))  # a memoryview would be compared byte by byte
+    # Faster than comparing a memoryview, which goes byte by byte.
+    return data.endswith(bytes(max(0, len(data) - start)))
 
 
 def _next_sector(offset: int) -> int:

@@ -31,7 +31,7 @@ from swarmtui.storage.segments import (
 )
 from swarmtui.storage.snapshots import SnapshotFiles
 
-FILLED_AHEAD_BYTES = 256 * 1024  # see `_write_frame`
+FILLED_AHEAD_BYTES = 256 * 1024  # zeros to write ahead of the frames; see `_write_frame`
 GENESIS_TERM = 1
 
 
@@ -217,7 +217,7 @@ class RaftStorage:
             raise OutOfSequence(f"entry {kept[0].index} cannot follow the snapshot of index {mark.index}")
         self.snapshots.set_base(mark)
         self._with_error_guard("writing", lambda: self._append([Record(reset=mark.index, entries=tuple(kept))]))
-        with suppress(DiskRefuses):  # the next compaction deletes them instead
+        with suppress(DiskRefuses):  # the next compaction deletes the old segments instead
             self._with_error_guard("compaction", self._drop_segments_before_tail)
 
     def compact(self, index: int) -> None:

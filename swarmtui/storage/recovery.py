@@ -1,4 +1,4 @@
-"""Recovers from permanent quorum loss: one manager keeps its log and starts a new epoch as the only voter.
+"""Recovers from permanent quorum loss: one manager keeps its log and becomes the only voter, in a new *epoch*.
 
 All its entries are kept, committed or not. An entry beyond its commit index may have been acknowledged by the lost
 majority, and otherwise resembles a write whose response was lost. Entries that only other managers had are gone. To
@@ -8,7 +8,8 @@ keep the new epoch from being confused with the old one:
   majority must not reappear with different content.
 - `TERMS_SKIPPED` terms are skipped. Agents obey the highest (term, index) that they have seen, which may come from a
   leader that this manager never knew.
-- Index and term also start above a bound derived from the clock (`index_and_term_bounds`), as a backup may be restored twice.
+- Index and term also start above a bound derived from the clock (`index_and_term_bounds`), as a backup may be restored
+  twice.
 - All other members are marked `removed`, so their messages are ignored.
 
 The epoch starts with a snapshot of the state at the log's end, which the caller provides. Renaming that snapshot into
@@ -31,18 +32,18 @@ from swarmtui.storage.errors import StorageError
 from swarmtui.storage.log import RaftStorage
 
 INDEXES_SKIPPED = 1_000_000_000  # covers a day of missed writes at 10,000 a second
-TERMS_SKIPPED = 1_000_000  # covers eleven days of missed elections at one a second
+TERMS_SKIPPED = 1_000_000  # covers eleven days of missed elections at one per second
 
 FIRST_DAY_S = 1_767_225_600  # the start of 2026; no log is older
-INDEXES_PER_SECOND = 100_000  # above any log's average growth
-TERMS_PER_SECOND = 1  # above any cluster's average rate of elections
+INDEXES_PER_SECOND = 100_000  # faster than any log grows on average
+TERMS_PER_SECOND = 1  # more than any cluster's average rate of elections
 
 State = Callable[[int, int], Iterable[bytes]]
 """Serializes the state at the log's end as a snapshot with the given index and term."""
 
 
 class NoSurvivor(StorageError):
-    """This manager cannot begin a new epoch."""
+    """This manager cannot be made the only voter of a recovered cluster."""
 
 
 def index_and_term_bounds(now: float) -> tuple[int, int]:
@@ -60,7 +61,7 @@ class LogSummary:
     commit: int  # the highest index known to be committed
     term: int
     snapshot: int  # the newest snapshot's index, or 0
-    configuration: Configuration  # the latest one, committed or not
+    configuration: Configuration  # the latest configuration, committed or not
     known: tuple[str, ...]  # sorted IDs of all members that the log or snapshot mentions
 
     @property
@@ -91,7 +92,7 @@ def summarize_log(restored: Restored) -> LogSummary:
 
 
 def epoch_of(summary: LogSummary, member: Member) -> tuple[int, int, Configuration]:
-    """Return the index, term and configuration of a new epoch with `member` as its only voter. Raises NoSurvivor."""
+    """Return the index, term and configuration that make `member` the cluster's only voter. Raises NoSurvivor."""
     before = summary.configuration
     if member.id in before.removed and before.member(member.id) is None:
         raise NoSurvivor(f"{member.name} was removed from the cluster and cannot be used to recover it")
@@ -108,7 +109,7 @@ def begin_epoch(storage: RaftStorage, member: Member, state: State, now: float =
     index_by_now, term_by_now = index_and_term_bounds(now)
     index, term = max(index, index_by_now), max(term, term_by_now)
     mark = storage.snapshots.save(index, term, configuration, state(index, term))
-    # The new epoch is now committed. If the process dies here, `open` does the remaining cleanup.
+    # The recovery is now committed. If the process dies here, `open` does the remaining cleanup.
     storage.install(mark, ())
     storage.write(Write(1, HardState(term, "", index), None, ()))
     storage.snapshots.discard_older()

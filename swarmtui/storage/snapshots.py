@@ -35,7 +35,7 @@ SNAPSHOT_FORMAT = 1
 READ_BYTES = 256 * 1024
 TRAILER_BYTES_MAX = 1024 * 1024
 SENDING_MAX = 2  # how many outdated snapshots are kept because they are still being sent
-UNSYNCED_BYTES_MAX = 4 * 1024 * 1024  # one large sync would delay the log's syncs
+UNSYNCED_BYTES_MAX = 4 * 1024 * 1024  # sync after this many bytes, since one large sync would delay the log
 
 _END = struct.Struct(">II4sI")
 _MAGIC = b"snap"
@@ -81,7 +81,7 @@ class SnapshotFiles:
                 mark = self._write(temporary, index, term, configuration, chunks)
                 self._rename_into_place(temporary, mark)
             except OSError:
-                with suppress(OSError):  # otherwise the next start deletes it
+                with suppress(OSError):  # if this fails, the next start deletes the file
                     self.files.unlink(temporary)
                 raise
         self.base_index = max(self.base_index, mark.index)
@@ -112,7 +112,7 @@ class SnapshotFiles:
         return mark
 
     def newest(self) -> SnapshotMark | None:
-        """Return the newest snapshot's mark, without verifying its contents. Raises DamagedSnapshot or NewerFormat."""
+        """Return the newest snapshot's metadata; its data is not verified. Raises DamagedSnapshot or NewerFormat."""
         names = self._snapshot_names()
         return self._read_mark(self.path / names[-1]) if names else None
 

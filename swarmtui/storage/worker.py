@@ -189,7 +189,7 @@ async def open_disk_worker(name: str = "disk") -> AsyncIterator[DiskWorker]:
     """Run a disk thread for the duration of the block. Leaving it does not wait for the queued jobs."""
     async with open_unwrapping_nursery() as nursery:
         worker = DiskWorker(name)
-        collecting = trio.CancelScope(shield=True)  # a cancelled block may still use the disk to clean up
+        collecting = trio.CancelScope(shield=True)  # shielded, because a cancelled caller may use the disk to clean up
         nursery.start_soon(worker._collect_results, collecting)
         try:
             await worker._start_thread()

@@ -43,8 +43,8 @@ def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
 
 
 def describe(transaction: Transaction, store: Store | None = None, more: int = 0) -> str:
-    """Describe a transaction. `more` counts further, undecoded operations. Guards are shown only if nothing is
-    written.
+    """Describe a transaction that has `more` undecoded operations. Preconditions are shown only if it writes
+    nothing.
     """
     writes: list[Operation] = [operation for operation in transaction.operations if not isinstance(operation, Require)]
     shown = writes or list(transaction.operations)

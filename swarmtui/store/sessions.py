@@ -26,7 +26,7 @@ import attrs
 from swarmtui.objects.operations import SESSION_RESULTS_MAX, Result, Verdict
 
 SESSIONS_MAX = 4096
-SESSION_IDLE_S = 3600.0  # by the entries' timestamps
+SESSION_IDLE_S = 3600.0  # measured by the log entries' timestamps
 SESSION_TEXT_MAX = 64 * 1024  # characters of result text per session
 RESULTS_MAX = 262_144  # in all sessions together
 

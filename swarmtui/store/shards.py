@@ -18,7 +18,7 @@ from weakref import ref
 from swarmtui.objects.records import KeyValue
 from swarmtui.store.ordered import FrozenKeys, SortedKeys
 
-PARTS = 256  # a power of two; with a million keys, each holds 4000 and is freed in a millisecond
+PARTS = 256  # a power of two; with a million keys, each dictionary holds 4000 and is freed in a millisecond
 ROWS_PER_STEP = 2_048  # the minimum to release per step
 BLOCKS_PER_STEP = 32  # blocks of keys to release per step
 
@@ -98,7 +98,7 @@ class FrozenShards(Mapping[str, KeyValue]):
 
 
 class Shards:
-    """The mutable map. `length` is the number of rows."""
+    """The live `kv` rows, spread over PARTS dictionaries. `length` is the number of rows."""
 
     def __init__(self) -> None:
         self._parts = _empty_parts()
@@ -126,13 +126,13 @@ class Shards:
 
     @property
     def is_viewed(self) -> bool:
-        """Whether any view is still in use."""
+        """Whether any frozen view of these rows is still in use."""
         if self._views:
             self._views = [view for view in self._views if (frozen := view()) is not None and not frozen.is_released]
         return bool(self._views)
 
     def preserve_for_snapshots(self, row: KeyValue) -> None:
-        """Save a row in the views that include it. This must come before the row is replaced."""
+        """Save a row in the frozen views that include it. Call this before the row is replaced."""
         for view in self._views:
             frozen = view()
             if frozen is not None and row.version <= frozen.index:

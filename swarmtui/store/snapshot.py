@@ -27,12 +27,12 @@ from swarmtui.store.shards import FrozenShards, Shards
 from swarmtui.store.tables import KV
 
 SNAPSHOT_FORMAT = 2
-OLDEST_FORMAT = 1  # the oldest that can be read
+OLDEST_FORMAT = 1  # the oldest snapshot format that can be read
 SESSIONS = "sessions"
 BLOCK_BYTES = 256 * 1024  # target size
 BLOCK_BYTES_MAX = 16 * 1024 * 1024  # a longer block is treated as malformed
 RECORDS_PER_BLOCK = 64
-SESSIONS_PER_BLOCK = 8  # each is usually a few bytes, and at most about 100 KiB
+SESSIONS_PER_BLOCK = 8  # a session usually takes a few bytes, and at most about 100 KiB
 ROW_OVERHEAD_BYTES = 48
 
 _LENGTH = struct.Struct(">I")
@@ -78,7 +78,7 @@ class Frozen:
         yield _block("end", count)
 
     def without_leases(self) -> Frozen:
-        """Return a copy without leases and their keys, for a restored cluster in which no holder could renew them."""
+        """Return a copy without leases and their keys. In a restored cluster, no client could renew them."""
         rows = self.tables[KV]
         if self.leased:
             assert isinstance(rows, FrozenShards)

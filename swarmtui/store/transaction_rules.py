@@ -175,7 +175,7 @@ def _update(draft: Draft, operation: Update) -> None:
 
 
 def _with_spec_from(stored: Any, record: Any) -> Any:
-    """Return the stored record with the spec of `record`, keeping the fields that the system has written meanwhile."""
+    """Return the stored record with its spec replaced by the spec of `record`. Its other fields are kept."""
     if isinstance(record, Service):
         return attrs.evolve(
             stored,
@@ -252,7 +252,7 @@ def _advance(draft: Draft, operation: Advance) -> None:
 def _apply_advance(task: Task, operation: Advance) -> Task:
     status, desired, node_id = operation.status, operation.desired_state, operation.node_id
     if node_id is not None and task.node_id and task.node_id != node_id:
-        return task  # it is already assigned to another node
+        return task  # the task is already assigned to another node
     advanced = task
     if status is not None:
         old = task.status

@@ -95,7 +95,7 @@ class Watch:
         self._waiting = []
 
     def offer(self, index: int, changes: Sequence[Change], size: int = 0) -> None:
-        """Queue an entry's changes to the watched tables. `size` is the entry's size in bytes."""
+        """Queue the entry's changes that affect the watched tables. `size` is the entry's size in bytes."""
         if self._resync is not None:
             self._resync = Resync(index, self._resync.reason)
             return

@@ -39,7 +39,7 @@ from swarmtui.store import Change, Store
 # A token bucket limits Assignment messages. Above its rate, changes accumulate into larger messages: one more task per
 # message costs far less than another message, report and acknowledgement.
 ASSIGNMENTS_PER_SECOND = 150
-ASSIGNMENT_BURST_S = 3.0  # the bucket holds the tokens of this many seconds
+ASSIGNMENT_BURST_S = 3.0  # the token bucket's capacity, in seconds of refill
 ASSIGNMENT_DELAY_S = 0.05  # how long an empty bucket refills before sending resumes
 
 STOPPING = "stopping"
@@ -85,7 +85,7 @@ class Dispatcher:
         self._effects: list[Effect] = []
         self._unconfirmed: list[SessionKey] = []
         self._dirty_nodes: dict[str, None] = {}  # nodes that may have assignments to send, oldest first
-        self._bucket_full_at = float("-inf")  # token bucket: when it is full again
+        self._bucket_full_at = float("-inf")  # the time at which the token bucket is full again
         self._is_throttled = False
         self.narrations: list[Narration] = []
 
@@ -147,7 +147,7 @@ class Dispatcher:
                 return
 
     def rescan(self) -> None:
-        """Resend every session its complete set of tasks, because store changes were missed."""
+        """Resend the complete set of tasks to every agent, because store changes were missed."""
         for node_id, session in self._sessions.items():
             session.complete_due = True
             self._dirty_nodes[node_id] = None

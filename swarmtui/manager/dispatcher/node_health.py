@@ -38,7 +38,7 @@ class _MissingNode:
     since: float
     reason: str  # why its session ended; "" if it had none with this leader
     trusted_from: float  # a connection refused before this time is not evidence of death
-    probe_at: float | None  # None if it is not to be probed
+    probe_at: float | None  # the time of the next probe, or None if there is none
     pause_s: float = PROBE_FIRST_S
     probing: bool = False
 

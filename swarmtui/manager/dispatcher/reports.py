@@ -65,7 +65,7 @@ class Reports(ControlLoop):
         """Do nothing: this loop watches no tables."""
 
     def rescan(self, moment: Moment) -> None:
-        """Do nothing: all its work comes from agents."""
+        """Do nothing: this loop's work comes from agents, not from the store."""
 
     def enqueue(self, key: SessionKey, report: StatusReport) -> None:
         """Queue a report's new statuses for the next batch."""

@@ -12,7 +12,7 @@ import attrs
 
 RECHECK_DELAY_S = 0.1
 OVERSLEPT_S = 0.5
-"""A check that is this late means that this process was suspended."""
+"""If a check runs this late, this process is assumed to have been suspended."""
 
 
 @attrs.define

@@ -31,7 +31,7 @@ REBALANCED = "rebalanced"
 
 
 def drain_step(slots: Slots, slot: Slot) -> Step | None:
-    """Return the next step to move a slot off a node that is drained start-first, or None if it is not on one."""
+    """Return the next step to move a slot off its node, or None unless that node is being drained start-first."""
     if not slot.runnable:
         return None
     old, successors = slot.runnable[0], slot.runnable[1:]
@@ -52,7 +52,7 @@ def drain_step(slots: Slots, slot: Slot) -> Step | None:
 
 
 def _is_out_of_restarts(slots: Slots, slot: Slot, drained_at: int) -> bool:
-    """Whether a successor has failed during this drain and the restart policy allows no other."""
+    """Whether a replacement task has failed during this drain and the restart policy allows no further attempt."""
     last = slot.tasks[-1]
     return (
         last.spec_version > drained_at

@@ -130,7 +130,7 @@ def _is_past_task(task: Task) -> bool:
 
 
 def _adds_history(before: object, task: Task) -> bool:
-    """Whether the change may require pruning the slot: the task is new, or has just become history."""
+    """Whether the change may require pruning the slot's history: the task is new, or has just ended for good."""
     return not isinstance(before, Task) or (_is_past_task(task) and not _is_past_task(before))
 
 

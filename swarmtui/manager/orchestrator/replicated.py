@@ -80,7 +80,7 @@ class Orchestrator(Reconciler):
         return has_open_update(service) or service.restarted or may_have_late_nodes
 
     def _may_end_a_move(self, task: Task) -> bool:
-        """Whether the task replaces one on another node (see `moves`), and is now running or has an error."""
+        """Whether the task replaces a task on another node (see `moves`), and is now running or has an error."""
         if task.status.state is not TaskState.RUNNING and not task.status.error:
             return False
         return bool(task.node_hint) or sum(map(is_runnable, slot_tasks(self.store, slot_key(task)))) > 1

@@ -171,9 +171,7 @@ class Slots:
         return Step(tuple(operations), tuple(narrations), deadline)
 
     def _is_new_attempt(self, task: Task, slot: Slot) -> bool:
-        """Whether this is the slot's only runnable task with the current spec. It is retried even beside an old
-        task.
-        """
+        """Whether this is the slot's only up-to-date runnable task, which is retried even while an old task runs."""
         return self.matches_spec(task) and not any(
             self.matches_spec(other) for other in slot.runnable if other.id != task.id
         )

@@ -17,8 +17,8 @@ from swarmtui.objects.records import JobStatus
 from swarmtui.objects.schedules import has_time_of_day, next_time
 from swarmtui.objects.specs import JobMode
 
-CORRECTION_S = 3 * 3600.0  # the same threshold as in cron
-FREQUENT_CORRECTION_S = 60.0  # a job that runs every few minutes must not pause for hours
+CORRECTION_S = 3 * 3600.0  # if the clock is set back by more, the next run is planned again, as in cron
+FREQUENT_CORRECTION_S = 60.0  # replaces CORRECTION_S for schedules without a time of day, which run often
 POLL_INTERVAL_S = 10.0  # the wall clock is polled, because nothing announces a jump
 
 

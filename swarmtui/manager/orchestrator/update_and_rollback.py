@@ -267,7 +267,7 @@ def _task_that_fails_update(status: UpdateStatus, config: UpdateConfig, failed: 
 
 
 def _awaits_outcomes(pending: Sequence[Slot], spare: int, wanted: int) -> bool:
-    """Whether the update must wait for the pending slots. Up to `spare` may stay without a node if one slot runs."""
+    """Whether the update must wait for the pending slots. If any slot runs, `spare` of them may lack a node."""
     return bool(pending) and (len(pending) > min(spare, wanted - 1) or not all(map(fits_nowhere, pending)))
 
 

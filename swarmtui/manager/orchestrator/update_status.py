@@ -41,7 +41,7 @@ def is_under_way(service: Service) -> bool:
 
 
 def start_version(service: Service) -> int:
-    """Return the store version at which the update began or will begin, or at which a superseded update began."""
+    """Return the store version at which the update starts. If it supersedes another, use that update's start."""
     status = service.update_status
     has_begun = status is not None and status.state.is_under_way and (status.slots > 0 or status.placed is not None)
     return status.since if status is not None and has_begun else service.version

@@ -38,7 +38,7 @@ LOG_BYTES_MIN = 32 * 1024 * 1024
 LOG_BYTES_MAX = 64 * 1024 * 1024  # triggers a snapshot even if there were few transactions
 ENTRIES_PER_SLICE = 256  # freed in one slice
 TRIM_AFTER_BYTES = 32 * 1024 * 1024  # memory is returned to the system in steps of this size (5 ms each)
-STAGGER_SHARE = 0.5  # the managers' margins are spread over this share of the threshold
+STAGGER_SHARE = 0.5  # managers delay their snapshots by different amounts, up to this share of the threshold
 
 _malloc_trim = getattr(ctypes.CDLL(None), "malloc_trim", None)  # only in glibc
 
@@ -119,7 +119,7 @@ class Compaction:
         try:
             mark = await self._worker.run(self._snapshots.save, index, term, configuration, throttled(frozen.chunks()))
         except DiskRefuses as refusal:
-            self._last_index = index  # retry when the next one is due
+            self._last_index = index  # retry when the next snapshot is due
             self._events.emit("raft", f"{refusal}; the log keeps growing until then", term=term, index=index)
             return
         finally:

@@ -85,7 +85,7 @@ class Consensus:
         self._requests = LeaderRequests(self.feed)
         self._waiting_for_leader = trio.lowlevel.ParkingLot()
         self._wiring: Wiring | None = None
-        self._error: Exception | None = None  # an error of the core in another task, which `run` raises
+        self._error: Exception | None = None  # raised by the core in another task; `run` re-raises it
         self._batch_until = NEVER  # when proposals stop waiting for the previous round
         self._no_block_until = NEVER  # when the event loop may block on the disk again
         self._sleep = trio.CancelScope()  # cancelled to wake the driver
@@ -171,7 +171,7 @@ class Consensus:
         return attrs.evolve(status, timer_left_s=left_s * pace, timer_total_s=total_s * pace)
 
     def member_ids(self, node_id: str) -> list[str]:
-        """Return the IDs of the Raft members on this node. There are two only while its member is being replaced."""
+        """Return the IDs of a node's Raft members: normally one, but two while one is replacing the other."""
         return [id for id in self.core.members.ids if node_of(id) == node_id]
 
     def attest(self, nodes: Collection[str]) -> Attestation | None:

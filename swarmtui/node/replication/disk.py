@@ -32,7 +32,7 @@ Arguments = TypeVarTuple("Arguments")
 
 RETRY_FIRST_S, RETRY_MAX_S = 0.01, 1.0  # the retry delay doubles between these limits
 BLOCK_MAX_S = 0.002  # the longest that the event loop blocks on a write; about ten times a fast disk's latency
-NO_BLOCK_AFTER_SLOW_S = 10 * BLOCK_MAX_S  # so that a slow disk stalls the event loop for at most a tenth of the time
+NO_BLOCK_AFTER_SLOW_S = 10 * BLOCK_MAX_S  # no blocking for this long after a slow write, to limit stalls to 10 %
 
 MayBlock = Callable[[], bool]
 """A callback that returns whether the event loop is idle and may block on a write."""

@@ -119,7 +119,7 @@ class Peers:
     # ---- connections ----
 
     async def adopt(self, connection: Connection, *, dialled_here: bool) -> None:
-        """Make this the peer's connection and serve it until it ends or is replaced, unless it loses a dial race."""
+        """Use this connection for its peer until it ends or is replaced. If both sides dialled, only one is kept."""
         node_id = connection.identity.node_id
         peer = self._peers.setdefault(node_id, _Peer(node_id, ""))
         now = trio.current_time()
@@ -146,7 +146,7 @@ class Peers:
         self._events.disconnected(peer.node_id)
 
     def _wins_race(self, peer_id: str, dialled_here: bool) -> bool:
-        """Whether a connection in this direction wins a dial race: the one dialled by the lower node ID does."""
+        """Whether to keep this connection when both sides dialled at once. The lower node ID's dial wins."""
         return dialled_here == (self._node_id < peer_id)
 
     def set_wanted(self, members: Mapping[str, str]) -> None:

@@ -78,7 +78,7 @@ class _OpenEntry:
         return sum([call_slice.count for call_slice in self.slices])
 
     def close(self, time: float) -> bytes:
-        """Encode the entry's data, and drop the slices' copies of it."""
+        """Encode the entry's data, and free the transaction bytes that the call slices hold."""
         data = encode_transactions([piece for call_slice in self.slices for piece in call_slice.pieces], time)
         for call_slice in self.slices:
             call_slice.pieces = []

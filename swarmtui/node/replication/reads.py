@@ -54,7 +54,7 @@ class Reads:
         self._feed(ReadAsked(self._ticket))
 
     def close_ticket(self) -> None:
-        """Start a new ticket for later reads, because the current one's quorum request may already be sent."""
+        """Give later reads a new ticket (request ID), because the quorum request for this one may already be sent."""
         self._open_batch = None
 
     def settle(self, effect: ReadReady | ReadRefused) -> None:

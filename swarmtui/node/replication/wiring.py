@@ -14,7 +14,7 @@ from swarmtui.raft.messages import AnyMessage
 
 @attrs.define
 class Wiring:
-    """The callbacks that carry out the core's effects, set in `ManagerSide.run`. None blocks for long."""
+    """The callbacks that carry out the core's effects, set in `ManagerSide.run`. They never block for long."""
 
     send: Callable[[AnyMessage], None]
     disk: Callable[[DiskEffect], None]

@@ -24,12 +24,12 @@ from swarmtui.wire.node_calls import Mark, Observe, RecordsChanged, WatchRecords
 
 MARK_INTERVAL_S = 0.05  # the minimum time between marks (Raft state summaries)
 IDLE_MARK_INTERVAL_S = 1.0  # between marks while nothing changes
-MARKED_KINDS = ("election", "raft")  # the kinds of event for which a mark is saved
+MARKED_KINDS = ("election", "raft")  # the kinds of event for which a Raft state summary is saved
 EVENT_MARKS_MAX = 100
 RECORDS_INTERVAL_S = 0.02  # the minimum time for which record changes are batched
 TASK_INTERVAL_S = 0.001  # each task change in a batch delays the next batch by this much
 RECORDS_INTERVAL_MAX_S = 0.3
-PROGRESS_S = 1.0  # how often an idle watcher with `each` is sent the current index
+PROGRESS_S = 1.0  # how often a watcher of every change (`each`) is sent the current index while idle
 
 
 def _batch_interval_s(changes: list[Change]) -> float:
@@ -104,7 +104,7 @@ class Observers:
         )
 
     async def observe(self, call: Observe) -> AsyncIterator[Mark | Event]:
-        """Yield events and marks until closed or, without `follow`, until the buffered events are sent."""
+        """Yield events and Raft state summaries until closed. Without `follow`, stop after the buffered events."""
         wakeup, status_changed = Wakeup(), Wakeup()
         notify_changed = self._notify_both(wakeup, status_changed)
         self._events.listen(wakeup.set)

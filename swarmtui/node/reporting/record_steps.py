@@ -15,7 +15,7 @@ VALUES_BYTES_MAX = 1024 * 1024  # bytes of `kv` values in one answer of `each_ch
 
 
 def all_records(store: Store, tables: frozenset[str], prefix: str) -> list[RecordsChanged]:
-    """Return all records of these tables whose ID has the prefix, as a reset in one or more parts."""
+    """Return the answers that reset a watcher to all records of these tables whose ID has the prefix."""
     records = cast(
         tuple[AnyRecord, ...],
         tuple(

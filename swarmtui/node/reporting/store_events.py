@@ -127,7 +127,7 @@ def _describe_value(store: Store, before: Record | None, after: Record | None) -
         return f"{after.TABLE} {after.name} {'created' if after.generation == 1 else 'updated'}"
     assert isinstance(before, Secret | Config)
     if store.by_name(type(before), before.name) is not None:
-        return ""  # only an earlier generation was removed
+        return ""  # only an older generation of the secret or config was removed
     return f"{before.TABLE} {before.name} removed" + (f" (value {before.generation})" if before.generation > 1 else "")
 
 
