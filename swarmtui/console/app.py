@@ -55,7 +55,7 @@ PAINT_INTERVAL_S = 0.1
 FIRST_FRAME_S = 0.5  # the first frame is assumed to be on screen this long after mounting
 MODAL_TICKS = 10  # ticks between repaints while a dialog is open
 OUTPUT_UPDATE_TICKS = 5  # ticks between checks for new tasks whose output should be followed
-FLOOD = 50  # with more observations per tick, only one tick in FLOOD_TICKS is painted
+FLOOD = 50  # observations per tick; above this, only one tick in FLOOD_TICKS is painted
 FLOOD_TICKS = 5
 LOG_END_TICKS = 3
 TOAST_TITLE_LETTERS_MAX, TOAST_LETTERS_MAX = 70, 400
@@ -164,7 +164,7 @@ class ConsoleApp(ShareableApp):
             self.notify("\n".join(self._key_problems), severity="warning", title="Ignored key bindings", timeout=15)
 
     def action_redraw(self) -> None:
-        """Repaint everything, for example after `fg` has cleared the terminal or `wall` has written over it."""
+        """Repaint everything, for example after another program has cleared or overwritten the terminal."""
         self.screen_diff.invalidate()
         if self.screen_stack:
             self.screen.refresh()
@@ -200,7 +200,7 @@ class ConsoleApp(ShareableApp):
             self.paint()
 
     def paint(self) -> None:
-        """Run one tick: fold the buffered observations, update the screen and request the log rows that it lacks."""
+        """Run one tick: apply the buffered observations, update the screen and request missing log entries."""
         if not self.main_screen.is_mounted or not self.screen_stack:
             return  # the timer may fire before mounting and during shutdown
         self.state.drain()
@@ -211,13 +211,13 @@ class ConsoleApp(ShareableApp):
         except RecordingError as error:
             self.notify(str(error), severity="error", title="Recording stopped")
         if self._tick % LOG_END_TICKS == 0:
-            # Only the latest request per node is sent, so defer this one until after the request below.
+            # Defer this fetch. Only a node's latest request is sent, so the log pane's request would replace it.
             self.call_later(self._fetch_log_tails)
         self.choose_output()
         if self._tick % OUTPUT_UPDATE_TICKS == 0 and self.state.output_follower.target is not None:
             self.state.output_follower.update(self.state.held.picture if self.state.held else self.state.live_picture())
         if self.screen.is_modal and self._tick % MODAL_TICKS:
-            return  # dimming the screen below a dialog is expensive, and it is not being read
+            return  # skip the repaint, because dimming the screen below a dialog is expensive
         self.main_screen.show(self.view())
         if self.main_screen.log_grid.display:
             for node, first, last in self.main_screen.log_grid.missing_ranges():
@@ -328,7 +328,7 @@ class ConsoleApp(ShareableApp):
         self.main_screen.show_pane(OUTPUT)
 
     def open_output(self, target: Target, *more: Target) -> None:
-        # Keys can act only on a single target.
+        # If the output of several targets is shown, keys such as K have no target.
         self.main_screen.output_target = None if more or target == EVERYTHING else target
         picture = self.view().picture if self.state.held else self.state.live_picture()
         self.state.output_follower.follow(target, picture, *more)

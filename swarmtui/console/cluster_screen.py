@@ -257,14 +257,14 @@ class ClusterScreen(Screen[None]):
         self._placed[number].display = True  # even before the first view, so that it can take the focus
         if number and self._view is not None:
             self.panes[number].activate(self._view)
-        if focus:  # immediately, because the next key may act on this pane's selection
+        if focus:  # focus immediately, because the next key may act on this pane's selection
             self.set_focus(self.panes[number] if number else self.nodes)
         self._show_soon()
 
     @property
     def current_pane(self) -> ListPane | NodeStrip:
         """The pane that keys act on: the focused one, or the last focused one while no pane has the focus."""
-        focused = self.focused  # a pane's own `has_focus` is updated later
+        focused = self.focused  # ask the screen, because a pane's own `has_focus` is updated later
         if isinstance(focused, ListPane | NodeStrip):
             self._current_pane = focused
         return self._current_pane if self._current_pane.display else self.nodes
@@ -321,7 +321,7 @@ class ClusterScreen(Screen[None]):
             self.nodes.action_move(steps)
             return
         self.active_pane.action_across(steps)
-        self.show_again()  # the frame shows the scroll offset
+        self.show_again()  # repaint, because the pane's frame shows the scroll offset
 
     def action_home(self) -> None:
         self.current_pane.action_home()

@@ -13,7 +13,7 @@ from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import MarkSeen, Observation
 
 BUFFERED_MAX = 20_000
-FOLDED_MAX = 4_000  # per tick, so that a flood never delays key handling
+FOLDED_MAX = 4_000  # observations applied per tick, so that a flood never delays key handling
 
 
 class Buffer:

@@ -30,6 +30,6 @@ def first_layout(manifest: Manifest, directory: Path | None) -> Layout:
 
 
 def remember_layout(layout: Layout, directory: Path) -> None:
-    with suppress(OSError):  # the choice still applies to this run if it cannot be saved
+    with suppress(OSError):  # if saving fails, the layout still applies until the console exits
         (directory / FILE_NAME).touch(mode=0o600)
         (directory / FILE_NAME).write_text(f"{layout}\n", encoding="utf-8")

@@ -12,7 +12,7 @@ from swarmtui.console.model.services import TaskRow
 from swarmtui.objects.states import TaskState
 
 FOLLOWED_TASKS_MAX = 100  # tasks whose output is followed at once
-SWARM_SERVICES_MAX = 4  # each needs its own connection to Docker
+SWARM_SERVICES_MAX = 4  # services followed at once; each needs its own connection to Docker
 EVERYTHING = Target("all", "all services")
 
 

@@ -97,7 +97,7 @@ def replay(request: OpenReplay, out: Output, share: Share | None = None) -> int:
         app.run()
         return app.return_code or 0
     app.replay.continue_reading(math.inf)
-    damage, reader.damage = reader.damage, ""  # print it afterwards, so that it does not cover the frame
+    damage, reader.damage = reader.damage, ""  # print this warning afterwards, so that it does not cover the frame
     try:
         text = asyncio.run(_render_frame(app, request, request.frame))
     except OSError as error:

@@ -40,7 +40,7 @@ class SwarmDispatcher(CommandDispatcher):
             self._app.clear_notifications()
             self._context.echo(shown.line, "echo")
             answer = await self._link.run(invocation.words)
-            while answer.question:  # there is a new question if the swarm has changed in the meantime
+            while answer.question:  # confirm again if the swarm has changed in the meantime
                 held = ["The view is paused; this acts on the current swarm."] if self._state.held else []
                 lines = (*held, *answer.question.splitlines())
                 if not await self._app.push_screen_wait(

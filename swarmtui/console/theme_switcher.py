@@ -86,6 +86,6 @@ def _load_choice() -> str:
 
 
 def _save_choice(name: str) -> None:
-    with suppress(OSError):  # the choice still applies to this run if it cannot be saved
+    with suppress(OSError):  # if saving fails, the theme still applies until the console exits
         _choice_file().parent.mkdir(parents=True, exist_ok=True, mode=0o700)
         _choice_file().write_text(f"{name}\n", encoding="utf-8")

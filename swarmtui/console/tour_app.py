@@ -43,5 +43,5 @@ class TourApp(LessonApp):
             self.panel.is_automatic = False
             passed_on = ("q", "ctrl+c", HIDE_KEY) if self.share else ("q", "ctrl+c")
             if was_playing and isinstance(event, events.Key) and event.key not in passed_on:
-                return  # "any key" must not kill a node
+                return  # swallow the key that stops the tour, or K would also kill a node
         await super().on_event(event)

@@ -35,7 +35,7 @@ from swarmtui.sim.testbed import Testbed
 POLL_INTERVAL_S = 0.1
 STEP_SHARE = 0.7  # chance that a poll advances a task by one state
 FAILURE_SHARE = 0.004  # chance that a poll finds a running task failed
-EARLY_END_SHARE = 0.03  # chance that a poll finds any task ended, in a varied run
+EARLY_END_SHARE = 0.03  # chance that a poll finds a task ended, in runs with `Parameters.varied`
 TIMEOUT_BEATS = 3.0
 RESOURCES = Resources(4_000_000_000, 8 << 30)
 
@@ -126,7 +126,7 @@ class SimulatedAgent:
         self.session = None
         for process in self.processes.values():
             if not process.status.state.is_terminal:
-                process.status = attrs.evolve(process.status, passed_monitor=False)  # the flag is not persisted
+                process.status = attrs.evolve(process.status, passed_monitor=False)  # lost on a restart
                 self._set_state(process, TaskState.FAILED, error=NODE_WAS_RESTARTED)
 
     def _step(self) -> None:

@@ -80,9 +80,8 @@ class Session:
 class Client:
     """A client with at most one operation in flight.
 
-    `operation` is that operation and `copies` counts how often it was sent. `number` numbers the operations, so that
-    late responses are ignored. `seen` holds the last known version of each key, which compare-and-swap expects, and
-    `seen_index` is the highest index seen.
+    `copies` counts how often the current `operation` was sent, and `number` identifies it, so that late responses are
+    ignored. `seen` holds each key's last known version, for compare-and-swap. `seen_index` is the highest index seen.
     """
 
     def __init__(self, clients: Clients, name: str) -> None:

@@ -58,7 +58,7 @@ class SimulatedDisk:
     """A model of a node's storage. `entries` starts at index `base + 1`; `snapshots` keeps the two latest."""
 
     def __init__(self, configuration: Configuration, genesis: Entry | None, rng: random.Random) -> None:
-        """Create the disk. `genesis` is None for a joining node, which starts with `configuration` and no log."""
+        """Create the disk. `genesis` is the cluster's first log entry, or None for a joining node, which has no log."""
         self.rng = rng
         self.hard_state = HardState() if genesis is None else HardState(1, "", 1)
         self.genesis = configuration

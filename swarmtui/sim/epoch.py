@@ -31,7 +31,7 @@ from swarmtui.storage.recovery import NoSurvivor, summarize_log
 LOAD_S = 0.3  # longest time of writes and random link cuts before the power fails
 PROPOSALS = 30
 NEWCOMERS_MAX = 4
-GHOSTS_LATE_S = 1.0  # longest delay before a ghost restarts
+GHOSTS_LATE_S = 1.0  # longest delay before an old member restarts with its old disk
 
 
 class NewEpoch:
@@ -41,10 +41,10 @@ class NewEpoch:
         self.clients = clients
         self.healing = healing
         self.rng = random.Random(f"epoch {cluster.seed}")
-        self.is_over = False  # whether the old epoch has ended
+        self.is_over = False  # whether the cluster from before --force-new-cluster has ended
 
     def run(self) -> None:
-        """Crash a healthy cluster, start a new epoch from one survivor, and check that the cluster recovers."""
+        """Crash a healthy cluster, run --force-new-cluster on one node, and check that the cluster recovers."""
         cluster = self.cluster
         self._crash_all_under_load()
         survivor = self._choose_survivor()
@@ -139,9 +139,9 @@ class NewEpoch:
         return machine
 
     def _retire_others(self, survivor: SimulatedNode) -> None:
-        """Retire all nodes but the survivor, except for a few that restart as ghosts.
+        """Retire all nodes but the one that forces the new cluster. A few restart with their old disks instead.
 
-        A ghost must know the survivor as a voter: it learns of its removal only by requesting the survivor's vote.
+        Such a node must know `survivor` as a voter: it learns of its removal only by requesting that node's vote.
         """
         others = [node for node in self.cluster.nodes.values() if node is not survivor and not node.is_out]
         self.rng.shuffle(others)

@@ -85,7 +85,7 @@ class Faults:
         self._any_node().requests.read(_ignore)
 
     def _read_if_active(self, node: SimulatedNode) -> None:
-        """Start a read during the fault phase only; later, its messages would fail `Healing.check_stable`."""
+        """Start a read, unless the fault phase has ended. A later read would fail `Healing.check_stable`."""
         if self.is_active:
             node.requests.read(_ignore)
 

@@ -31,15 +31,15 @@ from swarmtui.storage.errors import DiskFailure, DiskRefuses, StorageError
 from swarmtui.storage.log import RaftStorage
 
 PATH = Path("/node/raft")
-WRITING = frozenset({"write", "sync", "create", "rename", "unlink", "sync directory"})  # steps that can fail
-NOTE_SYNCED_SHARE = 0.5  # chance that a progress note is synced
-NOTED_AT_LAST_SHARE = 0.5  # chance that a progress note is written just before a crash
-NOTED_SHARE = 0.2  # chance that a progress note is written after a batch
-CUT_START_SHARE = 0.2  # chance that the power fails while a start is being recorded
+WRITING = frozenset({"write", "sync", "create", "rename", "unlink", "sync directory"})  # file operations that can fail
+NOTE_SYNCED_SHARE = 0.5  # chance that the node's progress file is synced
+NOTED_AT_LAST_SHARE = 0.5  # chance that the progress file is written just before a crash
+NOTED_SHARE = 0.2  # chance that the progress file is written after a batch
+CUT_START_SHARE = 0.2  # chance that the power fails while a node updates its start counter
 START_STEPS = 20
-EPOCH_STEPS = 60  # most file operations before the power fails during a new epoch
+EPOCH_STEPS = 60  # most file operations before the power fails during --force-new-cluster
 STEPS_OF_A_WRITE = 2
-GIVEN_UP_SHARE = 0.3  # chance that the process exits instead of retrying a refused operation
+GIVEN_UP_SHARE = 0.3  # chance that the process exits instead of retrying after the disk refuses an operation
 PIECE_BYTES = 100  # size of the chunks in which a snapshot is saved
 
 
@@ -50,8 +50,8 @@ class PowerCut(Exception):
 class StoredDisk(SimulatedDisk):
     """A SimulatedDisk that also runs the real storage, with log segments of `segment_bytes`.
 
-    With `counts_starts` it also keeps the start counter and the progress note that detect an older copy of the
-    directory. `is_older` is set once such a copy has been restored.
+    With `counts_starts` it also keeps a start counter and a progress file, which reveal that the directory was restored
+    from a backup. `is_older` is set after such a restore.
     """
 
     def __init__(
@@ -206,7 +206,7 @@ class StoredDisk(SimulatedDisk):
         """Store the batch, failing at a random file operation."""
         steps_left = self.rng.randint(0, 12 * len(batch))
         if kind is CrashKind.IO_ERROR:
-            steps_left %= STEPS_OF_A_WRITE  # otherwise most batches would finish before the error
+            steps_left %= STEPS_OF_A_WRITE  # fail early, or most batches would finish before the error
 
         def on_step(what: str, path: Path, length: int) -> None:
             nonlocal steps_left
@@ -263,9 +263,9 @@ class StoredDisk(SimulatedDisk):
     # ---- a new epoch ----
 
     def begin_epoch(self, member: Member, state: recovery.State) -> SnapshotMark:
-        """Start a new epoch on a stopped node, as `swarm init --force-new-cluster` does.
+        """Run `swarm init --force-new-cluster` on a stopped node's storage.
 
-        The power may fail meanwhile. The storage must then be either finished, or unchanged and able to start over.
+        The power may fail meanwhile. The operation must then be complete, or have changed nothing and be repeatable.
         """
         before = _comparable_state(self.storage.restored)
 
@@ -309,7 +309,7 @@ class StoredDisk(SimulatedDisk):
     # ---- older copies ----
 
     def _record_start_with_faults(self) -> None:
-        """Record a start, sometimes after a first attempt that loses power. Raises OlderDirectory."""
+        """Update the start counter, sometimes after a first attempt that loses power. Raises OlderDirectory."""
         if self.rng.random() < CUT_START_SHARE:
             self._run_with_power_cut(self._record_start, START_STEPS)
         self._record_start()
@@ -323,7 +323,9 @@ class StoredDisk(SimulatedDisk):
         self.seen = self.started = record_start(PATH.parent, PATH, now, last, self.files)
 
     def _write_progress_note(self) -> None:
-        """Write the progress note. Unless it is synced, a power cut may lose both it and the previous note."""
+        """Save the term and commit index in the progress file. Without a sync, a power cut may also lose the old
+        ones.
+        """
         far = attrs.evolve(self.started, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last))
         self.seen = self.started
         record_progress(PATH.parent, far, self.files)
@@ -339,7 +341,7 @@ class StoredDisk(SimulatedDisk):
     def restore_backup(self) -> bool:
         """Restore the backup on a stopped node, if the node is certain to detect that. Return whether it was restored.
 
-        A copy is detectable if it predates the last start or a durable progress note.
+        A backup is detectable if it predates the node's last start or the last synced progress file.
         """
         if self.copy is None:
             return False

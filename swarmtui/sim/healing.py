@@ -76,7 +76,7 @@ class Healing:
             leader = cluster.leader
             if leader is None or leader.core is None or self._replace_lost(leader):
                 continue
-            if leader.core.term != term:  # a new leader may have overwritten the previous test write
+            if leader.core.term != term:  # write again, because a new leader may have overwritten the test entry
                 target, term = 0, leader.core.term
             if not target:
                 committed = cluster.observer.last

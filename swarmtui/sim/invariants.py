@@ -49,8 +49,8 @@ def ids_of(members: tuple[Member, ...]) -> tuple[str, ...]:
 class Observer:
     """The global view of a run, against which every node's actions are checked.
 
-    `committed` holds every entry after `base`, the index at which the epoch began. `acknowledged` is the highest index
-    that any client has observed.
+    `committed` holds every entry after `base`, the index at which the cluster was created or forcibly recreated.
+    `acknowledged` is the highest index that any client has observed.
     """
 
     def __init__(self, nodes: Mapping[str, ObservedNode], base: int = 0) -> None:
@@ -160,7 +160,9 @@ class Observer:
     # ---- members ----
 
     def check_member_change(self, node: ObservedNode, effect: MembersChanged) -> None:
-        """Check that a leader appends a configuration only after committing the last one and an entry of its term."""
+        """Check that a leader changes members only after committing the previous change and an entry of its own
+        term.
+        """
         core = node.core
         assert core is not None
         if core.role.kind is Role.LEADER and not effect.committed and effect.index == core.log.last:
@@ -226,7 +228,7 @@ class Observer:
         core = node.core
         assert core is not None
         if entry.index <= self.base:
-            return False  # a ghost is applying an entry of the previous epoch
+            return False  # an old member is applying an entry from before --force-new-cluster
         committed = self.committed.get(entry.index)
         if committed is None:
             require(entry.index == self.last + 1, "applied without a hole", node=node.id, entry=entry)

@@ -172,7 +172,7 @@ class LeaderManager:
 
 
 class LeaderMembers:
-    """The role manager's view of the Raft membership on a simulated leader. Requests are answered by callback."""
+    """Lets the role manager read and change the Raft membership of a simulated leader."""
 
     def __init__(self, leading: LeaderManager) -> None:
         self.leading = leading

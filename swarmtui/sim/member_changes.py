@@ -125,7 +125,7 @@ class MemberChanges:
         try:
             wanted = next_configuration(current, changes)
         except InvalidChange:
-            return True  # the leader will refuse it
+            return True  # harmless, because the leader will refuse an invalid change
         return self._has_intact_quorum(wanted, set(), 0)
 
     def may_lose(self, node: SimulatedNode) -> bool:

@@ -22,7 +22,7 @@ class Packet:
     def __init__(self, message: AnyMessage, path: Path, connection: int, through_wire: bool) -> None:
         self.message = message
         self.path = path
-        self.connection = connection  # the path's connection number at the time of sending
+        self.connection = connection  # identifies the connection on which the message was sent
         self.frame = encode_frame(Channel.RAFT, encode_message(message)) if through_wire else b""
 
     def unpack(self) -> AnyMessage:

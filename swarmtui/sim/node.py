@@ -167,7 +167,7 @@ class SimulatedNode:
             self.sim.counts["retired"] += 1
 
     def resume(self) -> None:
-        """End a pause: usually report a long one as a Gap, then deliver the inputs that were held back."""
+        """Resume a paused node: usually tell the core of a long pause (`Gap`), then deliver the inputs held back."""
         slept = self.sim.now - (self.paused_until or 0.0)
         self.paused_until = None
         self.sim.note(self.id, f"resume after {slept:.3f} s", None)

@@ -69,7 +69,9 @@ class NodeFaults:
     def _report_crash(
         self, peer: SimulatedNode, incarnation: int, node: SimulatedNode, node_incarnation: int, led: bool, term: int
     ) -> None:
-        """Tell a peer that the crashed node is unreachable, and feed LeaderLost if it led and is still down."""
+        """Tell a peer that the crashed node is unreachable. If that node led and is still down, also send
+        LeaderLost.
+        """
         if peer.incarnation != incarnation or peer.core is None or (peer.id, node.id) in self.cluster.network.cuts:
             return
         peer.feed(Unreachable(node.id))
@@ -102,7 +104,7 @@ class NodeFaults:
             node.resume()
 
     def tick_burst(self) -> None:
-        """Feed a node several ticks that are not due."""
+        """Send a node several timer ticks before its deadline."""
         node = self._any_node()
         for _ in range(self.rng.randint(2, TICKS_OF_A_BURST_MAX)):
             node.feed(Tick())

@@ -155,7 +155,8 @@ class Operator:
     def _recovery_operations(self, store: Store) -> tuple[Operation, ...]:
         """Return the operations that let the cluster settle.
 
-        They resume paused updates, except in an update run, and reactivate all nodes in update runs and varied runs.
+        Paused updates are resumed unless `Parameters.updates` is set. With `updates` or `varied`, nodes are
+        reactivated.
         """
         services = [
             (service, self.jobs.prepare_for_recovery(resumed(service)))

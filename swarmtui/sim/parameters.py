@@ -65,8 +65,8 @@ class Parameters:
     resets_rate: float = 0.0
     tick_bursts_rate: float = 0.0
     damages_rate: float = 0.0
-    copies_rate: float = 0.0  # backing up a node's directory, or restoring the backup
-    changes_rate: float = 0.0  # membership changes
+    copies_rate: float = 0.0  # rate of backups and restores of a node's directory
+    changes_rate: float = 0.0  # rate of membership changes
     changes_together: float = 0.0  # share of membership changes forced to affect several members
     timed_faults: float = 0.0  # chance that entering a rare state triggers a fault
     fault_s: float = 1.0  # mean time until a fault is healed
@@ -75,18 +75,18 @@ class Parameters:
     tick_late_s: float = 0.0  # longest delay of a tick
     batching: float = 0.0  # share of inputs whose effects are drained together with later ones
     snapshot_entries: int = 1000  # applied entries between two snapshots
-    clients: int = 0  # kv clients
+    clients: int = 0  # number of kv clients
     client_rate: float = 10.0  # operations per second of one idle client
     client_patience_s: float = 1.0
     keys: int = 2
     attested: float = 0.0  # share of client reads that are quorum reads
     services: int = 0  # number of services; the real manager schedules them on simulated agents
     varied: bool = False  # also create and remove services of all modes, relabel nodes, and vary task endings
-    updates: bool = False  # deploy good and bad versions, and check each update's verdict
+    updates: bool = False  # deploy good and bad versions, and check how each update ends
     roles_rate: float = 0.0  # promotions and demotions; needs services
     sessions: float = 0.0  # share of clients that use a session
     wall_speed: float = 1.0  # speeds up the time in entries, so that idle sessions expire within a run
-    loses_majority: bool = False  # end with quorum loss and a new epoch; needs the real store and storage
+    loses_majority: bool = False  # end with quorum loss and --force-new-cluster; needs the real store and storage
     with_store: bool = False  # use the real store as the state machine, not just a checksum
     segment_bytes: int = 0  # log segment size of the real storage; 0 uses only the disk model
 

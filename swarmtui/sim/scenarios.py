@@ -16,8 +16,8 @@ from swarmtui.sim.parameters import Parameters, draw_parameters, with_services
 
 SCENARIOS_FROM = 10**9
 ATTESTED_FROM = 2 * 10**9
-VARIED_FROM = 25 * 10**8  # 30 % of new seeds give varied runs
-UPDATES_FROM = 28 * 10**8  # 20 % of new seeds give update runs, if they have services
+VARIED_FROM = 25 * 10**8  # from this seed on, runs may set `Parameters.varied` (30 % of new seeds)
+UPDATES_FROM = 28 * 10**8  # from this seed on, runs with services may set `Parameters.updates` (20 % of new seeds)
 LOST_MAJORITY_SHARE = 0.1  # chance that a run without services ends with quorum loss
 
 

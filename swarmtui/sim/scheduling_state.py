@@ -1,4 +1,4 @@
-"""State shared by a scheduling run's managers, agents and operator: phase, wall clock, IDs and executions."""
+"""State shared by the simulated managers, agents and operator: phase, wall clock, IDs and program runs."""
 
 from __future__ import annotations
 

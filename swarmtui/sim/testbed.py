@@ -50,7 +50,7 @@ class Testbed(Simulation):
         self.observer.check_sent_message(node, message)
         network, target = self.network, self.nodes.get(message.target)
         if target is None:
-            return  # the member was added before the host created its node
+            return  # the recipient is a member whose node has not been created yet
         packet = network.pack(message)
         for at in network.arrival_times(node.id, message.target, self.now):
             self.at(at, self._deliver, target, packet)

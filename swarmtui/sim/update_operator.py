@@ -1,4 +1,4 @@
-"""The operator of an update run.
+"""Simulates the operator in runs that test rolling updates.
 
 It deploys good and bad versions under every restart policy, and interrupts the updates with other commands.
 """
@@ -35,7 +35,7 @@ from swarmtui.store import Store
 MONITOR_S = 1.5
 REPLICAS_MAX = 3
 DOWN_TAKES_S = 0.2
-FORCED_LABEL = "forced"  # label with the last forced update's counter, to tell it from a restart
+FORCED_LABEL = "forced"  # holds the last forced update's counter, to tell a forced update from a restart
 MODES: tuple[ServiceMode, ...] = (GlobalMode(), ReplicatedMode(1), ReplicatedMode(REPLICAS_MAX))
 POLICIES = (
     RestartPolicy(RestartCondition.ANY),
@@ -82,7 +82,7 @@ class UpdateOperator:
         return (Update(order(service), version=service.version),)
 
     def recovery_operations(self, store: Store) -> tuple[Update, ...]:
-        """Return the operations that start every idle service, because an update needs tasks to reach a verdict."""
+        """Return the operations that start every idle service, because an update without tasks never finishes."""
         return tuple(
             Update(self._with_tasks(one), version=one.version) for one in store.all(Service) if one.wants_no_tasks
         )

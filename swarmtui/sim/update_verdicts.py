@@ -126,7 +126,7 @@ def _slots_with_a_node(store: Store, service: Service, since: int) -> set[SlotKe
     newest = {slot_key(task): task for task in tasks if task.desired_state is not TaskState.REMOVE}
     if not isinstance(service.mode, GlobalMode):
         return {slot for slot, task in newest.items() if task.node_id}
-    # A node without a task is skipped if it changed recently: it may have returned after the leader decided.
+    # Skip a recently changed node that has no task: it may have come back after the leader judged the update.
     return {
         slot
         for node in store.all(Node)

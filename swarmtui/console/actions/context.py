@@ -1,4 +1,4 @@
-"""Defines what key handlers may use of the application. They cannot import it, because it imports them."""
+"""Defines the parts of the application that key handlers use, so that they need no circular import."""
 
 from __future__ import annotations
 

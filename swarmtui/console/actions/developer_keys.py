@@ -19,7 +19,7 @@ from swarmtui.console.terminal.clipboard import copy_text
 from swarmtui.objects.states import TaskState
 
 HINT_SECONDS = 30.0
-SHELL = ("sh", "-c", 'exec "${SHELL:-$(command -v bash || echo sh)}"')  # containers rarely set $SHELL
+SHELL = ("sh", "-c", 'exec "${SHELL:-$(command -v bash || echo sh)}"')  # fall back to bash or sh if $SHELL is unset
 
 
 def target_variables(target: Target | None, picture: Picture) -> dict[str, str]:

@@ -19,7 +19,7 @@ ON_TERMINAL = ("exec", "run", "attach")
 DEPLOYMENTS = tuple(("service", verb) for verb in ("create", "update", "rollback", "scale"))
 # Commands that start with one of these words need a leader, unless they are read-only.
 THROUGH_LEADER = ("kv", "service", "secret", "config", "stack", "node", "swarm", "drain", "activate")
-WAITING_SECONDS = 3600.0  # in effect, until the result replaces the notification
+WAITING_SECONDS = 3600.0  # long enough for a "waiting" notification to stay until the result replaces it
 ERROR_SECONDS = 10.0
 NOTIFICATION_PADDING = 3  # cells of border and padding around a notification
 LAST_LINES = 3  # output lines shown for a command that failed without an error message
@@ -160,7 +160,7 @@ class CommandDispatcher:
             self._app.push_screen(
                 TextPage(invocation.line, [*lines, *answer.error.splitlines()], ascii_only=self._state.ascii_only)
             )
-        elif answer.error and (typed or invocation.words[0] != "partition"):  # the story pane shows its warnings
+        elif answer.error and (typed or invocation.words[0] != "partition"):  # the story pane shows those warnings
             self._notify(invocation, " · ".join([*lines, *answer.error.splitlines()]), "warning")
         elif lines and (typed or is_deployment):
             banner = self._state.live_picture().banner

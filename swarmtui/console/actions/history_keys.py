@@ -86,7 +86,7 @@ class HistoryKeys:
             self._waiting_move = move if self._reads_journals else None
             self._app.notify("reading the nodes' journals …" if self._reads_journals else str(error))
         else:
-            self._app.clear_notifications()  # they would cover the banner of the time shown
+            self._app.clear_notifications()  # notifications would cover the banner of the moment shown
         self._context.paint()
 
     async def _read_journals(self) -> None:

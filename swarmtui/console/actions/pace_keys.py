@@ -8,7 +8,7 @@ from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.faults import pace_of
 from swarmtui.objects.slow_motion import step_pace
 
-REPORT_DELAY_S = 2.0  # how long after the command the host may still report the old pace
+REPORT_DELAY_S = 2.0  # how long the host may still report the old speed after a `pace` command
 
 
 class PaceKeys:

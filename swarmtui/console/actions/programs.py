@@ -66,7 +66,7 @@ async def _run_in_foreground(argv: Sequence[str], variables: Mapping[str, str]) 
     try:
         return await _wait_for_exit(process)
     finally:
-        process.send_signal(signal.SIGHUP)  # in case the console exits first
+        process.send_signal(signal.SIGHUP)  # end the program if the console exits first
         terminal.restore()
 
 

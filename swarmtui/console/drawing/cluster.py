@@ -1,4 +1,4 @@
-"""Draws a row of cards, with a wall between the sides of a partition and the links from each leader below them."""
+"""Draws a row of node cards, with a divider at each network partition and each leader's links below."""
 
 from __future__ import annotations
 

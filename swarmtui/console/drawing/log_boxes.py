@@ -12,7 +12,7 @@ import attrs
 
 from swarmtui.console.drawing.ink import CHANGED, Line, Pen, Span, last_digits, length_of, term_ink
 
-TERM_DIGITS_MAX = 4  # terms get long after a forced new cluster, so only the last digits are shown
+TERM_DIGITS_MAX = 4  # only the last digits are shown, because --force-new-cluster makes terms long
 INDEX_DIGITS_MAX = 9
 ELISION = "… "
 CHANGE_MARK = "*"

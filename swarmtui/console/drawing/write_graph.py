@@ -10,7 +10,7 @@ import attrs
 from swarmtui.console.drawing.ink import Line, Span, merged, term_ink
 
 BARS = " ▁▂▃▄▅▆▇█"
-SCALE_MIN = 3  # so that a single write does not fill the graph
+SCALE_MIN = 3  # the smallest full-scale value, so that a single write does not fill the graph
 
 
 @attrs.frozen

@@ -31,7 +31,7 @@ def prepend_journals(
 ) -> Iterator[None]:
     """Prepend the journals' contents to the timeline, yielding between batches. The key "" is the host's journal."""
     earlier = Timeline(manifest)
-    earlier.is_complete = True  # include the start, so that a cluster's first election is shown
+    earlier.is_complete = True  # keep the cluster's start-up, so that its first election is shown
     sources = (_observations(node, journal) for node, journal in journals.items())
     latest = 0.0
     for number, (moment, observation) in enumerate(heapq.merge(*sources, key=itemgetter(0))):
@@ -63,7 +63,7 @@ def _observations(node: str, journal: Journal) -> Iterator[TimedObservation]:
             case LogLines():
                 yield moment, LogSeen(node, item)
             case HostReport():
-                # The first copy is backdated to its fault. The second overrides a killed node's last status marks.
+                # Yield it twice: one copy is backdated to the fault, the other overrides a killed node's last status.
                 yield from [(moment, HostSeen(item))] * 2
             case Manifest():
                 yield moment, NodesSeen(item.nodes)

@@ -52,7 +52,7 @@ def _node_and_host_observations(model: Model, latest: Latest) -> Iterator[TimedO
         if not isinstance(seen, observations.NodeLinked):
             yield 0.0 if isinstance(seen, observations.NodesSeen) else moment, seen
         elif (node := model.nodes.get(seen.node)) is not None and node.mark is not None:
-            # The report dates from when the connection opened, so update it from the latest status mark.
+            # The node's report is as old as the connection, so update it from the node's latest status.
             news = {field: getattr(node.mark, field) for field in MARK_FIELDS}
             report = attrs.evolve(seen.report, leader_since=node.leader_since, **news)
             yield node.mark_at, observations.NodeLinked(node.name, report)

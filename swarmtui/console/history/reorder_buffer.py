@@ -32,7 +32,7 @@ class ReorderBuffer:
         match observation:
             case MarkSeen(_, mark):
                 happened = mark.time
-            case EventSeen(event) if not event.data.get("derived"):  # derived events must stay after their records
+            case EventSeen(event) if not event.data.get("derived"):  # Docker events keep their arrival order
                 happened = event.time
                 if event.kind == "fault":
                     self._fault_at = event.time
@@ -40,7 +40,7 @@ class ReorderBuffer:
                 happened, self._faults = self._fault_at, report.faults  # the fault event triggered this report
             case OpeningSeen():
                 self._opened_at = now
-        # Keep the observation after the recording's initial state, which would otherwise overwrite it.
+        # An observation in flight when recording began must follow the initial state, which would overwrite it.
         was_on_its_way = happened <= self._opened_at <= now
         if was_on_its_way or not 0 <= now - happened <= LATE_MAX_S:
             happened = now

@@ -1,7 +1,7 @@
 """Stores observations and rebuilds the state at any time from the nearest earlier checkpoint.
 
-A *moment* is a time in seconds since the epoch that never decreases, even if the clock is set back. `Timeline.wall_time`
-converts it to wall-clock time.
+A *moment* is a time in seconds since the epoch that never decreases, even if the clock is set back.
+`Timeline.wall_time` converts it to wall-clock time.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from swarmtui.console.model.row_filter import row_filter
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest
 
-TIMELINE_BYTES_MAX = 12_000_000  # the process grows by two to three times as much
+TIMELINE_BYTES_MAX = 12_000_000  # the process's memory grows by two to three times this amount
 CHUNK_WEIGHT = 2_000
 CHUNK_FOLD_S = 0.03  # a chunk is sealed once it takes this long to apply, so that a jump takes under 0.1 s
 COMPLETE_AFTER_S = 5.0  # the picture counts as complete after this long, even if some nodes have not responded
@@ -158,7 +158,7 @@ class Timeline:
         return now + self._shift
 
     def wall_time(self, moment: float) -> float:
-        """Convert a moment to the wall-clock time that was shown then."""
+        """Convert a moment on the timeline to wall-clock time."""
         return moment - self._chunks[self._chunk_index(moment)].shift
 
     def at(self, moment: float) -> tuple[Model, Event | None]:

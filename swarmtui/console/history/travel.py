@@ -24,7 +24,7 @@ class NoSuchMoment(Exception):
 class Travel:
     """Moves the view through the timeline of a live cluster.
 
-    `held` is None while the view is live. Every move holds the view first, and may raise NoSuchMoment.
+    `held` is the frozen view, or None while live. Every move freezes the view first, and may raise NoSuchMoment.
     """
 
     def __init__(self, live: Model, now: Callable[[], float], *, utc: bool = False) -> None:

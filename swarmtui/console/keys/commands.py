@@ -48,7 +48,7 @@ class Invocation:
 
 @attrs.frozen
 class NotApplicable:
-    """The result for a key that does not apply. `reason` explains why, and is empty if nothing is selected."""
+    """Returned when a key does not apply to the selection. `reason` is empty if nothing is selected."""
 
     reason: str
 

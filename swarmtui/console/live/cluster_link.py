@@ -87,7 +87,7 @@ class ClusterLink:
         self._log_requests: LogRequests | None = None
         self._outputs: OutputStreams | None = None
         self._host_changed = trio.Event()
-        self._mark_received = trio.Event()  # set by every status mark, since its node may be a source of records
+        self._mark_received = trio.Event()  # set by each node status update, to wake the search for a source of records
 
     # ---------------------------------------------------------------------------------------------- from the screen
 
@@ -222,7 +222,7 @@ class ClusterLink:
                         seq = item.seq
                         self._emit(EventSeen(item))
                         if event_subtype(item) == "members":
-                            await self._fetch_report(cluster, node)  # only the report lists the voters
+                            await self._fetch_report(cluster, node)  # refetch, as only reports list the voters
                 self._emit(NodeLost(node, "connection closed"))
             except Failure as error:
                 if self._starting is not None and not started:

@@ -49,9 +49,9 @@ class SwarmLink:
             self._output.follow({id for _, id in tasks}, self._last.snapshot, restart=restart)
 
     async def run(self, words: Sequence[str], agreed: str = "") -> Answer:
-        """Run a command. One that changes the swarm returns a question, and runs once that is passed as `agreed`."""
+        """Run a command. A command that changes the swarm first returns a question; pass it as `agreed` to confirm."""
         if self._last.state is not Link.LIVE and not {"help", "--help"}.intersection(words):
-            return Answer(4, error=self._last.reason)  # Docker would take 20 s to fail
+            return Answer(4, error=self._last.reason)  # fail at once; Docker would take 20 s
         try:
             answer = await self._trio.call(partial(run_captured_on_docker, self.swarm, words, agreed=agreed))
         except TrioStopped as error:

@@ -29,7 +29,7 @@ class SwarmOutput:
         self._streams: dict[str, trio.CancelScope] = {}  # by service ID
         self._task_ids: Collection[str] = ()
         self._ready: deque[LogLine] = deque(maxlen=OUTPUT_LINES_MAX)
-        # Lines of tasks that are not followed yet: a new task prints before a poll has found it.
+        # Buffers lines from tasks that are not followed yet, because a new task can print before a poll finds it.
         self._unclaimed: deque[LogLine] = deque(maxlen=OUTPUT_LINES_MAX)
         nursery.start_soon(self._deliver)
 

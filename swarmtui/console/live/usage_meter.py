@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine
 
 FIRST_PAUSE_S, PAUSE_S, PAUSE_MAX_S = 0.5, 2.0, 15.0
-PAUSE_FACTOR = 30  # the pause is this many times as long as a measurement took, which limits the CPU load
+PAUSE_FACTOR = 30  # sleep this many times the duration of a measurement, to limit the CPU load
 
 
 async def measure_usage(machine: Machine, cluster: Cluster, records: RecordBook, sink: Sink, may_enter: bool) -> None:

@@ -31,7 +31,7 @@ class Dialog(SteadyModalScreen[T]):
         return [_shaded_line(tuple(line), shade, filters).crop(crop.x, crop.right) for line in lines]
 
 
-@lru_cache(maxsize=128)  # a dialog is painted several times as it opens
+@lru_cache(maxsize=128)  # cached, because a dialog is painted several times as it opens
 def _shaded_line(line: tuple[Segment, ...], shade: Color, filters: tuple[LineFilter, ...]) -> Strip:
     return Strip([Segment(text, _shaded_style(style, shade, filters)) for text, style, _ in line])
 

@@ -26,7 +26,7 @@ from swarmtui.util.durations import clock_text
 WIDTH_MIN, WIDTH_MAX = 60, 140
 TIME_WIDTH = 9
 TEXT_WIDTH_MIN = 20
-ROWS_MAX = 300  # a node without a quorum repeats its pre-vote indefinitely
+ROWS_MAX = 300  # a limit is needed because a node without a quorum repeats its pre-vote indefinitely
 NOTE = "Drawn from the nodes' events. Unanswered requests are not shown, and a reply may not have arrived."
 
 

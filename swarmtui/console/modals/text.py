@@ -48,7 +48,7 @@ class TextPage(Dialog[None]):
     def _text(self, lines: Sequence[str]) -> str:
         left_out = len(lines) - TEXT_LINES_MAX
         kept = [*lines[:TEXT_LINES_MAX], *([f"… {left_out} more lines"] if left_out > 0 else [])]
-        safe = map(one_line, kept)  # a kv value may contain escape sequences
+        safe = map(one_line, kept)  # strip escape sequences, which a kv value may contain
         return "\n".join(map(to_ascii, safe) if self.ascii_only else safe)
 
     def compose(self) -> ComposeResult:

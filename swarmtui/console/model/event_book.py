@@ -44,7 +44,7 @@ class EventBook:
 
 def event_text(event: Event) -> str:
     """Return an event's text without the leading node and kind, which have their own columns."""
-    if event.data.get("derived"):  # from a Docker swarm, whose errors are quoted unchanged
+    if event.data.get("derived"):  # a Docker swarm event: do not shorten its error text
         return one_line(event.text.removeprefix(f"{event.kind} "))
     text = event.text.removeprefix(f"{event.node} ").removeprefix(f"{event.kind} ")
     return one_line(shorten_error(text))

@@ -1,8 +1,8 @@
-"""Folds observations into the model and produces pictures of it.
+"""Applies observations to the model, and produces pictures (immutable snapshots) of it.
 
-Most state is derived only when a picture is requested. Lanes and incidents are updated while folding, because they
-depend on when each observation arrived. Taking a picture must never change the model: the timeline rebuilds the past by
-folding alone.
+Most state is derived only when a picture is requested. Role histories (lanes) and incidents depend on arrival times, so
+they are updated with each observation. Taking a picture must never change the model, because the timeline rebuilds the
+past from observations alone.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from swarmtui.objects.states import Availability
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Mark, RecordsChanged
 
-QUIET_S = 1.5  # a longer gap between status marks may mean that the node was shown as silent
+QUIET_S = 1.5  # after this long without a status update, a node may have been shown as silent
 SETTLE_S = 0.1  # how often to record changes that no observation announces, such as a node going silent
 PATHS_MAX = 5000  # tasks whose sequence of states is remembered
 
@@ -91,7 +91,7 @@ class Model:
             self._record_state(now)
 
     def _record_state(self, now: float) -> None:
-        """Record the current state in the lanes and the current incident."""
+        """Record the current state in each node's role history and in the current incident."""
         self._settled_at = now
         situation = self.situation(now)
         for name, node in self.nodes.items():
@@ -144,7 +144,7 @@ class Model:
                     known.apply_disconnect(reason, refused, now)
                     self._record_lane(known, now)
                     if refused and not was_known_dead and self.host is None and known.heard_at is not None:
-                        # Without a host, nothing else would report this death.
+                        # No host process is reporting, so open the incident for this node's death here.
                         self.incidents.open(now, "ended", (known.name,), True, self.state(now))
             case observations.SwarmSeen():
                 self.swarm = observation
@@ -285,7 +285,7 @@ class Model:
         return Situation(self.nodes, self.names, links, now, is_down=self.is_down, timers_run=timers_run)
 
     def state(self, now: float) -> ClusterState:
-        """Return the situation at `now` together with the task rows."""
+        """Return the state of the nodes, the leader, the quorum and the tasks at `now`."""
         situation = self.situation(now)
         return ClusterState(situation, self._service_table(situation).tasks)
 

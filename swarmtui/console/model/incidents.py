@@ -28,7 +28,7 @@ SETTLES_AFTER_S = 30.0  # measuring ends once writes have worked for this long
 
 @attrs.frozen
 class ClusterState:
-    """The situation and the tasks at one moment."""
+    """The state of the nodes, the leader, the quorum and the tasks at one moment."""
 
     situation: Situation
     tasks: Sequence[TaskRow]
@@ -183,7 +183,7 @@ class Incidents:
             return
         banner = self._update_and_build_banner(current, situation)
         self._record_banner(current, banner)
-        if isinstance(current, Drain):  # a replacement task may take long to become healthy
+        if isinstance(current, Drain):  # a drain stays open longer, as new tasks may be slow to become healthy
             current.closed = banner.settled or now - current.began > incident.SHOWN_FOR_S
         elif not situation.quorum.held:
             self._without_writes = now

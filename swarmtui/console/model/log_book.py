@@ -24,7 +24,7 @@ TERM_STARTS_MAX = 20
 DELETED_MAX = 200  # overwritten entries that are remembered
 
 Commit = tuple[tuple[str, ...], int, int]
-"""A LogLine's `holders`, `counted_index` and `counted_term`."""
+"""How a leader committed an entry: the `holders`, `counted_index` and `counted_term` of its LogLine."""
 NO_COMMIT: Commit = ((), 0, 0)
 
 
@@ -165,7 +165,7 @@ class LogBook:
                 self.term_starts[line.term] = line.index
         if len(self.term_starts) > TERM_STARTS_MAX:
             self.term_starts = dict(sorted(self.term_starts.items())[-TERM_STARTS_MAX:])
-        if not log.term:  # a response has no term, so it sets the extent only until a status mark arrives
+        if not log.term:  # until the node's first status update, take the log's extent from this response
             log.first, log.last = max(log.first, answer.first), max(log.last, answer.last)
             log.commit = max(log.commit, answer.commit)
         if len(log.lines) > KEPT_LINES_MAX + KEPT_MARGIN:

@@ -1,7 +1,7 @@
 """Tracks what is known about each node and derives its condition.
 
-The newest evidence wins: the host's report of a process counts unless the node has sent a mark since. A closed
-connection means only that the node is silent, and a refused one that it is dead.
+The newest evidence wins: a node's own status update overrides an earlier report from the host. A closed connection
+means only that the node is silent; a refused connection means that it is dead.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Defines the picture: the immutable state that the panes draw."""
+"""Defines the picture: the immutable snapshot of the cluster that the panes draw."""
 
 from __future__ import annotations
 
@@ -126,7 +126,7 @@ class Picture:
     services: tuple[ServiceRow, ...]
     tasks: tuple[TaskRow, ...]
     faults: tuple[FaultRow, ...]
-    traffic_marks: Mapping[str, TrafficMark]  # by task ID
+    traffic_marks: Mapping[str, TrafficMark]  # network fault labels, by task ID
     host_answers: bool
     host_reason: str
     gone: str  # why the cluster is permanently gone, or ""

@@ -10,7 +10,7 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.states import UpdateState
 from swarmtui.objects.versions import version_label
 
-SHOWN_S = 300.0  # after the rollback has completed
+SHOWN_S = 300.0  # how long the banner stays after the rollback has completed
 
 
 def with_rollbacks(incident: Banner | None, services: Iterable[Service], now: float) -> Banner | None:

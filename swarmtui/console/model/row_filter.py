@@ -16,9 +16,9 @@ from typing import TypeVar
 
 T = TypeVar("T")
 
-PATTERN_CPU_MAX_S = 0.25  # for all rows; a pattern such as `(a+)+$` could freeze the console for ever
+PATTERN_CPU_MAX_S = 0.25  # CPU limit per search, because a pattern such as `(a+)+$` could freeze the console
 _PLAIN = re.compile(r"[\[(]?[\w.:@/=-]*[\])]?")  # `web.1`, `[error]` and `(1)` are not meant as patterns
-_WILDCARD = re.compile(r"\d\.\.$|\[(\d-\d|a-[fz])+\]", re.IGNORECASE)  # but `5..` and `[0-9]` are
+_WILDCARD = re.compile(r"\d\.\.$|\[(\d-\d|a-[fz])+\]", re.IGNORECASE)  # `5..` and `[0-9]` are meant as patterns
 
 
 class RowFilter:

@@ -84,8 +84,8 @@ class _Entry:
         replicas = Replicas(service.name, running, wanted, completed, service.is_job)
         row = service_row(service, replicas, list(self.task_rows), self.ink)
         if self.context.is_swarm:
-            row = attrs.evolve(row, address="")  # its ports are not on this machine
-            if row.state is ServiceState.UPDATING:  # Docker's message has no numbers
+            row = attrs.evolve(row, address="")  # a swarm's ports are not on this machine
+            if row.state is ServiceState.UPDATING:  # add the progress, which Docker's message lacks
                 word, colon, message = row.text.removesuffix(": update in progress").partition(":")
                 row = attrs.evolve(row, text=f"{word}, {convergence.running} of {wanted} done{colon}{message}")
         return job_row(row, service, run_progress(service, own)) if service.is_job else row
@@ -159,7 +159,7 @@ def _row_with_trouble(
             run = run_progress(service, own)
             text = f"{run.error} ({describe_job(service, run)})"
         return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=shorten_error(text), trouble=trouble)
-    if row.wanted and (loop := find_crash_loop(service, own, now)):  # its tasks keep exiting with code 0
+    if row.wanted and (loop := find_crash_loop(service, own, now)):  # the tasks keep exiting with code 0
         return attrs.evolve(row, state=ServiceState.RESTARTING, text=loop.text(now))
     return row
 

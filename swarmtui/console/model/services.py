@@ -145,7 +145,7 @@ class TaskRow:
         return self.past and not is_gone and TaskState.ASSIGNED <= self.state <= TaskState.RUNNING
 
 
-@lru_cache(maxsize=8192)  # a filter reads every event for every frame
+@lru_cache(maxsize=8192)  # cached, because a filter calls this for every event in every frame
 def shorten_error(error: str) -> str:
     """Shorten an error for a narrow column: `task: non-zero exit (1): why` becomes `exit 1: why`."""
     error = _UPDATE_FAILED.sub(": ", error)
@@ -153,7 +153,7 @@ def shorten_error(error: str) -> str:
 
 
 _EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)")  # the agent's wording
-_UPDATE_FAILED = re.compile(r" due to failure or early termination of task (\w{25}: )?")  # Docker adds a task ID
+_UPDATE_FAILED = re.compile(r" due to failure or early termination of task (\w{25}: )?")  # the ID is Docker's
 _NO_NODE = re.compile(r"^no suitable node \((.*)\)$")  # the scheduler's wording
 
 

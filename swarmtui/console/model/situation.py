@@ -36,7 +36,7 @@ class MinorityLeader:
 
     @property
     def sentence(self) -> str:
-        """The state in words, such as `n5 is in the minority: it cannot commit`."""
+        """The state as text, such as `n5 is in the minority: it cannot commit`."""
         if self.is_cut_off:
             return f"{self.name} is in the minority: it cannot commit"
         return f"{self.name} reaches {self.reached} of {self.voters} managers: it cannot commit"
@@ -96,7 +96,7 @@ class Situation:
         return {name: self._condition_in_context(name, alone) for name, alone in self.own_conditions.items()}
 
     def lane_condition(self, name: str) -> NodeCondition:
-        """Return the condition to record in the node's lane."""
+        """Return the condition to record in the node's role history."""
         return self.conditions[name]
 
     def _condition_in_context(self, name: str, alone: NodeCondition) -> NodeCondition:
@@ -216,7 +216,7 @@ class Situation:
         needed = majority(len(self.voters))
         answering = faults.largest_side([name for name in self.voters if name in self.answering], self.cut_pairs)
         living = faults.largest_side([name for name in self.voters if name not in self.gone], self.cut_pairs)
-        # A node that the console cannot reach may still serve the others, so "no quorum" and "no leader" need evidence.
+        # Report "no quorum" or "no leader" only with evidence: a node that the console cannot reach may be working.
         known = living < needed or (answering >= needed and not self.unseen_leader)
         campaigning = (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
         asks = any(one in campaigning for one in self.own_conditions.values())

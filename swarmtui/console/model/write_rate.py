@@ -8,7 +8,7 @@ from swarmtui.console.model.node_book import SILENT_AFTER_S
 from swarmtui.wire.node_calls import Mark
 
 GRAPH_SECONDS = 60
-ENTRIES_PER_MARK_MAX = 1_000_000  # a larger jump in the commit index is a new epoch, not writes
+ENTRIES_PER_MARK_MAX = 1_000_000  # a larger jump in the commit index comes from --force-new-cluster, not from writes
 
 
 class WriteRate:
@@ -21,7 +21,7 @@ class WriteRate:
 
     def apply_mark(self, mark: Mark, now: float) -> None:
         if now - self._heard_at > SILENT_AFTER_S:
-            self._commit = 0  # after a gap it is unknown when the entries were committed
+            self._commit = 0  # start over, because the times of the commits during the silence are unknown
         self._heard_at, second, added = now, int(now), 0
         if mark.raft_role == "leader" and mark.commit > self._commit:
             if self._commit and mark.commit - self._commit < ENTRIES_PER_MARK_MAX:

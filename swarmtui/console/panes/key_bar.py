@@ -81,7 +81,7 @@ class KeyBar(LineWidget):
     def on_click(self, event: events.Click) -> None:
         """Simulate the key whose name or label was clicked."""
         shown = clicked_key(self.spans_before_click(event.x, event.y))
-        if shown and event.button == LEFT_BUTTON and event.chain == 1:  # a double click would pause and resume
+        if shown and event.button == LEFT_BUTTON and event.chain == 1:  # a double click would undo itself
             names = {key.shown: key.key for key in KEYS if key.bar}
             names |= {custom.shown: custom.key for custom in self.custom_keys}
             self.app.simulate_key("down" if shown == ARROWS else names.get(shown, shown))
@@ -135,7 +135,7 @@ def key_label(key_id: str, word: str, target: Target | None, view: View) -> str:
         return word
     if key_id == ROLE_KEY.id:
         return "demote" if node.is_manager else word
-    if key_id == "node.drain":  # draining a dead swarm node keeps tasks off it when it returns
+    if key_id == "node.drain":  # offered for dead swarm nodes too, to keep tasks off them when they return
         is_useless = view.picture.quorum.health.stops_writes or (node.condition.is_dead and view.picture.can.is_local)
         return "" if is_useless else "drain" if node.availability is Availability.ACTIVE else "activate"
     if node.condition.is_dead:

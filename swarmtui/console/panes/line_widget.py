@@ -19,8 +19,8 @@ from swarmtui.console.view import View
 class LineWidget(Widget):
     """A widget whose content is `draw(view, width, height)`.
 
-    Every tick calls `show(view)`. Drawing is cheap, as it produces only text and ink names, so `show` draws everything
-    and asks Textual to repaint just the lines that changed.
+    Every tick calls `show(view)`. Drawing is cheap, as it produces only text and style names, so `show` draws
+    everything and asks Textual to repaint just the lines that changed.
     """
 
     ALLOW_SELECT = False

@@ -25,7 +25,7 @@ from swarmtui.objects.membership import majority
 ENTRY_WIDTH_MIN, ENTRY_WIDTH_MAX = 14, 90
 ENTRY_WIDTH_FAIR = 20  # below this, the nodes' cells are narrowed first
 _INDEX, _STATE = 8, 13
-TERM_DIGITS_MAX = 4  # terms get long after a forced new cluster, so only the last digits are shown
+TERM_DIGITS_MAX = 4  # only the last digits are shown, because --force-new-cluster makes terms long
 FOLLOWED_MARGIN = 60  # extra entries to fetch, so that the nodes' responses overlap
 FILTER_DEPTH = 1000  # the number of newest rows that a filter searches
 

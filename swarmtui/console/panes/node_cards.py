@@ -78,7 +78,7 @@ def _status_note(node: NodeRow, picture: Picture) -> Span | None:
         return "no quorum", "warn"
     if node.cut_off and (len(picture.sides) == 1 or not node.is_manager):
         return "cut off", "bad"
-    votes = node.votes.intersection(picture.voters)  # the voters may have changed since the election
+    votes = node.votes.intersection(picture.voters)  # count only the current voters
     if node.condition is NodeCondition.LEADER and len(votes) < picture.quorum.needed:
         return f"hears {len(node.reached)}/{len(picture.voters)}", "quiet"
     return ("has no vote", "quiet") if node.condition is NodeCondition.WORKER else None

@@ -63,7 +63,7 @@ def _values(node: NodeRow) -> dict[str, Span]:
 
 
 def _lane_cell(cell: LaneCell) -> Span:
-    """Draw one lane cell. An outage starts with its glyph, and a dead node's lane is then empty."""
+    """Draw one cell of a node's role history. An outage starts with a symbol; a dead node's later cells are blank."""
     condition = cell.condition
     if condition is None or condition is NodeCondition.ASKING:
         return " ", ""

@@ -27,7 +27,7 @@ TARGET_SHOWN_MAX = 24
 PREFIX_WIDTH = len("  !")  # cells before the text, in addition to the label
 TIME_FROM_WIDTH = 72
 TEXT_WIDTH_MIN = 10
-LINES_CACHED = 256  # more than a screen shows
+LINES_CACHED = 256  # more lines than fit on a screen
 
 
 class OutputView(StreamPane):

@@ -18,7 +18,7 @@ from swarmtui.console.view import View
 from swarmtui.util.durations import clock_text, elapsed
 
 NAME_SHARE = 6  # the cluster's name takes at most a sixth of the line
-CONTEXT_SHARE = 4  # a Docker context gets more, because its name distinguishes production from staging
+CONTEXT_SHARE = 4  # a Docker context's name may take a quarter, as it tells production from staging
 
 
 class StatusLine(LineWidget):

@@ -145,7 +145,7 @@ class TaskList(ListPane):
             "path": (" ".join(task.path[-5:]), "quiet"),
         }
         columns = self._columns
-        if task.state.is_terminal or not task.node:  # it has no usage, so give the space to its reason
+        if task.state.is_terminal or not task.node:  # no usage to show, so the reason gets the space
             columns = [column for column in columns if column.title == "version"]
         write_columns(pen, columns, values)
         if marks := picture.traffic_summary([task]):

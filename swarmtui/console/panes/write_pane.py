@@ -43,7 +43,7 @@ class WritePane(FramedPane):
 
 
 def graph_seconds(picture: Picture) -> list[Second]:
-    """Return the last complete seconds, oldest first. An outage that has just begun is shown in the last one."""
+    """Return the graph's data for each complete second, oldest first. A brand-new outage counts in the last one."""
     last = int(picture.now) - 1
     seconds = []
     for at in range(last - GRAPH_SECONDS + 1, last + 1):
@@ -54,7 +54,7 @@ def graph_seconds(picture: Picture) -> list[Second]:
 
 
 def _last_outage_legend(picture: Picture) -> list[Span]:
-    """Return the legend for the newest gap in the graph."""
+    """Return the legend for the most recent write outage."""
     began, ended = max(picture.outages, key=lambda outage: outage[0], default=(0.0, 0.0))
     if ended is None:
         return [(" ╳ stopped ", "bad")]

@@ -26,7 +26,7 @@ class ShareableApp(FilteredApp):
     @on(Ready)
     async def _start_sharing(self) -> None:
         if self.share is not None:
-            from swarmtui.console.share.presenter import ShareBar  # loads trio and h11
+            from swarmtui.console.share.presenter import ShareBar  # imported late, as it loads trio and h11
 
             # Override any custom binding, because the share bar advertises this key.
             rebind(self, HIDE_KEY, "toggle_share")

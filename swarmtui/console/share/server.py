@@ -20,7 +20,7 @@ REQUEST_TIMEOUT_S = 5.0
 SEND_TIMEOUT_S = 30.0
 KEEPALIVE_S = 10.0  # an idle stream sends an empty change, so that both ends notice a broken connection
 SEND_BUFFER_BYTES = 32 * 1024  # small, so that a slow viewer skips frames instead of queueing them
-SECRET_BYTES = 10  # 16 characters: people type the URL from a projector
+SECRET_BYTES = 10  # short (16 characters), because people type the URL from a projector
 
 PAGE = files(__package__).joinpath("page.html").read_bytes()
 
