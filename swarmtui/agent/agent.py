@@ -123,7 +123,7 @@ class Agent:
         return {id: runner.status.pid for id, runner in self._runners.items() if runner.status.pid}
 
     def on_gap(self) -> None:
-        """Restart the timeout for hearing from the leader, because the machine was suspended."""
+        """Restart the timeout for the leader's messages after this process was suspended or paused."""
         self._leader_session.on_gap()
 
     async def signal_task(self, task_id: str, action: str) -> str:

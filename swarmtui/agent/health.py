@@ -59,8 +59,6 @@ class TaskHealth:
                 self.state = HealthState.UNHEALTHY
 
     def extend_start_period(self, lost_s: float, now: float) -> None:
-        """Extend the start period by the `lost_s` seconds that the task or node was paused, and make a probe due
-        now.
-        """
+        """Extend the start period by `lost_s`, the length of a pause, and make the next probe due now."""
         self._start_deadline += lost_s
         self.next_probe_at = now

@@ -40,7 +40,7 @@ RECONNECT_S_MIN = 0.02
 RECONNECT_S_MAX = 0.25
 REGISTER_LIMIT_S = 2.0  # After this, another manager is tried.
 COALESCE_S = 0.004  # how long a status waits to be batched with others
-TRANSIENT_S = 0.03  # A state before RUNNING is reported this late, since the next state may replace it.
+TRANSIENT_S = 0.03  # delay before reporting a state below RUNNING, which the next state may replace
 GAP_S = 0.5  # Waking up this late means that the machine was suspended or the node was paused.
 HEARTBEAT_S_MIN = 0.05
 BEATS_MISSED = 1.5
@@ -81,7 +81,7 @@ class LeaderSession:
                 await session.send(ValueWanted(name, task_id, id))
 
     def on_gap(self) -> None:
-        """Restart the timeout for hearing from the leader, because the machine was suspended."""
+        """Restart the timeout for the leader's messages after this process was suspended or paused."""
         self._received_at = NODE_CLOCK.now()
 
     async def leave(self, reason: str) -> None:

@@ -159,7 +159,7 @@ class TaskRunner:
         self._set_state(TaskState.STARTING)
         await self._persist(self.task, self.status)
         pid = await self._workload.start()
-        # A reused container keeps its ports.
+        # Read the ports after the start, because a reused container keeps its old ones.
         self.status = attrs.evolve(self.status, port=self._workload.port, ports=self._workload.ports)
         check = self._workload.check
         health = "" if check is None else HealthState.STARTING.value
@@ -245,7 +245,7 @@ class TaskRunner:
                 healthy_steps = 0
             elif was_healthy and self._is_healthy():
                 healthy_steps += 1
-        # Advance the timestamp minimally: the store requires a later one, but it must still show the start time.
+        # The store requires a later timestamp. Add the smallest step, so that it still shows the start time.
         timestamp = math.nextafter(self.status.timestamp, math.inf)
         self.status = attrs.evolve(self.status, timestamp=timestamp, passed_monitor=True)
         self._report(self.task, self.status)
@@ -277,7 +277,7 @@ class TaskRunner:
             self._set_state(state, f"not healthy yet: {health.failure}", pid=pid)
 
     def _on_progress(self, text: str, trouble: str = "") -> None:
-        """Report an executor's progress message. Health checks are suspended while there is outside `trouble`."""
+        """Report an executor's progress. Health checks pause during `trouble`, such as an unreachable engine."""
         if self.status.state.is_terminal:
             return
         self._set_paused(bool(trouble))

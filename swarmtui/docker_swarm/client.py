@@ -45,7 +45,7 @@ REQUEST_CONNECTIONS_MAX = 4  # opened only for concurrent requests
 STREAMS_MAX = 32
 FILTERED_SERVICES_MAX = 50  # the engine looks up each service of a filter separately
 
-# /swarm is left out because it returns the join tokens.
+# The /swarm route is not allowed, because it returns the join tokens.
 _ROUTE = re.compile(
     r"/(_ping|version|info|events|nodes|services|tasks|networks|secrets|configs|images|distribution)(/(?!\.\.?(/|$))[^/]+)*"
 )
@@ -82,8 +82,8 @@ class DockerSwarm:
         self.cluster = Cluster(id="", name=context)
         self._dialer = Dialer(context)
         self._verified_dials = 0
-        self._network_names: dict[str, str] = {}  # Docker cannot rename a network
-        # Streams have their own pool, so that they never occupy the first connection, which may have needed a password.
+        self._network_names: dict[str, str] = {}  # cached, because Docker cannot rename a network
+        # Streams use a separate pool, so that requests keep the first connection, which may have needed a password.
         self._requests = httpcore.AsyncConnectionPool(
             network_backend=self._dialer, max_connections=REQUEST_CONNECTIONS_MAX
         )
@@ -215,7 +215,7 @@ class DockerSwarm:
     async def get_for_update(self, path: str) -> Any:
         """Return unredacted JSON, to be changed and posted. It must never be displayed."""
         self.require_write()
-        await self.ping()  # the engine may have been upgraded
+        await self.ping()  # Refresh the API version, in case the engine was upgraded.
         return await self.get_unredacted(path)
 
     async def post(self, path: str, query: Query = None, body: Any = None) -> Any:

@@ -128,7 +128,7 @@ def read_task(task: Fields, service: Service) -> Task:
     created_at = task.time("CreatedAt")
     status, desired = _task_status(task["Status"], created_at), _task_state(task.text("DesiredState"))
     if desired is TaskState.COMPLETE and not status.state.is_terminal:
-        desired = TaskState.RUNNING  # a job's task; for us, a higher desired state would mean "stop"
+        desired = TaskState.RUNNING  # only jobs get here; to us, a higher desired state would mean "stop"
     # Docker numbers a replicated job's slots from 0, but for us slot 0 means a global service.
     first_slot = int(isinstance(service.mode, ReplicatedJobMode))
     return Task(
@@ -193,7 +193,7 @@ def _task_status(status: Fields, created_at: float) -> TaskStatus:
         message=status.text("Message"),
         error=status.text("Err"),
         exit_code=status["ContainerStatus"].get("ExitCode", 0) if has_exited else None,
-        # The task's lifetime is the best estimate. With 0, three failures in a month would count as a crash loop.
+        # Estimate the healthy time as the task's lifetime. With 0, even rare failures would count as a crash loop.
         healthy_s=max(0.0, timestamp - created_at) if has_exited else 0.0,
         ports=read_ports(status["PortStatus"]),
         container_id=status["ContainerStatus"].text("ContainerID"),

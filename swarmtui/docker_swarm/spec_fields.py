@@ -12,7 +12,7 @@ from swarmtui.objects.quantities import SECOND_NS
 Field = tuple[str, ...]
 """The keys that lead to a value in a spec."""
 
-IMPLIED = ("TaskTemplate", "ContainerSpec")  # most fields start with these
+IMPLIED = ("TaskTemplate", "ContainerSpec")  # the usual prefix of a field's path
 DURATIONS = ("Delay", "Monitor", "Window", "StopGracePeriod", "Interval", "Timeout", "StartPeriod", "StartInterval")
 
 

@@ -67,7 +67,7 @@ class _Connection(httpcore.AsyncNetworkStream):
     def __init__(self, context: str, may_prompt: bool) -> None:
         arguments, environment = docker_invocation(context, "system", "dial-stdio")
         if not may_prompt:
-            environment["SSH_ASKPASS_REQUIRE"] = "never"  # or each retry could open a dialog
+            environment["SSH_ASKPASS_REQUIRE"] = "never"  # Otherwise each retry could open a password dialog.
         self._context = context
         self._stderr = tempfile.TemporaryFile()  # noqa: SIM115  # closed with the connection
         ours, theirs = socket.socketpair()

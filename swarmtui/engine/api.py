@@ -39,7 +39,7 @@ __all__ = ["Attachment", "Engine", "EngineAway", "EngineRefused", "Output"]
 
 API_MINOR = 41
 IMAGE_PLATFORM_MINOR = 49  # from this version on, an image can be inspected for a platform
-_TOO_OLD = re.compile(r"Minimum supported API version is 1\.(\d+)")  # Docker 29 requires at least 1.44
+_TOO_OLD = re.compile(r"Minimum supported API version is 1\.(\d+)")  # the error of an engine that rejects our version
 RESPONSE_TIMEOUT_S = 60.0  # for ordinary requests; generous, because a removal from a slow disk takes long
 CONNECT_LIMIT_S = 5.0
 REMOVAL_TIMEOUT_S = 10.0  # how long to wait for a removal that is already in progress
@@ -113,7 +113,7 @@ class Engine:
     # ----------------------------------------------------------------------------------------------------- containers
 
     async def create(self, name: str, config: Mapping[str, Any], platform: str = "") -> str:
-        """Create a container and return its ID. Volumes with options are created first, or Podman drops the options."""
+        """Create a container and return its ID. Create its volumes first, because Podman would drop their options."""
         for mount in config.get("HostConfig", {}).get("Mounts", ()):
             if (options := mount.get("VolumeOptions")) and mount["Source"]:
                 await self.create_volume(mount["Source"], options)

@@ -31,7 +31,7 @@ class Owner(enum.Enum):
 
     THIS_CLUSTER = "this cluster"
     OTHER_CLUSTER = "another cluster"
-    COMPOSE = "Docker Compose"  # Compose, when it ran this same project
+    COMPOSE = "Docker Compose"  # an earlier `docker compose up` of the same project
     UNKNOWN = "something else"
 
 
@@ -53,7 +53,7 @@ def compose_name(name: str, manifest: Manifest) -> str:
 
 
 def compose_container_name(service: str, slot: int, manifest: Manifest) -> str:
-    """Return Compose's name for a container. Slot 0, that of a global service, becomes 1."""
+    """Return Compose's name for a container. A global service has slot 0, which is numbered 1."""
     return f"{manifest.compose_project or manifest.name}-{service}-{slot or 1}"
 
 

@@ -87,8 +87,8 @@ async def compose_volumes(engine: Engine, manifest: Manifest) -> list[str]:
 async def refuse_if_in_use(engine: Engine, manifest: Manifest, volumes: Iterable[NamedVolume]) -> None:
     """Raise EngineRefused if another container uses one of these volumes, since two databases would corrupt it.
 
-    A volume of Compose's must have no user outside the cluster. The cluster's own volume may have one, such as a backup
-    job, but not the same project run by Compose.
+    No container outside the cluster may use a volume that Compose created. Outside containers, such as a backup job,
+    may use the cluster's own volumes, unless Compose started them for this same project.
     """
     for volume in volumes:
         is_composes = volume.owner is Owner.COMPOSE and manifest.uses_compose_volumes

@@ -30,7 +30,7 @@ async def remove_containers(
             errors.append(error)
 
     try:
-        # A task label means a container of `swarmtui run`, whose anonymous volumes are removed with it.
+        # Only containers of `swarmtui run` are selected by task label; remove their anonymous volumes too.
         remove_container = partial(engine.remove, with_volumes=TASK in labels)
         listed = await engine.list_containers(labels)
         found = [one["Id"] for one in listed if not (keep_stopped and one["State"] == "exited")]

@@ -31,7 +31,7 @@ from swarmtui.storage.files import replace_file
 from swarmtui.util import descriptors, loopback
 
 CONNECTIONS_MAX = 1024  # lower if the descriptor limit is low; further connections are closed at once
-FAST_POLL_INTERVAL_S = 0.1  # the poll interval while waiting for a bridge or a program to appear
+FAST_POLL_INTERVAL_S = 0.1  # while waiting for a bridge or a program to appear
 POLL_INTERVAL_S = 1.0
 
 
@@ -105,7 +105,7 @@ class BridgePorts:
                     file.unlink()
 
     async def run(self) -> None:
-        """Keep the forwarders up to date until cancelled. Can be restarted after an error."""
+        """Keep the forwarders up to date until cancelled. May be called again after an error."""
         self._open.clear()
         async with trio.open_nursery() as nursery:
             while True:

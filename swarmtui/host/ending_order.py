@@ -35,7 +35,7 @@ async def stop_dependents(
     `usable` returns whether the node with an ID is running. `on_ended` is called with the name of each stopped service.
     """
     depends_on = dependency_graph(service.spec for service in view().services.values())
-    # Comparing ranks breaks any dependency cycle.
+    # Use ranks instead of the graph, so that a dependency cycle cannot block the shutdown.
     rank = {name: index for index, names in enumerate(topological_groups(depends_on, depends_on)) for name in names}
     waiting = {name for name in rank if rank[name]}
     stopping = set[str]()

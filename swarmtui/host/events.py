@@ -17,7 +17,7 @@ YOU = "you"  # the source of events that the user caused, such as faults
 
 
 class EventRing:
-    """The most recent events. `emit` never blocks; a reader that falls too far behind receives a "gap" event."""
+    """A buffer of recent events. `emit` never blocks; a slow reader is told of missed events by a "gap" event."""
 
     def __init__(
         self, *, wall: Callable[[], float] = wall_time, on_event: Callable[[Event], None] | None = None

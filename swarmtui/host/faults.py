@@ -110,7 +110,7 @@ class Fault:
         return attrs.evolve(self, wires=wires, nodes=nodes, groups=groups, text=text)
 
     def without_services(self, healed: Sequence[End], services: Collection[str]) -> Fault | None:
-        """Return this fault without the `healed` services and slots, or None if it then separates no `services`."""
+        """Return this fault without the `healed` services and slots, or None if fewer than two sides remain."""
         rule = self.between_services
         if rule is None:
             return self
@@ -167,7 +167,7 @@ class FaultTable:
         return attrs.evolve(self, faults=tuple(f for f in self.faults if not (f.kind.is_power and node in f.nodes)))
 
     def partition(self, groups: Sequence[Sequence[str]], now: float, for_s: float | None = None) -> FaultTable:
-        """Add a partition. Unnamed nodes join the last group; if only one group is given, they form the second."""
+        """Add a partition. Nodes in no group join the last one, or form a second group if only one is given."""
         whole = self._complete_groups(groups)
         side = {name: number for number, group in enumerate(whole) for name in group}
         pairs = [(one, other) for one in self.nodes for other in self.nodes if side[one] < side[other]]
@@ -209,7 +209,7 @@ class FaultTable:
         return self._add_fault(FaultKind.LINK, text, now, for_s, self._in_node_order({source, target}), wires)
 
     def add_traffic_fault(self, rule: TrafficRule, now: float, for_s: float | None = None) -> FaultTable:
-        """Add a partition, cut or delay between services or slots."""
+        """Add a partition, network cut or delay between services or slots."""
         _check_sides(rule)
         sides = [" ".join(map(self._format_end, side)) or "other tasks" for side in rule.sides]
         one_way = ["--one-way"] * rule.one_way

@@ -139,7 +139,7 @@ class Host:
             for supervisor in self.power.supervisors.values():
                 await self._start_supervisor(supervisor)
             self._is_started = True
-            # These jobs outlive `working`, because the shutdown after a rename still needs the records and ports.
+            # Start these jobs outside the `working` nursery: a shutdown after a directory rename still needs them.
             nursery.start_soon(retry_with_backoff, "following the managers", self._feed.run, self.events)
             nursery.start_soon(retry_with_backoff, "forwarding published ports", self.ports.run, self.events)
             nursery.start_soon(retry_with_backoff, "applying network faults to tasks", self._network.run, self.events)

@@ -1,7 +1,7 @@
 """Kills node and task processes that survived a crash of the previous host.
 
 The host records its running nodes in `processes.json`, with pid, start time and boot ID. Before the next host starts
-anything, it kills the listed processes that are still alive, and every process that carries the cluster's mark.
+anything, it kills the listed processes that are still alive, and every process whose SWARMTUI_TASK names this cluster.
 """
 
 from __future__ import annotations

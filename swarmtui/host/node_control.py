@@ -63,7 +63,7 @@ class NodeControl:
         self._table = table
         self._make_supervisor = make_supervisor
         self._nursery: trio.Nursery | None = None
-        self._scopes: dict[str, trio.CancelScope] = {}  # cancel each node's `_push_links`; keyed by node name
+        self._scopes: dict[str, trio.CancelScope] = {}  # the cancel scope of each `_push_links`, by node name
         self._calls = calls
         self._tasks = tasks
         tasks.set_faults(table.faults)
@@ -199,7 +199,7 @@ class NodeControl:
 
     async def set_traffic(self, call: host_calls.SetTraffic) -> str:
         """Add a partition, cut or delay between services. Raises InvalidFault."""
-        # Validates the rule before anything is applied.
+        # Validate the rule before anything is applied; the resulting table is discarded.
         self._table.add_traffic_fault(call.rule, self._now(), call.for_s)
         await self._tasks.prepare(call.rule)
         return await self._begin_fault(self._table.add_traffic_fault(call.rule, self._now(), call.for_s))

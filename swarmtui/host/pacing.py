@@ -36,7 +36,7 @@ class Pacing:
                 self._reached = trio.Event()
 
     def set_holder(self, holder: str) -> None:
-        """Make slow motion last only as long as `holder` keeps renewing it. With "", it needs no renewal."""
+        """Make slow motion last only while the command `holder` keeps renewing it. "" means no renewal is needed."""
         self._holder, self._held_until = holder, math.inf
         if self.renew(holder):
             self._changed.set()

@@ -42,9 +42,9 @@ WAIT_REPORT_INTERVAL_S = 60.0
 CONNECT_TIMEOUT_S = 1.0  # a task that neither accepts nor refuses is skipped after this
 TARGET_TIMEOUT_S = 5.0  # how long a connection waits for a task that accepts it
 TARGET_RETRY_S = 0.05
-LISTENING_AFTER_S = 1.5  # exceeds the 1 s after which an engine retries connecting to a new container
-LISTEN_RETRY_S = 1.0  # when the port is in use
-ACCEPT_RETRY_S = 0.1  # when the system is out of file descriptors
+LISTENING_AFTER_S = 1.5  # longer than an engine's 1 s delay before it retries connecting to a new container
+LISTEN_RETRY_S = 1.0  # the retry delay when the port is in use
+ACCEPT_RETRY_S = 0.1  # the retry delay when the system is out of file descriptors
 
 _TaskKey = tuple[str, str]  # node ID and task ID
 
@@ -272,7 +272,7 @@ class PublishedPorts:
             first = next(published.turn)
             for offset in range(len(targets)):
                 if await self._forward_to(targets[(first + offset) % len(targets)], connection, published):
-                    # During a network cut, the client must not even see that the node has died.
+                    # Hold the connection open during a network cut, so that the client cannot tell that the node died.
                     await connection.relay.wait_open()
                     return
                 if trio.current_time() >= deadline:

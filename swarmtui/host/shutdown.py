@@ -138,7 +138,7 @@ class Shutdown:
         """Clear the services' `stopped` flags, so that the next `up` starts them. Nothing starts during a shutdown."""
         with trio.move_on_after(COMMIT_TIMEOUT_S):
             for service in list(self._feed.best.services.values()):
-                if service.stopped and not service.left_out:  # left-out services wait for an `up` that selects them
+                if service.stopped and not service.left_out:  # `left_out`: the last `up` named only other services
                     change = Transaction((Update(started(service), version=service.version),))
                     await self._node_client.propose(self._powered_managers(), change, COMMIT_TIMEOUT_S)
 

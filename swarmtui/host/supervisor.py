@@ -44,7 +44,7 @@ STOP_GRACE_S = 10.0  # Docker's default stop_grace_period
 START_TIMEOUT_S = 5.0  # the timeout for sending the first line on the power pipe
 STOP_REQUEST_TIMEOUT_S = 3.0  # an unreachable node is killed after this, however long its grace period
 STOP_REQUEST_RETRY_S = 0.1
-SWEEP_DELAY_S = 1.0  # lets a dead node's launcher clean up, and an election finish, before the scan
+SWEEP_DELAY_S = 1.0  # before scanning for a dead node's processes; lets its launcher and an election finish
 RESTART_DELAYS_S = (1.0, 2.0, 4.0, 8.0, 16.0)  # the delays before restarting a node whose disk failed
 RESTART_RESET_S = 600.0  # the restart count is reset after a run of this length
 UP = (Power.RUNNING, Power.PAUSED)
@@ -186,7 +186,7 @@ class NodeSupervisor:
             await processes.freeze(run.root, self._marked_processes)
 
     async def resume(self) -> None:
-        """Send SIGCONT to the node and its tasks, even if we did not pause them: another program may have."""
+        """Send SIGCONT to the node and its tasks, even if it was another program that paused them."""
         async with self._lock:
             await self._resume(self._require_running())
 

@@ -20,7 +20,7 @@ from swarmtui.objects.records import NODE_WAS_RESTARTED, NOT_STARTED, Service, T
 from swarmtui.objects.states import RestartCondition, TaskState
 
 WINDOW_S = 30.0
-QUIET_S = 60.0  # must cover the longest restart delay
+QUIET_S = 60.0  # a crash loop ends after this long without an exit; must exceed any restart delay
 EXITS_MIN = 3
 
 _EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)(?:: )?")  # the format of the agent's `Exit.error`

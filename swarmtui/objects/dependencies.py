@@ -182,7 +182,7 @@ def topological_groups(names: Iterable[str], depends_on: Mapping[str, Iterable[s
         ready = [
             name for name in left if not any(other in left and other != name for other in depends_on.get(name, ()))
         ]
-        ready = ready or list(left)  # Manual changes can create a cycle.
+        ready = ready or list(left)  # Break a dependency cycle, which manual changes can create.
         groups.append(ready)
         for name in ready:
             del left[name]

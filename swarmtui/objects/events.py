@@ -28,7 +28,7 @@ EVENT_KINDS = (
 class Event:
     """An event, exactly as `swarmtui events --format json` prints it. `text` is the human-readable line.
 
-    `seq` counts per node from its start. Missing numbers mean an overflow, which a `gap` event reports.
+    `seq` counts per node from its start. If a buffer overflows, a `gap` event reports the missed numbers.
     """
 
     time: float

@@ -34,7 +34,7 @@ def matches_spec(task: Task, service: Service, node: Node | None = None) -> bool
 
 
 def with_slots_revived(service: Service, own: Sequence[Task]) -> Service:
-    """Return the service, changed so that tasks which have ended for good are replaced after all.
+    """Return the service, changed so that even tasks which the restart policy gave up on are replaced.
 
     A paused update is resumed if no task of the old version is still running.
     """

@@ -178,7 +178,7 @@ class Service(_Object):
     job_status: JobStatus | None = None
     left_out: bool = False
     revived: int = 0
-    # A restored or copied service is held back until `up` applies the file, as the original may use its ports.
+    # True for a restored or copied service until `up` applies the file; the original may still use its ports.
     held: bool = False
     restarted: bool = False  # whether its tasks were last replaced by a restart instead of an update
     image_id: str = ""  # the pinned image of `spec` (`objects.image_pins`)
@@ -246,9 +246,9 @@ class Task(_Object):
     ports: tuple[PortConfig, ...] = ()
     port_hint: int = 0  # the port of the slot's previous task, reused if it is free
     node_hint: str = ""  # the node that a rebalance chose, used if the task still fits there
-    failures: int = 0  # how many tasks in a row in this slot ended after little or no healthy time
+    failures: int = 0  # the slot's consecutive tasks that ended after little or no healthy time
     restarts: int = 0  # how many tasks in this slot exited since the service was started or changed
-    by_update: bool = False  # whether an update created it, or it replaces such a task that was lost with its node
+    by_update: bool = False  # whether an update created this task, or the lost task that it replaces
     monitor_s: float = 0.0  # how long a task created by an update must stay healthy; 0 if not monitored
     image_id: str = ""  # the image to use if the engine still has it (`objects.image_pins`)
     job_iteration: int = 0  # the number of its job's run; 0 if the service is not a job

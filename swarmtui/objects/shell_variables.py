@@ -78,7 +78,7 @@ def is_own_program(args: Sequence[str]) -> bool:
 
 
 def programs_changed(services: Mapping[str, ServiceSpec], before: str, now: str) -> dict[str, str]:
-    """Return the new program of each service whose command resolves differently in PATH `now` than in `before`."""
+    """Return the new program of each service whose command resolves differently after PATH changed to `now`."""
     found = {}
     for name, spec in services.items():
         container = spec.task_template.container_spec
@@ -90,7 +90,7 @@ def programs_changed(services: Mapping[str, ServiceSpec], before: str, now: str)
 
 
 def changed_program(args: Sequence[str], before: str, now: str) -> str:
-    """Return the command's program in PATH `now` if it differs from that in `before`, or else "".
+    """Return the command's new program if changing PATH from `before` to `now` changes it, or else "".
 
     For `sh -c`, every word of the script that names a program is checked.
     """

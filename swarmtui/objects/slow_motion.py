@@ -10,10 +10,10 @@ import attrs
 
 PACE_MAX = 100
 PACE_STEPS = (1, 2, 5, 10, 20, 50, PACE_MAX)  # the steps of `slower` and `faster`
-PACE_LIMIT_S = 600.0  # how long slow motion lasts by default, if no client holds it
-HOLD_S = 1.0  # If a client holds slow motion, it ends this long after the client's last renewal.
+PACE_LIMIT_S = 600.0  # default duration of slow motion, unless a client keeps renewing it
+HOLD_S = 1.0  # Slow motion that a client renews ends this long after the last renewal.
 TRANSIT_SHARE = 0.02  # a Raft message's assumed latency, as a share of the election timeout
-TRANSIT_MAX_S = 0.25  # The delay is capped because clients renew their locks in real time.
+TRANSIT_MAX_S = 0.25  # cap on the message delay, because clients renew their locks in real time
 
 
 @attrs.frozen

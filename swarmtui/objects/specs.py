@@ -31,7 +31,7 @@ ALIASES_LABEL = "swarmtui.aliases"  # a container's other names on its network
 HOSTNAME_LABEL = "swarmtui.hostname"
 PORT_MAX = 65_535
 ANY_PORT = (1, PORT_MAX)
-EPHEMERAL_PORTS = (30_000, PORT_MAX)  # starts where Docker Swarm's does, below the ports of outgoing connections
+EPHEMERAL_PORTS = (30_000, PORT_MAX)  # same start as Docker Swarm's range, below the ports of outgoing connections
 REPLICAS_MAX = 10_000  # per service
 
 ADDED = {"added": True}

@@ -223,7 +223,7 @@ def with_pending_status(service: Service) -> Service:
 
 
 def _with_rollback_target(service: Service, spec: ServiceSpec) -> Service:
-    """Make the current spec the rollback target, unless the update to it is unfinished."""
+    """Make the current spec the rollback target, unless it is still being rolled out."""
     is_unproven = not service.restarted and phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.PAUSED)
     if service.previous_spec is not None and is_unproven:
         return attrs.evolve(service, previous_spec=attrs.evolve(service.previous_spec, mode=spec.mode))

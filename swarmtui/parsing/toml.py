@@ -16,7 +16,7 @@ FILE_BYTES_MAX = 1024 * 1024
 KEY_DOTS_MAX = 50  # per key; each dot costs the parser time and a level of recursion
 
 _POSITION = re.compile(r" \(at line (\d+), column \d+\)$")
-# A closing quote is optional, so that a file with an unclosed string is still scanned only once.
+# The pattern makes closing quotes optional, so that an unclosed string does not cause repeated scans.
 _STRING_OR_COMMENT = re.compile(
     r'"""(?:[^"\\]|\\[\s\S]|"{1,2}(?!"))*+"{0,5}'
     r"|'''(?:[^']|'{1,2}(?!'))*+'{0,5}"

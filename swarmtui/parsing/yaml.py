@@ -14,7 +14,7 @@ from swarmtui.parsing.located import Located, Merge, Source
 from swarmtui.parsing.tables import DIGITS_MAX, NESTING_MAX, InvalidClusterFile, WrittenFloat
 from swarmtui.parsing.text_files import invalid_utf8_message
 
-YAML_BYTES_MAX = 256 * 1024  # a few thousand services; the library parses about 100 KiB per second
+YAML_BYTES_MAX = 256 * 1024  # enough for a few thousand services; parsing runs at about 100 KiB per second
 VALUES_MAX = 100_000  # after expanding aliases, which can grow exponentially
 
 _TAG = "tag:yaml.org,2002:"

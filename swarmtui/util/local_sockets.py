@@ -139,7 +139,7 @@ def fingerprint() -> str:
 
 def _hash(parts: Iterable[str]) -> str:
     try:
-        from _blake2 import blake2b  # hashlib loads all of OpenSSL
+        from _blake2 import blake2b  # avoids hashlib, which loads all of OpenSSL
     except ImportError:
         from hashlib import blake2b
 

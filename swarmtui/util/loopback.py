@@ -1,4 +1,4 @@
-"""Connections to programs on this machine. One that binds `localhost` may listen on either loopback address."""
+"""Connects to local programs, which may listen on either the IPv4 or the IPv6 loopback address."""
 
 from __future__ import annotations
 

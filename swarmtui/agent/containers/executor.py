@@ -95,7 +95,7 @@ class ContainerExecutor:
         ):
             spec = attrs.evolve(spec, image=task.image_id)
         image = await ensure_images(engine, spec, self._env.shell_variables, on_progress)
-        # The containerd store gives each platform variant its own ID, but cannot look up an image by that ID.
+        # Look the ID up by name: with a platform, containerd reports a variant's ID that it cannot resolve later.
         image_id = await _find_image_id(engine, spec.image) if spec.platform else str(image.get("Id", ""))
         return spec.image, image_id, image
 

@@ -129,6 +129,6 @@ def _tmpfs_options(*, is_podman: bool) -> str:
     options = "size=64k,mode=755"
     if is_podman:
         return f"{options},notmpcopyup"  # By default Podman copies the covered files into the tmpfs.
-    # A container that runs as the project's owner must be able to `chmod -R` the whole mount.
+    # Make this user the owner of the tmpfs, so that a container with the same UID can `chmod -R` the mount.
     user, group = os.getuid(), os.getgid()
     return f"{options},uid={user},gid={group}" if max(user, group) <= MAPPED_ID_MAX else options

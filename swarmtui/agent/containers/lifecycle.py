@@ -48,10 +48,10 @@ REMOVE_LIMIT_S = 10.0
 SHUTDOWN_LIMIT_S = 15.0  # how long an engine that shuts down waits for its containers
 RESTART_LIMIT_S = 2.0  # how long `docker restart` may take to start a container that it killed
 RESTART_POLL_S = 0.2
-HOOK_LIMIT_S = 300.0  # A hook must time out, because a task cannot be stopped while it starts.
+HOOK_LIMIT_S = 300.0  # for `post_start` and `pre_stop` commands; a task cannot be stopped while it starts
 _REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # Linux's numbers, which engines use on every platform
 KILLED_CODES = (137, 143, 255)  # exit codes after SIGKILL, SIGTERM, and a crash of the engine's machine
-CANNOT_RUN = 125  # as `docker run` exits when it cannot run a container
+CANNOT_RUN = 125  # the exit code of `docker run` when it cannot run a container
 
 
 async def retry_while_engine_down(engine: Engine, on_progress: OnProgress, work: Callable[[], Awaitable[T]]) -> T:

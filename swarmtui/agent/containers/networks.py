@@ -105,7 +105,7 @@ async def prepare_networking(
             network = await ensure_network(engine, one.network, env.manifest, plan.stack)
             identity = _service_identity(one, plan, env) if as_service else {}
             endpoints[network["Name"]] = _endpoint_settings(one, plan) | identity
-            # Do not expose our processes on an external network, unless it is the project's default network.
+            # Do not expose process tasks on an external network, unless it is the project's default network.
             if not one.network.external or one.network.key == DEFAULT_NETWORK:
                 bridge = bridge or local_bridge(network)
         if bridge:
@@ -127,7 +127,7 @@ async def _external_networking(engine: Engine, plan: ContainerPlan) -> Networkin
 
 
 def _endpoint_settings(one: NetworkAttachment, plan: ContainerPlan) -> dict[str, Any]:
-    links = list(plan.task.spec.container_spec.links)  # Links follow a container that is replaced.
+    links = list(plan.task.spec.container_spec.links)  # A link still works after its target container is replaced.
     return without_empty_values({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
 
 
@@ -160,7 +160,7 @@ async def _hosts_file(bridge: str, env: TaskEnvironment, plan: ContainerPlan) ->
 
 
 async def _wait_for_peer(engine: Engine, service: str, cluster_id: str) -> Peer:
-    """Wait until the service has a running container, and return the newest, which an update will not stop."""
+    """Wait until the service has a running container. Return the newest, because an update stops the older ones."""
     with trio.move_on_after(PEER_LIMIT_S):
         while not (running := await _running_peers(engine, service, cluster_id)):  # noqa: ASYNC110  (polls the engine)
             await trio.sleep(PEER_POLL_S)

@@ -66,7 +66,7 @@ class StoppedContainers:
         last = kept.get(containers[0]["Id"]) if containers else None
         reused = await _inspect_for_reuse(engine, last) if last and last.settings == settings else None
         for container in containers[1:] if reused else containers:
-            # If the user ran `docker start` on a kept container, it belongs to no task.
+            # Also remove a kept container that the user restarted with `docker start`: it belongs to no task.
             if container["State"] == "exited" or container["Id"] in kept:
                 await engine.remove(container["Id"])
         if last and reused and self._started.pop(last.plan.task.id, None):  # `discard` may have run meanwhile.
@@ -124,7 +124,7 @@ async def _inspect_for_reuse(engine: Engine, last: _StartedTask) -> ReusedContai
             if mode == "container":
                 await engine.inspect(peer)
         joined = found["NetworkSettings"].get("Networks") or {}
-        # `docker compose down` removes idle networks. The default bridge gets a new ID at each engine restart.
+        # Check the networks, which `docker compose down` may have removed. Skip `bridge`, whose ID is not stable.
         ids = [one["NetworkID"] for name, one in joined.items() if one.get("NetworkID") and name != "bridge"]
         has_networks = all([await engine.network(id) for id in ids])
     except EngineRefused:

@@ -136,7 +136,8 @@ async def kill_abandoned_users(engine: Engine, task: Task, config: Mapping[str, 
     claims = await run_in_thread(read_claims, env.directory.parent, task.service_name)
     living = {env.node.id, *(claim.node_id for claim in claims)}
     for user in users:
-        if (node_id := user["Labels"].get(NODE)) and node_id not in living:  # Containers of `run` have no node.
+        # Containers of `swarmtui run` have no node.
+        if (node_id := user["Labels"].get(NODE)) and node_id not in living:
             with contextlib.suppress(EngineRefused):  # The container has just exited.
                 await engine.signal(user["Id"], "SIGKILL")
                 await engine.wait(user["Id"])
@@ -157,7 +158,7 @@ def _driver_name(volume: Json) -> str:
 
 
 def can_recreate(volume: Json, cluster_id: str) -> bool:
-    """Whether the volume belongs to this cluster and is bound to a directory, so that removing it deletes no files."""
+    """Whether the volume can be removed without losing files: it is this cluster's and is bound to a directory."""
     is_own = (volume.get("Labels") or {}).get(CLUSTER) == cluster_id
     return is_own and bool(bound_device(_driver_name(volume), volume.get("Options") or {}))
 

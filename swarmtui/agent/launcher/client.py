@@ -71,8 +71,8 @@ class ProcessContext:
     environment: tuple[bytes, ...]
     directory: bytes
     socket: str = ""  # path of the socket for an attaching client
-    is_terminal: bool = False  # whether its standard streams are a terminal
-    reads: bool = False  # whether its standard input is open
+    is_terminal: bool = False  # whether the task's standard streams are a terminal
+    reads: bool = False  # whether the task's standard input is open
 
 
 class Child:

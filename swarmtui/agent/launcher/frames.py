@@ -80,9 +80,7 @@ class FrameReader:
         self._buffer = bytearray()
 
     def feed(self, data: bytes) -> list[Frame | None]:
-        """Buffer `data` and return the complete frames, with None for invalid ones. Raises BadFrame if one is too
-        long.
-        """
+        """Buffer `data` and return the complete frames (None if invalid). Raises BadFrame for an oversized one."""
         self._buffer += data
         frames: list[Frame | None] = []
         while len(self._buffer) >= _LENGTH.size:

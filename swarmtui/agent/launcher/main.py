@@ -303,7 +303,7 @@ def main() -> None:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGPIPE):
         signal.signal(number, signal.SIG_IGN)  # The launcher exits only when the node does, or on SIGKILL.
     signal.pthread_sigmask(signal.SIG_SETMASK, ())  # The shell that ran `up` may have blocked SIGCHLD.
-    raise_limit()  # Each task needs two pipes and a file.
+    raise_limit()  # Raise the descriptor limit: each task needs two pipes and a file.
     become_subreaper()
     signal_on_parent_exit(signal.SIGCONT)  # Wake up and clean up even if paused together with the node.
     with socket.socket(fileno=0) as node:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 OUTPUT_NAME = "output.jsonl"  # rotated to output.jsonl.1 and .2
 OUTPUT_FILES_MAX = 3
 OUTPUT_FILE_BYTES_MAX = 10 * 1024 * 1024
-OUTPUT_BYTES_PER_S = 8 * 1024 * 1024  # per task, as stored: a line of 2 bytes takes about 60 as JSON
+OUTPUT_BYTES_PER_S = 8 * 1024 * 1024  # per task, counted as stored JSON, in which even a 2-byte line takes about 60
 OUTPUT_BURST_BYTES = 2 * OUTPUT_BYTES_PER_S
 LINE_BYTES_MAX = 16 * 1024  # Longer lines are split, as in Docker; all pieces but the last are `partial`.
 READ_BYTES = 16 * 1024  # per read; small, so that one task cannot starve the others

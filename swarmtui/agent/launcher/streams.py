@@ -38,7 +38,7 @@ class Streams:
                 self._open_terminal()
             else:
                 self._open_pipes()
-            if self._owner:  # Opening /dev/stderr checks who owns the pipe or terminal.
+            if self._owner:  # Give the user the pipes or terminal, or the program could not open /dev/stderr.
                 for descriptor in set(self.theirs) - {-1}:
                     with contextlib.suppress(OSError):  # Without CAP_CHOWN the descriptors still work.
                         os.fchown(descriptor, self._owner, -1)
@@ -72,9 +72,7 @@ class Streams:
         return pair
 
     def keep(self) -> tuple[dict[int, str], int]:
-        """Keep the launcher's ends open. Return the output streams' names by descriptor, and stdin's descriptor or
-        -1.
-        """
+        """Keep the launcher's ends open. Return ({descriptor: output stream name}, stdin's descriptor or -1)."""
         for descriptor in (*self._outputs, self._stdin):
             if descriptor >= 0:
                 os.set_blocking(descriptor, False)

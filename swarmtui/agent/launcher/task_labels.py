@@ -37,7 +37,7 @@ def set_label(label: int) -> None:
     if hard == resource.RLIM_INFINITY:
         try:
             resource.setrlimit(_LIMIT, (label, hard))
-        except (OSError, ValueError, OverflowError):  # This system's limits have fewer bits.
+        except (OSError, ValueError, OverflowError):  # The label does not fit in this system's resource limits.
             return
 
 

@@ -42,8 +42,8 @@ class RunningTask:
         self.limiter = limiter
         self.exceeded_limit = ""  # message about the limit that the task exceeded
         self.is_frozen = False
-        self.context = context or {}  # the `env` and `cwd` that it was started with
-        self.input = stdin  # write end of its stdin, or -1
+        self.context = context or {}  # the `env` and `cwd` that the task was started with
+        self.input = stdin  # write end of the task's stdin, or -1
         self.has_terminal = recorder.is_terminal
         self.input_ends = False  # whether to close stdin once the pending input is written
         self.pending_input = b""  # input that is not written yet
@@ -117,7 +117,7 @@ class Tasks:
             processes = self._find_processes(running, table) if limiter.polled else []
             if exceeded_limit := limiter.exceeded_limit(processes):
                 running.exceeded_limit = exceeded_limit
-                self.kill(running)  # The OOM killer takes only one process, which would leave half a service.
+                self.kill(running)  # The OOM killer kills only one process, so kill the task's others too.
             elif running.is_frozen:
                 continue
             elif running.stop_signal:

@@ -24,7 +24,7 @@ from swarmtui.util import loopback
 from swarmtui.util.threads import run_in_thread
 
 KILL_LIMIT_S = 5.0
-OUTPUT_LINES = 10_000  # lines of earlier output that the first `output` check searches
+OUTPUT_LINES = 10_000  # how many past lines an `output` health check searches at first
 DIRECTORY = "health"  # in the task's output directory; holds the output of the health check's command
 
 Probe = Callable[[], Awaitable[str]]
@@ -39,7 +39,7 @@ class ProcessPorts:
         self._targets = {0: port} | {one.published_port: one.target_port or port for one in published}
 
     async def connect(self, named: int) -> tuple[trio.SocketStream, int]:
-        """Connect to the task on the port that its check names. Implements `port_probes.Connect`."""
+        """Connect to the task on the port `named` in its health check. Implements `port_probes.Connect`."""
         port = self._targets.get(named, named)
         own = await self._own_addresses(port)
         if stream := await loopback.connect(port, (address for address in loopback.ADDRESSES if address in own)):

@@ -17,7 +17,7 @@ from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import HealthConfig, PortConfig
 
-_SENT_FROM_OUTSIDE = (signals.SIGKILL, signals.SIGTERM)  # These come from outside, so stderr does not explain them.
+_SENT_FROM_OUTSIDE = (signals.SIGKILL, signals.SIGTERM)  # sent by others, so stderr does not explain the exit
 _CRASHES = (signals.SIGABRT, signals.SIGBUS, signals.SIGFPE, signals.SIGILL, signals.SIGSEGV)
 
 
@@ -74,7 +74,7 @@ class Exit:
             return killed
         if signal in _CRASHES:
             return f"{killed}; last output: {self.last_line}"
-        return self.last_line  # Programs also choose such codes themselves, as git does with 129.
+        return self.last_line  # A program may choose an exit code above 128 itself, as git does with 129.
 
 
 class OnProgress(Protocol):

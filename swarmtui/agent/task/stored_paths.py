@@ -17,6 +17,6 @@ def resolve_path(stored: str, state_directory: Path, manifest: Manifest) -> str:
     if not os.path.isabs(stored):
         return str(project / os.path.expanduser(stored))
     former = manifest.project_directories
-    with contextlib.suppress(OSError, MalformedObject):  # The node's copy of the manifest may predate a move.
+    with contextlib.suppress(OSError, MalformedObject):  # Read cluster.json too: `manifest` may predate a move.
         former |= decode_json((state_directory / "cluster.json").read_bytes(), Manifest).project_directories
     return str(relocate_path(Path(os.path.normpath(stored)), project, former))

@@ -35,7 +35,7 @@ class CommandSocket:
         self._imported = imported
         self._listener: socket.socket | None = None
         self._is_closed = False
-        self._warm: tuple[int, int] | None = None  # the warm process's pid, and a pipe whose closing stops it
+        self._warm: tuple[int, int] | None = None  # the warm process's pid, and a pipe that is closed to stop it
         self._stopping: set[int] = set()  # the pids of stopped warm processes that have not been reaped yet
         self.maintain()
 
@@ -50,7 +50,7 @@ class CommandSocket:
         if self._warm is not None and (ended := os.waitpid(self._warm[0], os.WNOHANG))[0]:
             os.close(self._warm[1])
             self._warm = None
-            if os.waitstatus_to_exitcode(ended[1]) > 0:  # a new warm process would fail in the same way
+            if os.waitstatus_to_exitcode(ended[1]) > 0:  # The warm process failed, and a new one would fail too.
                 self.close()
         if not self._is_closed and (self._listener is None or not os.path.exists(self._path)):
             self._stop_listening()
@@ -62,7 +62,7 @@ class CommandSocket:
         assert self._listener is not None
         try:
             caller, _ = self._listener.accept()
-        except OSError:  # out of descriptors; the listener would stay readable forever
+        except OSError:  # Out of descriptors: stop listening, or poll() would spin.
             self._stop_listening()
             return
         with caller, contextlib.suppress(OSError):

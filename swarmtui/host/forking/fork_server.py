@@ -41,7 +41,7 @@ from swarmtui.util.local_sockets import fingerprint, is_warm_enabled, remove_aba
 MESSAGE_BYTES_MAX = 64 * 1024
 NODE_PROGRAM = "swarmtui.node.__main__"
 POLL_INTERVAL_MS = 60_000  # the interval between checks of the command socket
-QUIET_MS = 2_000  # the warm process starts after this much idle time, so as not to compete with starting nodes
+QUIET_MS = 2_000  # idle time before the warm process starts, so that it does not slow down starting nodes
 CHILD_EXIT_TIMEOUT_MS = 100  # the wait for each child's exit, once the host is gone
 WARM = ("swarmtui.node.run", "swarmtui.host.process", "swarmtui.host.forking.preload")
 """Modules to preload for the nodes and the host. If a module defines `warm_up()`, that is called too."""
@@ -59,7 +59,7 @@ def prepare(program: str, warm: tuple[str, ...]) -> Prepared:
     """Import `program`, a module with `main(arguments) -> status`, and the `warm` modules that it will need."""
     imported = fingerprint() if is_warm_enabled() else ""  # taken before the imports, to detect an upgrade during them
     thresholds = gc.get_threshold()
-    # Imports leave only young garbage. Skipping full collections saves about 5 % of the import time.
+    # Skip full garbage collections during the imports: they would free little, and cost about 5 % of the time.
     gc.set_threshold(*thresholds[:2], 1_000_000)
     run = importlib.import_module(program).main
     for name in warm:

@@ -63,9 +63,9 @@ class ContainerCuts:
         self._cluster_id, self._containers, self._place_of, self._report = cluster_id, containers, place_of, report
         self._rules: Sequence[TrafficRule] = ()  # the active network cuts; delays are left out
         self._owners: dict[Address, Place] = {}
-        # The blocked addresses by `Container.run`; None if a helper is running or has failed.
+        # The addresses that each container blocks, keyed by `Container.run`; None while unknown.
         self._blocked: dict[str, frozenset[str] | None] = {}
-        self._seen: set[str] | None = None  # the `Container.run` values at the last poll, if a cut was active
+        self._seen: set[str] | None = None  # each `Container.run` at the last poll; None without a network cut
         self._may_pull = False  # the helper image is pulled at most once per change of the faults
         self._lock = trio.StrictFIFOLock()
         self._changed = trio.Event()

@@ -56,7 +56,7 @@ class Coverage:
         return f"swarmtui forwards no port between {names}, so this fault would have no effect; {remedy}"
 
     def cuts_containers(self, rule: TrafficRule, places: Iterable[Place] | None = None) -> bool:
-        """Whether the rule separates containers that share a network. `places` limits the check to those tasks."""
+        """Whether the rule separates containers that share a network, among the tasks in `places` if given."""
         pairs = self._separated_service_pairs(rule, self._possible_places(rule) if places is None else places)
         return rule.delay is None and any(_service_networks(one) & _service_networks(other) for one, other in pairs)
 

@@ -22,7 +22,7 @@ ANCESTORS_MAX = 64
 
 
 class NoTask(enum.Enum):
-    """Why a caller has no `Place`."""
+    """The reason why no task was found for a connection's caller."""
 
     OUTSIDER = enum.auto()  # the caller is not one of the cluster's tasks
     UNKNOWN = enum.auto()  # the caller has exited, or its task is not known yet

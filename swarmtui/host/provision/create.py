@@ -49,7 +49,7 @@ from swarmtui.wire.roles import CLIENT_ROLES, PeerRole
 if TYPE_CHECKING:  # the host never reads a cluster file, and starts sooner without this import
     from swarmtui.project.cluster_file import ClusterFile
 
-FIRST_SEGMENT_BYTES = 256 * 1024  # small, because each start reads the whole newest segment
+FIRST_SEGMENT_BYTES = 256 * 1024  # small, because a node reads its whole newest log segment at each start
 NODE_PORTS = range(10_000, 20_000)  # below the tasks' ports and the system's ephemeral ports
 PORT_DRAWS_MAX = 2_000
 

@@ -156,7 +156,7 @@ def _save_entry(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifes
 
 
 def _has_role_on_disk(own: NodeLayout, entry: NodeEntry) -> bool:
-    """Whether `node.json` got this role before a crash. If so, the Raft log exists and may hold a vote."""
+    """Whether `node.json` already has this role, written before a crash. If so, the Raft log may hold a vote."""
     known = read_node_entry(own)
     return known is not None and (known.role, known.promotions) == (entry.role, entry.promotions)
 

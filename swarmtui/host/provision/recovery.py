@@ -1,7 +1,7 @@
 """Inspects the local managers' data, and starts a new cluster from one of them after the majority is lost.
 
 `survey` reads the directory of every manager that is not running. `force_new_cluster` makes one manager the only voter
-of a new epoch (`storage.recovery`). The host then refuses to start the managers that this removed (`why_removed`).
+(`storage.recovery`). The host then refuses to start the other, removed managers (`why_removed`).
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class RecoveryRefused(Exception):
 
 @attrs.frozen
 class Epoch:
-    """A new epoch: its entries follow `index`, in terms above `term`. `out` holds the IDs of the removed members."""
+    """The result of `--force-new-cluster`: the log position it continues after, and the removed member IDs (`out`)."""
 
     survivor: str
     index: int
@@ -122,7 +122,7 @@ def _to_survey(node: NodeEntry, holding: LogSummary, why_older: str) -> Survey:
 
 
 def force_new_cluster(directory: Path, name: str) -> Epoch:
-    """Make a stopped manager the only voter of a new epoch, atomically and durably. Raises RecoveryRefused."""
+    """Make a stopped manager the cluster's only voter, atomically and durably. Raises RecoveryRefused."""
     layout, manifest = Layout(directory), read_manifest(directory)
     node = manifest.node(name)
     if node is None or node.role is not NodeRole.MANAGER:

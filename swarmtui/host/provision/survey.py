@@ -23,7 +23,7 @@ class Condition(enum.StrEnum):
 
 @attrs.frozen(kw_only=True)
 class Survey:
-    """One manager's data. `voters` and `outgoing` are member IDs from its log. Numbers are 0 if it is unreadable."""
+    """A summary of one manager's data; numbers are 0 if it is unreadable. `voters` and `outgoing` are member IDs."""
 
     name: str
     id: str
