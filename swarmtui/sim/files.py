@@ -265,7 +265,7 @@ class StoredDisk(SimulatedDisk):
     def begin_epoch(self, member: Member, state: recovery.State) -> SnapshotMark:
         """Run `swarm init --force-new-cluster` on a stopped node's storage.
 
-        The power may fail meanwhile. The operation must then be complete, or have changed nothing and be repeatable.
+        If the power fails meanwhile, the operation must be either complete, or without effect and repeatable.
         """
         before = _comparable_state(self.storage.restored)
 
@@ -323,9 +323,7 @@ class StoredDisk(SimulatedDisk):
         self.seen = self.started = record_start(PATH.parent, PATH, now, last, self.files)
 
     def _write_progress_note(self) -> None:
-        """Save the term and commit index in the progress file. Without a sync, a power cut may also lose the old
-        ones.
-        """
+        """Save the term and commit index to the progress file. Until it is synced, a power cut may lose it."""
         far = attrs.evolve(self.started, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last))
         self.seen = self.started
         record_progress(PATH.parent, far, self.files)

@@ -160,9 +160,7 @@ class Observer:
     # ---- members ----
 
     def check_member_change(self, node: ObservedNode, effect: MembersChanged) -> None:
-        """Check that a leader changes members only after committing the previous change and an entry of its own
-        term.
-        """
+        """Check that a leader changes members only after committing the last change and an entry of its term."""
         core = node.core
         assert core is not None
         if core.role.kind is Role.LEADER and not effect.committed and effect.index == core.log.last:

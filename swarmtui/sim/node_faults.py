@@ -69,9 +69,7 @@ class NodeFaults:
     def _report_crash(
         self, peer: SimulatedNode, incarnation: int, node: SimulatedNode, node_incarnation: int, led: bool, term: int
     ) -> None:
-        """Tell a peer that the crashed node is unreachable. If that node led and is still down, also send
-        LeaderLost.
-        """
+        """Tell a peer that the crashed node is unreachable. Also send LeaderLost if it led and is still down."""
         if peer.incarnation != incarnation or peer.core is None or (peer.id, node.id) in self.cluster.network.cuts:
             return
         peer.feed(Unreachable(node.id))

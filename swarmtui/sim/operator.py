@@ -155,8 +155,7 @@ class Operator:
     def _recovery_operations(self, store: Store) -> tuple[Operation, ...]:
         """Return the operations that let the cluster settle.
 
-        Paused updates are resumed unless `Parameters.updates` is set. With `updates` or `varied`, nodes are
-        reactivated.
+        Paused updates resume unless `Parameters.updates` is set. With `updates` or `varied`, nodes are reactivated.
         """
         services = [
             (service, self.jobs.prepare_for_recovery(resumed(service)))

@@ -113,7 +113,7 @@ def _boxes_at_index(book: LogBook, picture: Picture, index: int) -> list[Box]:
         )
         return len(picture.voters) - without < picture.quorum.needed
 
-    if row.committed and is_on_a_minority():  # assume that dead nodes stored the entry before they died
+    if row.committed and is_on_a_minority():  # an unresponsive node may have the entry, so show it as unknown
         boxes = [
             box if node.condition.answers or box.entry is not Entry.MISSING else Box(Entry.UNKNOWN)
             for node, box in zip(managers, boxes, strict=True)
