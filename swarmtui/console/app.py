@@ -213,7 +213,7 @@ class ConsoleApp(ShareableApp):
         if self._tick % LOG_END_TICKS == 0:
             # Defer this fetch. Only a node's latest request is sent, so the log pane's request would replace it.
             self.call_later(self._fetch_log_tails)
-        self.choose_output()
+        self.choose_default_output()
         if self._tick % OUTPUT_UPDATE_TICKS == 0 and self.state.output_follower.target is not None:
             self.state.output_follower.update(self.state.held.picture if self.state.held else self.state.live_picture())
         if self.screen.is_modal and self._tick % MODAL_TICKS:
@@ -223,7 +223,7 @@ class ConsoleApp(ShareableApp):
             for node, first, last in self.main_screen.log_grid.missing_ranges():
                 self.state.backend.fetch_log(node, first, last)
 
-    def choose_output(self) -> None:
+    def choose_default_output(self) -> None:
         """Choose what the Output pane shows until the user selects something."""
         if self.state.output_follower.target is None and self.main_screen.output_view.display:
             self.state.output_follower.follow(EVERYTHING, self.state.live_picture())

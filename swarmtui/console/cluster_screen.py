@@ -211,7 +211,7 @@ class ClusterScreen(Screen[None]):
         """Show, hide and position the panes for the current screen size."""
         if self.active in (OUTPUT, EVENTS):
             self._lower = self.active
-        if self._view is None or (needs := self._needs(self._view)) == self._arranged:
+        if self._view is None or (needs := self._layout_needs(self._view)) == self._arranged:
             return
         self._arranged, regions = needs, self._place_panes(needs)
         offered = [number for number in self.panes if number not in regions and self._offers_panes and not self.is_full]
@@ -224,7 +224,7 @@ class ClusterScreen(Screen[None]):
             pane.styles.offset, pane.styles.width, pane.styles.height = region.offset, region.width, region.height
             pane.hidden_tabs, pane.shows_echo = tabs if number == corner else (), number == corner
 
-    def _needs(self, view: View) -> Needs:
+    def _layout_needs(self, view: View) -> Needs:
         picture, screen = view.picture, self.app.size
         width, height = self._body.size if self._body.size else (screen.width, screen.height - 2)
         has_notice = self.pane_layout is not Layout.RAFT or picture.has_warnings

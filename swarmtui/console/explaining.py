@@ -42,7 +42,7 @@ def subjects(screen: ClusterScreen, view: View) -> list[Subject]:
     return [*stepped, *chosen, None]
 
 
-def explanation_of(subject: Subject, view: View) -> Explanation:
+def explain_subject(subject: Subject, view: View) -> Explanation:
     # Earlier events arrive grouped by node, so sort them by time.
     events = sorted(view.events, key=lambda event: event.time)
     facts = attrs.evolve(view.picture.facts, events=events, utc=view.utc)

@@ -91,7 +91,7 @@ def help_lines(
         lines.extend(f"  {shown:<10} {text}" for shown, text in rows if shown)
         lines.append("")
 
-    def rows_of(keys: Iterable[Key]) -> list[tuple[str, str]]:
+    def key_help_rows(keys: Iterable[Key]) -> list[tuple[str, str]]:
         keys = (key for key in keys if not (replay and key.id == "view.hold"))
         offered = (key for key in keys if key.is_offered(watch=watch, can=can))
         return [(shown_key(key, custom_keys), reworded.get(key.id, key.help)) for key in offered]
@@ -101,7 +101,7 @@ def help_lines(
     if custom_keys:
         section("CUSTOM KEYS", [(custom.shown, custom.help) for custom in custom_keys])
     if replay:
-        steps = rows_of(key for key in TIME_KEYS if key.id != "time.record")
+        steps = key_help_rows(key for key in TIME_KEYS if key.id != "time.record")
         section("PLAYBACK", [("space", "play or pause"), ("+  -", "faster or slower"), *steps])
     elif watch and swarm:
         lines += ["READ-ONLY", "  To change the swarm, open the console with --write.", ""]
@@ -113,14 +113,14 @@ def help_lines(
             "",
         ]
     else:
-        section("CHANGE the selection in the pane with the highlighted title", rows_of((*CHANGE_KEYS, ROLE_KEY)))
-        section("HEAL", rows_of(HEAL_KEYS))
-        section("SLOW MOTION", rows_of(PACE_KEYS))
-    section("SERVICES AND THEIR OUTPUT", rows_of((*SERVICE_KEYS, *OUTPUT_KEYS)))
+        section("CHANGE the selection in the pane with the highlighted title", key_help_rows((*CHANGE_KEYS, ROLE_KEY)))
+        section("HEAL", key_help_rows(HEAL_KEYS))
+        section("SLOW MOTION", key_help_rows(PACE_KEYS))
+    section("SERVICES AND THEIR OUTPUT", key_help_rows((*SERVICE_KEYS, *OUTPUT_KEYS)))
     if swarm:
         moves.insert(0, ("0  2–5", "go to Nodes, Services, Tasks, Output, Events"))
-    section("VIEW", rows_of((*VIEW_KEYS, *OTHER_KEYS)) + moves)
-    section("SEARCH AND COPY", rows_of(TEXT_KEYS))
+    section("VIEW", key_help_rows((*VIEW_KEYS, *OTHER_KEYS)) + moves)
+    section("SEARCH AND COPY", key_help_rows(TEXT_KEYS))
     if not replay:
-        section("HISTORY (space returns to the live view)", rows_of(TIME_KEYS))
+        section("HISTORY (space returns to the live view)", key_help_rows(TIME_KEYS))
     return lines[:-1]

@@ -67,7 +67,7 @@ class SwarmApp(ConsoleApp):
     def make_dispatcher(self, context: KeyContext) -> CommandDispatcher:
         return SwarmDispatcher(context, self._link)
 
-    def choose_output(self) -> None:
+    def choose_default_output(self) -> None:
         """Follow only the selected service's output, because each service needs its own connection."""
         screen = self.main_screen
         if (service := screen.service_list.chosen()) is None:
@@ -82,6 +82,6 @@ class SwarmApp(ConsoleApp):
                 self.open_output(target)
 
     def show_output(self, target: Target | None, *more: Target) -> None:
-        self.choose_output()
+        self.choose_default_output()
         self._open_output_at = None  # the user's choice stays until another service is selected
         super().show_output(target, *more)

@@ -212,7 +212,7 @@ class SimulatedAgent:
         process.state_since = self.cluster.now
         self.unreported[process.task.id] = None
 
-    def _varied_step(self, process: Process) -> TaskState | None:
+    def _draw_varied_next_state(self, process: Process) -> TaskState | None:
         """Return a next state that occurs only with `Parameters.varied`, or None."""
         state = process.status.state
         if self.scheduling.in_fault_phase and self.rng.random() < EARLY_END_SHARE:
@@ -233,7 +233,7 @@ class SimulatedAgent:
             self._handle_failure(process, program)
         elif program is Program.MISSING:
             self._set_state(process, TaskState.REJECTED, error="no such program")
-        elif self.cluster.parameters.varied and (other := self._varied_step(process)) is not None:
+        elif self.cluster.parameters.varied and (other := self._draw_varied_next_state(process)) is not None:
             self._set_state(process, other)
         elif state < TaskState.READY:
             self._set_state(process, TaskState.READY)

@@ -129,14 +129,14 @@ class Client:
         self.cluster.note("", f"{self.name} asks {node.id}: {self.operation}", None)
         self.copies = 0
         if kind is Kind.GET and self.attested.should_use():
-            self._read_attested(node, self.number, self.operation)
+            self._start_quorum_read(node, self.number, self.operation)
         else:
             transaction = None if kind is Kind.GET else self._new_transaction(self.operation)
             self._send(node, self.number, self.operation, transaction)
         patience_s = self.cluster.parameters.client_patience_s
         self.cluster.after(patience_s * self.rng.uniform(0.5, 1.5), self._on_timeout, self.number)
 
-    def _read_attested(self, node: SimulatedNode, number: int, operation: Operation) -> None:
+    def _start_quorum_read(self, node: SimulatedNode, number: int, operation: Operation) -> None:
         """Start a quorum read that falls back to an ordinary read."""
         self.attested.start_read(
             node, operation.key, partial(self._on_value, number), partial(self._send, node, number, operation, None)

@@ -149,7 +149,11 @@ class NewEpoch:
         for node in others:
             wider = ghosts | {node.id}
             asks_survivor = all(survivor.id in known.voter_ids for known in node.disk.configurations())
-            if node.id in self.cluster.observer.removed and asks_survivor and not self._is_any_quorum(others, wider):
+            if (
+                node.id in self.cluster.observer.removed
+                and asks_survivor
+                and not self._forms_known_quorum(others, wider)
+            ):
                 ghosts = wider
                 late_s = self.rng.uniform(0, GHOSTS_LATE_S)
                 self.cluster.after(late_s, self.faults.power.start, node)
@@ -158,7 +162,7 @@ class NewEpoch:
                 node.retired = True
 
     @staticmethod
-    def _is_any_quorum(others: list[SimulatedNode], ids: set[str]) -> bool:
+    def _forms_known_quorum(others: list[SimulatedNode], ids: set[str]) -> bool:
         """Whether `ids` form a quorum of any configuration known to a node in `others`."""
         for node in others:
             for known in node.disk.configurations():

@@ -43,7 +43,7 @@ class Faults:
             (parameters.midway_crashes_rate, power.crash_midway),
             (parameters.power_cuts_rate, power.cut_power),
             (parameters.pauses_rate, power.pause_one),
-            (parameters.tick_bursts_rate, power.tick_burst),
+            (parameters.tick_bursts_rate, power.send_early_ticks),
             (parameters.disk_failures_rate, power.fail_disk),
             (parameters.damages_rate, power.damage_disk),
             (parameters.copies_rate, power.back_up_or_restore),

@@ -269,16 +269,16 @@ class StoredDisk(SimulatedDisk):
         """
         before = _comparable_state(self.storage.restored)
 
-        def in_pieces(index: int, term: int) -> Iterable[bytes]:
+        def snapshot_chunks(index: int, term: int) -> Iterable[bytes]:
             data = b"".join(state(index, term))
             return [data[at : at + PIECE_BYTES] for at in range(0, len(data), PIECE_BYTES)]
 
-        self._run_with_power_cut(lambda: recovery.begin_epoch(self.storage, member, in_pieces), EPOCH_STEPS)
+        self._run_with_power_cut(lambda: recovery.begin_epoch(self.storage, member, snapshot_chunks), EPOCH_STEPS)
         mark = self.storage.restored.snapshot
         if mark is None or mark.index < recovery.INDEXES_SKIPPED:
             found = _comparable_state(self.storage.restored)
             require(found == before, "an epoch is begun or not", found=found, before=before)
-            mark = recovery.begin_epoch(self.storage, member, in_pieces)
+            mark = recovery.begin_epoch(self.storage, member, snapshot_chunks)
             self.storage = self._open()
         data = self.storage.snapshots.read(mark, 0, mark.size_bytes)
         assert data is not None

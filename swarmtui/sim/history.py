@@ -62,7 +62,7 @@ class Operation:
         if self.expected is not None:
             words.append(f"expected {self.expected}")
         if self.kind in (Kind.PUT, Kind.CAS):
-            words.append(_text(self.value))
+            words.append(_format_value(self.value))
         words.append(f"-> {self._response_text()}")
         end = "..." if self.ended == NEVER else f"{self.ended:.6f}"
         return f"[{self.began:.6f} {end}] " + " ".join(words)
@@ -70,13 +70,13 @@ class Operation:
     def _response_text(self) -> str:
         version = "" if self.version is None else f" {self.version}"
         if self.kind is Kind.GET and self.ending is Ending.DONE:
-            return "no such key" if self.value is None else f"version{version} {_text(self.value)}"
+            return "no such key" if self.value is None else f"version{version} {_format_value(self.value)}"
         if self.ending is Ending.CONFLICT:
             return f"conflict, found{version}"
         return str(self.ending) + (f", version{version}" if version else "")
 
 
-def _text(value: bytes | None) -> str:
+def _format_value(value: bytes | None) -> str:
     if value is None:
         return "nothing"
     shown = value[:TEXT_BYTES_MAX].decode("ascii", "backslashreplace")

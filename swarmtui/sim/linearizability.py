@@ -62,7 +62,7 @@ def judge(history: Iterable[Operation], steps_max: int = STEPS_MAX) -> list[Judg
 def judge_key(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> Judgement:
     """Check the operations on one key, which may be given in any order."""
     key = operations[0].key if operations else ""
-    search = _Search(_with_versions([one for one in operations if one.writes or not one.is_open]), steps_max)
+    search = _Search(_infer_write_versions([one for one in operations if one.writes or not one.is_open]), steps_max)
     verdict = search.run()
     return Judgement(key, verdict, search.steps, tuple(search.best_order), search.best_register, tuple(search.stuck))
 
@@ -90,7 +90,7 @@ def check_versions(history: Iterable[Operation]) -> tuple[Operation, Operation] 
 # ------------------------------------------------------------------------------------------------- unknown outcomes
 
 
-def _with_versions(operations: Sequence[Operation]) -> list[Operation]:
+def _infer_write_versions(operations: Sequence[Operation]) -> list[Operation]:
     """Give each open write the version with which its value was read, if no other write had that value."""
     writers = Counter(one.value for one in operations if one.writes)
     read = {one.value: one.version for one in operations if one.kind is Kind.GET and one.value is not None}
@@ -181,7 +181,7 @@ class _Search:
         if depth > len(self.best_order) or not self.stuck:
             self.best_order, self.best_register = list(self.order), register
             self.stuck = [closed[at] for at in candidates]
-        choices = self._choices(candidates, limit, placed_open, register)
+        choices = self._placements_to_try(candidates, limit, placed_open, register)
         return _Frame(placed_closed, placed_open, low, register, depth, choices)
 
     def _candidates(self, placed: int, low: int) -> tuple[list[int], float]:
@@ -197,7 +197,7 @@ class _Search:
                 limit = min(limit, one.ended)
         return [at for at in found if self.closed[at].began <= limit], limit
 
-    def _choices(
+    def _placements_to_try(
         self, candidates: list[int], limit: float, placed_open: int, register: Register
     ) -> list[tuple[bool, int, Register]]:
         """Return the placements to try, the most likely last: the lowest version, and closed before open."""
@@ -206,12 +206,12 @@ class _Search:
             one = self.closed[at]
             after = step(register, one)
             if after is not None:
-                choices.append((_rank(one), False, one.ended, at, after))
+                choices.append((_version_sort_key(one), False, one.ended, at, after))
         for at in self._useful_open_writes(candidates, limit, placed_open, register):
             one = self.open[at]
             after = step(register, one)
             assert after is not None
-            choices.append((_rank(one), True, one.began, at, after))
+            choices.append((_version_sort_key(one), True, one.began, at, after))
         self.steps += len(choices)
         choices.sort(key=lambda choice: choice[:4], reverse=True)
         return [(is_open, at, after) for _, is_open, _, at, after in choices]
@@ -236,5 +236,5 @@ class _Search:
                     yield at
 
 
-def _rank(operation: Operation) -> float:
+def _version_sort_key(operation: Operation) -> float:
     return float("inf") if operation.version is None else operation.version

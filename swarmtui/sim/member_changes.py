@@ -128,7 +128,7 @@ class MemberChanges:
             return True  # harmless, because the leader will refuse an invalid change
         return self._has_intact_quorum(wanted, set(), 0)
 
-    def may_lose(self, node: SimulatedNode) -> bool:
+    def can_lose_disk(self, node: SimulatedNode) -> bool:
         """Whether losing this node's disk leaves a quorum in every configuration that may still be in effect.
 
         Runs with membership changes need one spare voter, since members may change before the loss is noticed.

@@ -292,21 +292,21 @@ class SimulatedNode:
         if not late_s and not self.to_apply:
             return self._apply(entries)
         if not self.to_apply:
-            self.sim.after(self.sim.rng.uniform(0, late_s), self._apply_some, self.incarnation)
+            self.sim.after(self.sim.rng.uniform(0, late_s), self._apply_queued_entries, self.incarnation)
         self.to_apply.extend(entries)
         return 0
 
-    def _apply_some(self, incarnation: int) -> None:
+    def _apply_queued_entries(self, incarnation: int) -> None:
         if incarnation != self.incarnation or not self.to_apply:
             return
         if self.paused_until is not None:
-            self.held_back.append(partial(self._apply_some, incarnation))
+            self.held_back.append(partial(self._apply_queued_entries, incarnation))
             return
         count = self.sim.rng.randint(1, len(self.to_apply))
         index = self._apply(tuple(self.to_apply.popleft() for _ in range(count)))
         if self.to_apply:
             late_s = self.sim.parameters.apply_late_s
-            self.sim.after(self.sim.rng.uniform(0, late_s), self._apply_some, incarnation)
+            self.sim.after(self.sim.rng.uniform(0, late_s), self._apply_queued_entries, incarnation)
         self.feed(Applied(index))
 
     def _apply(self, entries: Sequence[Entry]) -> int:

@@ -101,7 +101,7 @@ class NodeFaults:
         if node.incarnation == incarnation and node.paused_until is not None:
             node.resume()
 
-    def tick_burst(self) -> None:
+    def send_early_ticks(self) -> None:
         """Send a node several timer ticks before its deadline."""
         node = self._any_node()
         for _ in range(self.rng.randint(2, TICKS_OF_A_BURST_MAX)):
@@ -133,7 +133,7 @@ class NodeFaults:
             return
         if node.core is not None:
             node.disk.take_backup()
-        elif self.members.may_lose(node) and node.disk.restore_backup():
+        elif self.members.can_lose_disk(node) and node.disk.restore_backup():
             node.suspect = True
             self.cluster.note(node.id, "its directory is restored from an older copy", None)
             self.cluster.counts["copies put back"] += 1
@@ -149,7 +149,7 @@ class NodeFaults:
         if not down:
             return
         node = self.rng.choice(down)
-        if not self.members.may_lose(node):
+        if not self.members.can_lose_disk(node):
             return
         if self.rng.random() < 0.3:
             node.lose_disk("its directory is gone")

@@ -75,7 +75,7 @@ class Operator:
         if self.updates:
             return self.updates.random_operations(store)
         if self.is_varied and self.rng.random() < 0.5:
-            return (self._varied_operation(store),)
+            return (self._random_service_or_node_operation(store),)
         if self.rng.random() < 0.7:
             return (self._random_service_change(self.rng.choice(store.all(Service))),)
         node = self.rng.choice(store.all(Node))
@@ -137,7 +137,7 @@ class Operator:
         record = Cluster(id="sim", name="sim", restart_delay_s=0.5, node_timeout_s=1.5, agent_heartbeat_s=0.4)
         return (Create(record), *nodes, *(self.updates.create_services() if self.updates else services))
 
-    def _varied_operation(self, store: Store) -> Operation:
+    def _random_service_or_node_operation(self, store: Store) -> Operation:
         """Return an operation that creates or removes a service of any mode, or pauses or relabels a node."""
         chance = self.rng.random()
         if chance < 0.5:

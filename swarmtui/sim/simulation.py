@@ -77,13 +77,13 @@ class Simulation:
         """Add a line to the trace. `id` is the node concerned, or ""."""
         self._recent.append((self.now, id, mark, what))
         if self.trace is not None:
-            self.trace(_line(self.now, id, mark, what))
+            self.trace(_format_trace_line(self.now, id, mark, what))
 
     def recent(self) -> list[str]:
-        return [_line(*item) for item in self._recent]
+        return [_format_trace_line(*item) for item in self._recent]
 
 
-def _line(time: float, id: str, mark: str, what: Input | Effect | None) -> str:
+def _format_trace_line(time: float, id: str, mark: str, what: Input | Effect | None) -> str:
     line = f"{time:11.6f} {id or '--'} {mark}"
     if what is None:
         return line

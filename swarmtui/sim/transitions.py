@@ -17,13 +17,13 @@ from swarmtui.store import Store
 State = TaskState | None  # None: the task does not exist
 
 
-def _span(first: TaskState, last: TaskState) -> set[State]:
+def _states_between(first: TaskState, last: TaskState) -> set[State]:
     return {state for state in TaskState if first <= state <= last and state is not TaskState.REMOVE}
 
 
-UNPLACED = _span(TaskState.NEW, TaskState.PENDING)
-WITH_AGENT = _span(TaskState.ASSIGNED, TaskState.RUNNING)
-ENDED = _span(TaskState.COMPLETE, TaskState.ORPHANED)
+UNPLACED = _states_between(TaskState.NEW, TaskState.PENDING)
+WITH_AGENT = _states_between(TaskState.ASSIGNED, TaskState.RUNNING)
+ENDED = _states_between(TaskState.COMPLETE, TaskState.ORPHANED)
 DESIRED = {TaskState.READY, TaskState.RUNNING, TaskState.COMPLETE, TaskState.SHUTDOWN, TaskState.REMOVE}
 
 TRANSITIONS: tuple[tuple[set[str], set[State], set[State]], ...] = (
@@ -31,8 +31,8 @@ TRANSITIONS: tuple[tuple[set[str], set[State], set[State]], ...] = (
     ({"replicated", "global", "jobs"}, {None}, UNPLACED),
     ({"allocator"}, {TaskState.NEW}, {TaskState.PENDING}),
     ({"scheduler"}, {TaskState.PENDING}, {TaskState.ASSIGNED}),
-    ({"reports"}, WITH_AGENT, _span(TaskState.ACCEPTED, TaskState.FAILED)),
-    ({"reports"}, _span(TaskState.ASSIGNED, TaskState.READY), {TaskState.REJECTED}),
+    ({"reports"}, WITH_AGENT, _states_between(TaskState.ACCEPTED, TaskState.FAILED)),
+    ({"reports"}, _states_between(TaskState.ASSIGNED, TaskState.READY), {TaskState.REJECTED}),
     ({"enforcer"}, WITH_AGENT, {TaskState.REJECTED}),
     ({"orphaner"}, WITH_AGENT, {TaskState.ORPHANED}),
     ({"reaper"}, UNPLACED | ENDED, {None}),

@@ -75,7 +75,7 @@ class UpdateOperator:
         if not store.tasks(service_id=service.id) and not service.wants_no_tasks:
             return ()
         if service.wants_no_tasks and chance < 0.75:
-            return (Update(self._with_tasks(service), version=service.version),)
+            return (Update(self._start_or_rescale(service), version=service.version),)
         if (is_under_way or awaits_update(service)) and chance < 0.8:
             return ()
         order = self._random_service_change if self.rng.random() < 0.55 else self._random_lifecycle_command
@@ -84,10 +84,10 @@ class UpdateOperator:
     def recovery_operations(self, store: Store) -> tuple[Update, ...]:
         """Return the operations that start every idle service, because an update without tasks never finishes."""
         return tuple(
-            Update(self._with_tasks(one), version=one.version) for one in store.all(Service) if one.wants_no_tasks
+            Update(self._start_or_rescale(one), version=one.version) for one in store.all(Service) if one.wants_no_tasks
         )
 
-    def _with_tasks(self, service: Service) -> Service:
+    def _start_or_rescale(self, service: Service) -> Service:
         if service.stopped:
             return started(service)
         return with_spec(service, attrs.evolve(service.spec, mode=self._random_replicas()))

@@ -47,7 +47,7 @@ class UpdateVerdicts:
         for service in store.all(Service):
             status, deployment = service.update_status, self._deployments.get(service.id)
             if deployment is None:
-                self._deployments[service.id] = _deployment(store, service, has_completed=True)
+                self._deployments[service.id] = _build_deployment(store, service, has_completed=True)
                 continue
             is_news = status is not None and status.state is not self._states.get(service.id)
             is_by_hand = is_news and status is not None and status.message == MANUAL_ROLLBACK
@@ -57,7 +57,7 @@ class UpdateVerdicts:
                 self._states[service.id] = status.state
             if is_by_hand or deployment.spec != service.spec.task_template:
                 has_completed = deployment.has_completed and _keeps_version(service, deployment) and not is_by_hand
-                deployment = _deployment(store, service, has_completed=has_completed)
+                deployment = _build_deployment(store, service, has_completed=has_completed)
             self._deployments[service.id] = deployment
 
     def _check(self, store: Store, service: Service, status: UpdateStatus, deployment: Deployment) -> Deployment:
@@ -112,7 +112,7 @@ def _keeps_version(service: Service, deployment: Deployment) -> bool:
     return service.spec.task_template.container_spec == deployment.spec.container_spec
 
 
-def _deployment(store: Store, service: Service, *, has_completed: bool) -> Deployment:
+def _build_deployment(store: Store, service: Service, *, has_completed: bool) -> Deployment:
     tasks = sorted(store.tasks(service_id=service.id), key=lambda task: task.spec_version)
     newest = {slot_key(task): task for task in tasks}
     current = [*newest.values(), *(task for task in tasks if task.desired_state <= TaskState.RUNNING)]

@@ -12,7 +12,7 @@ from swarmtui.commands.framework.output import ProgressLine, ProjectProgress
 from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.console.actions import programs
-from swarmtui.console.actions.dispatch import as_sentences
+from swarmtui.console.actions.dispatch import merge_one_word_lines
 from swarmtui.console.drawing.ink import needs_ascii
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.keys.user_keys import parse_custom_keys
@@ -196,7 +196,7 @@ def test_no_key_or_alias_is_bound_twice():
     ],
 )
 def test_bare_command_output_becomes_a_sentence(words, lines, said):
-    assert as_sentences(words.split(), lines) == said
+    assert merge_one_word_lines(words.split(), lines) == said
 
 
 def test_a_version_is_named_by_its_settings_and_its_tag():

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.console.model.picture import Banner
-from swarmtui.console.model.rollback_banner import SHOWN_S, with_rollbacks
+from swarmtui.console.model.rollback_banner import SHOWN_S, prefer_rollback_banner
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.specs import ServiceSpec
@@ -21,15 +21,15 @@ DONE = attrs.evolve(
 
 
 def test_the_banner_follows_a_rollback_and_then_goes_away():
-    assert with_rollbacks(None, [STARTED], 11).parts[0].startswith("web: rolling back to version ")
-    assert with_rollbacks(None, [DONE], 13).why == ("it failed",)
-    assert with_rollbacks(None, [DONE], 13 + SHOWN_S) is None
+    assert prefer_rollback_banner(None, [STARTED], 11).parts[0].startswith("web: rolling back to version ")
+    assert prefer_rollback_banner(None, [DONE], 13).why == ("it failed",)
+    assert prefer_rollback_banner(None, [DONE], 13 + SHOWN_S) is None
 
 
 def test_a_newer_or_unresolved_fault_keeps_the_banner():
     for settled, since, stays in ((False, 5, True), (True, 11, True), (True, 5, False)):
         fault = Banner(("n1 killed",), settled, "bad", since)
-        assert (with_rollbacks(fault, [DONE], 13) is fault) is stays
+        assert (prefer_rollback_banner(fault, [DONE], 13) is fault) is stays
 
 
 def test_only_the_entry_that_completes_a_rollback_says_so():

@@ -153,7 +153,7 @@ class CommandDispatcher:
             text = answer.error or "\n".join(answer.lines[-LAST_LINES:]) or f"exit code {answer.exit_code}"
             self._notify(invocation, text, "error")
             return
-        lines = as_sentences(invocation.words, answer.lines)
+        lines = merge_one_word_lines(invocation.words, answer.lines)
         is_deployment = invocation.words[0] == "up" or invocation.words[:2] in DEPLOYMENTS
         is_help = "--help" in invocation.words
         if typed and len(lines) > 1 and (is_help or not is_deployment):
@@ -174,7 +174,7 @@ class CommandDispatcher:
         self._app.notify(text, severity=severity, title=title, timeout=timeout)
 
 
-def as_sentences(words: Sequence[str], lines: Sequence[str]) -> list[str]:
+def merge_one_word_lines(words: Sequence[str], lines: Sequence[str]) -> list[str]:
     """Return a command's output lines, with the one-word lines (names, numbers) merged into one sentence."""
     if tuple(words[:2]) == ("kv", "get") and len(words) == 3 and len(lines) == 1:
         return [f"{words[2]} is {lines[0] or 'empty'}"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.keys.commands import Invocation
-from swarmtui.console.model.faults import pace_of
+from swarmtui.console.model.faults import slow_motion_factor
 from swarmtui.objects.slow_motion import step_pace
 
 REPORT_DELAY_S = 2.0  # how long the host may still report the old speed after a `pace` command
@@ -25,7 +25,7 @@ class PaceKeys:
         if self._dispatcher.refuse_if_read_only("pace"):
             return
         if not self._is_sending and self._state.now() - self._answered_at > REPORT_DELAY_S:
-            self._wanted = pace_of(self._state.model.host)
+            self._wanted = slow_motion_factor(self._state.model.host)
         before, self._wanted = self._wanted, step_pace(self._wanted, steps)
         if self._wanted == before:
             self._app.notify(

@@ -39,11 +39,11 @@ class PageKeys:
             self._app.run_worker(add_last_lines())
 
     def explain(self) -> None:
-        from swarmtui.console.explaining import explanation_of, subjects
+        from swarmtui.console.explaining import explain_subject, subjects
         from swarmtui.console.modals.why import WhyPage
 
         view = self._view()
-        explanations = [explanation_of(subject, view) for subject in subjects(self._screen, view)]
+        explanations = [explain_subject(subject, view) for subject in subjects(self._screen, view)]
         self._app.push_screen(WhyPage(explanations, self._app.size.width, ascii_only=self._state.ascii_only))
 
     def election(self) -> None:

@@ -34,13 +34,13 @@ def caption_frame(
     return framed(rows, width, height, heading, detail, footer=footer, footer_detail=footer_detail, ink="frame-focus")
 
 
-def pen_with_label(label: str, width: int) -> Pen:
+def start_labelled_line(label: str, width: int) -> Pen:
     return Pen(width).write(f" {label:{LABEL_WIDTH}}  ", "quiet")
 
 
 def client_row(requests: Sequence[Line], width: int) -> Line:
     """Return a row with the newest request, preceded by as many earlier ones as fit."""
-    pen, spans = pen_with_label("client", width), requests[-1]
+    pen, spans = start_labelled_line("client", width), requests[-1]
     for request in reversed(requests[:-1]):
         longer = (*request, (" · ", "quiet"), *spans)
         if length_of(longer) > pen.room:

@@ -27,11 +27,14 @@ def framed(
     """Return exactly `height` lines of `width` cells. The details are right-aligned and truncated to fit."""
     top_left, top_right, bottom_left, bottom_right, across, down = tuple(strokes)
     inner, side = max(0, width - FRAME_CELLS), (down, ink)
-    lines = [((top_left, ink), *_edge(title, detail, inner, across, ink), (top_right, ink))]
+    lines = [((top_left, ink), *_draw_titled_edge(title, detail, inner, across, ink), (top_right, ink))]
     for position in range(height - FRAME_CELLS):
         row = rows[position] if position < len(rows) else ()
         lines.append((side, *padded(row, inner), side))
-    return [*lines, ((bottom_left, ink), *_edge(footer, footer_detail, inner, across, ink), (bottom_right, ink))]
+    return [
+        *lines,
+        ((bottom_left, ink), *_draw_titled_edge(footer, footer_detail, inner, across, ink), (bottom_right, ink)),
+    ]
 
 
 def padded(line: Line, width: int) -> Line:
@@ -42,7 +45,7 @@ def padded(line: Line, width: int) -> Line:
     return (*line, (" " * spare, "")) if spare else line
 
 
-def _edge(title: Sequence[Span], detail: Sequence[Span], width: int, stroke: str, ink: str) -> Line:
+def _draw_titled_edge(title: Sequence[Span], detail: Sequence[Span], width: int, stroke: str, ink: str) -> Line:
     pen = Pen(width).write(stroke if length_of(title) < width else "", ink).spans(title)
     kept = list(detail)
     while len(kept) > 1 and length_of(kept) + 2 > pen.room:

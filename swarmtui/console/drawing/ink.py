@@ -76,11 +76,11 @@ def fit_name(name: str, width: int) -> str:
     """Fit a service or task name into exactly `width` cells. A task name keeps its suffix (slot or node)."""
     service, dot, rest = name.rpartition(".")
     if not dot or cell_len(name) <= width or cell_len(rest) + 4 > width:
-        return _fit_ends(name, width)
-    return _fit_ends(service, width - cell_len(rest) - 1) + dot + rest
+        return _truncate_middle(name, width)
+    return _truncate_middle(service, width - cell_len(rest) - 1) + dot + rest
 
 
-def _fit_ends(name: str, width: int) -> str:
+def _truncate_middle(name: str, width: int) -> str:
     """Cut out the middle of a long name, because related names differ at the end: `worker-emails`, `worker-reports`."""
     if cell_len(name) <= width:
         return fit(name, width)

@@ -31,7 +31,7 @@ class Ink:
     strength: float = 1.0
 
 
-def _term_inks(term: str) -> dict[str, Ink]:
+def _styles_for_term(term: str) -> dict[str, Ink]:
     return {
         term: Ink(term),
         f"{term}-fill": Ink("term-ink", term, bold=True),
@@ -69,7 +69,7 @@ INKS: Mapping[str, Ink] = {
     "held-fill": Ink("alert-ink", "accent", bold=True),
     "quiet-fill": Ink("chip-ink", "chip"),
     "cursor": Ink(ground="cursor", bold=True),
-    **{name: ink for number in range(TERM_INKS) for name, ink in _term_inks(f"term-{number}").items()},
+    **{name: ink for number in range(TERM_INKS) for name, ink in _styles_for_term(f"term-{number}").items()},
     **{f"service-{number}": Ink(f"service-{number}") for number in range(SERVICE_INKS)},
 }
 

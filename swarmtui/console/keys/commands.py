@@ -185,15 +185,15 @@ def question_for(
         lines.append(effect.text)
     if verb == "partition" and any(map(picture.node, invocation.words[1:])):
         sides = complete_sides(parse_sides(invocation.words[1:]), [node.name for node in picture.nodes])
-        lines.extend(side_sentence(side, picture) for side in sides)
-    lines.extend(_ending_lines(effect))
+        lines.extend(describe_partition_side(side, picture) for side in sides)
+    lines.extend(_describe_last_replicas(effect))
     way_back = UNDO.get(invocation.words[0], undo) or "not possible"
     if verb == "stop" and all(map(picture.service, invocation.words[1:])):
         way_back = "R starts it again"
     return Question(f"{invocation.words[0].capitalize()} {names}?", verb, tuple(lines), way_back, invocation)
 
 
-def _ending_lines(effect: Effect) -> Iterator[str]:
+def _describe_last_replicas(effect: Effect) -> Iterator[str]:
     """Describe the services that would lose their last replica, and whether they will restart."""
     endings = effect.endings
     for ending in endings[:LAST_REPLICAS_LISTED_MAX]:
@@ -218,7 +218,7 @@ UNDO = {
 }
 
 
-def side_sentence(side: Sequence[str], picture: Picture) -> str:
+def describe_partition_side(side: Sequence[str], picture: Picture) -> str:
     """Describe one side of a partition: `n1 n2: 2 of 5 managers, 3 needed: no writes`."""
     managers = [node.name for node in picture.managers]
     up = [node.name for node in picture.managers if node.condition.answers]

@@ -53,9 +53,9 @@ class ElectionPage(TextPage):
     def _draw(self) -> None:
         width = max(WIDTH_MIN, min(WIDTH_MAX, self.app.size.width - FRAME))
         lines = election_lines(self._elections[self._term], width)
-        self.query_one(Static).update(Text("\n").join(map(self._styled, lines)))
+        self.query_one(Static).update(Text("\n").join(map(self._to_rich_text, lines)))
 
-    def _styled(self, line: Line) -> Text:
+    def _to_rich_text(self, line: Line) -> Text:
         styled = Text()
         for text, ink in line:
             style = style_of(ink, self.app.theme_variables) if ink else None

@@ -10,7 +10,7 @@ from textual.containers import Vertical
 from textual.widgets import Label
 
 from swarmtui.client.targets import argument_for
-from swarmtui.console.keys.commands import Invocation, Target, side_sentence
+from swarmtui.console.keys.commands import Invocation, Target, describe_partition_side
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.traffic_marks import place_of
@@ -74,7 +74,7 @@ class Partition(Dialog[Invocation | None]):
         two = [name for name in self.names if name not in self.left]
         self.query_one("#sides", Label).update(f"{side_markup(one)}  [b]╳[/b]  {side_markup(two)}")
         sentences = (
-            [side_sentence(side, self.picture) if side else "" for side in (one, two)]
+            [describe_partition_side(side, self.picture) if side else "" for side in (one, two)]
             if self.kind == "node"
             else FOR_TASKS
         )

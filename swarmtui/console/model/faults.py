@@ -41,7 +41,7 @@ def _describe_fault(fault: FaultReport) -> str:
 _DONE = {"kill": "killed", "pause": "paused", "stop": "stopped"}
 
 
-def pace_of(host: HostReport | None) -> float:
+def slow_motion_factor(host: HostReport | None) -> float:
     faults = () if host is None else host.faults
     return next((fault.pace or parse_pace(fault.text) for fault in faults if fault.kind == "pace"), 1.0)
 

@@ -22,7 +22,7 @@ from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.picture import Banner, Picture
 from swarmtui.console.model.reasons import Reasons, facts_of
 from swarmtui.console.model.record_book import RecordBook
-from swarmtui.console.model.rollback_banner import with_rollbacks
+from swarmtui.console.model.rollback_banner import prefer_rollback_banner
 from swarmtui.console.model.service_book import ServiceBook
 from swarmtui.console.model.service_table import NodeContext, ServiceTable
 from swarmtui.console.model.situation import Situation
@@ -96,7 +96,7 @@ class Model:
         situation = self.situation(now)
         for name, node in self.nodes.items():
             condition = situation.lane_condition(name)
-            node.lane.record(node.became_at(condition, now), condition, node.term)
+            node.lane.record(node.condition_began_at(condition, now), condition, node.term)
         self.incidents.update(situation)
 
     def _apply(self, observation: observations.Observation, now: float) -> None:
@@ -309,13 +309,13 @@ class Model:
         situation = self.situation(now)
         table = self._service_table(situation)
         connection, connection_since, connection_reason = situation.connection
-        facts = facts_of(situation, self.records.all_records(), faults.pace_of(self.host))
+        facts = facts_of(situation, self.records.all_records(), faults.slow_motion_factor(self.host))
         if isinstance(situation, SwarmSituation):
             banner = situation.banner
         else:
             banner = self.incidents.banner(ClusterState(situation, table.tasks))
             banner = self._prefer_recorded_banner(self.reasons.with_reasons(banner, self.incidents.current, facts), now)
-        banner = with_rollbacks(banner, self.records.stored(Service), now)
+        banner = prefer_rollback_banner(banner, self.records.stored(Service), now)
         in_force = self.host.faults if self.host is not None else ()
         return Picture(
             now=now,

@@ -133,7 +133,7 @@ class NodeKnowledge:
 
     def condition(self, now: float) -> NodeCondition:
         """Return the node's condition, ignoring what other nodes report."""
-        if (ended := self._condition_by_power()) is not None:
+        if (ended := self._condition_from_host()) is not None:
             return ended
         if self.link is LinkState.REFUSED:
             started = (
@@ -152,7 +152,7 @@ class NodeKnowledge:
             return NodeCondition.DOUBTED
         return condition
 
-    def _condition_by_power(self) -> NodeCondition | None:
+    def _condition_from_host(self) -> NodeCondition | None:
         """Return the condition that the host reports, unless the node has responded since that report."""
         if self.power is None:
             return None
@@ -170,7 +170,7 @@ class NodeKnowledge:
             return self.power.since or None
         return None
 
-    def became_at(self, condition: NodeCondition, now: float) -> float:
+    def condition_began_at(self, condition: NodeCondition, now: float) -> float:
         """Return when a condition detected at `now` began. Only a silence begins before it is detected."""
         if condition is NodeCondition.SILENT and self.link is LinkState.LINKED and self.heard_at is not None:
             return min(now, max(self.heard_at + SILENT_AFTER_S, self.power.since if self.power else 0.0))

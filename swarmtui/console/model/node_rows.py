@@ -52,7 +52,7 @@ def _node_row(
         tasks=tasks,
         record=record,
         lane=node.lane.with_change(
-            node.became_at(condition, situation.now), situation.lane_condition(node.name), node.term
+            node.condition_began_at(condition, situation.now), situation.lane_condition(node.name), node.term
         ),
     )
 

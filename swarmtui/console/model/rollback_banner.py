@@ -13,7 +13,7 @@ from swarmtui.objects.versions import version_label
 SHOWN_S = 300.0  # how long the banner stays after the rollback has completed
 
 
-def with_rollbacks(incident: Banner | None, services: Iterable[Service], now: float) -> Banner | None:
+def prefer_rollback_banner(incident: Banner | None, services: Iterable[Service], now: float) -> Banner | None:
     """Return the newest of the incident's banner and the rollback banners. An unsettled incident always wins."""
     if incident is not None and not incident.settled:
         return incident

@@ -91,20 +91,20 @@ class _Entry:
         return job_row(row, service, run_progress(service, own)) if service.is_job else row
 
     @cached_property
-    def _steady_row(self) -> ServiceRow:
+    def _row_without_crash_loop(self) -> ServiceRow:
         """The row to show while there is no crash loop."""
         return self._diagnosed_row(None, math.inf)
 
     def _diagnosed_row(self, host: HostReport | None, now: float) -> ServiceRow:
         worst = next(iter(diagnose_services([self._standing], host, now)), None)
-        return _row_with_trouble(self._base_row, *self._standing[:2], worst, now)
+        return _add_trouble_to_row(self._base_row, *self._standing[:2], worst, now)
 
     def row(self, host: HostReport | None, now: float) -> ServiceRow:
         if self.context.outages.is_down:
             return attrs.evolve(self._base_row, state=ServiceState.STOPPED, text="stopped with swarmtui down")
         if (host is not None and self._base_row.ports) or (self._task_exits and crash_loop(self._task_exits, now)):
             return self._diagnosed_row(host, now)
-        return self._steady_row
+        return self._row_without_crash_loop
 
 
 class ServiceTable:
@@ -150,7 +150,7 @@ class ServiceTable:
         return tuple(entry.row(host, now) for entry in self._entries.values() if entry.service is not None)
 
 
-def _row_with_trouble(
+def _add_trouble_to_row(
     row: ServiceRow, service: Service, own: Sequence[Task], trouble: Trouble | None, now: float
 ) -> ServiceRow:
     if trouble is not None:

@@ -27,7 +27,7 @@ def traffic_marks(faults: Iterable[FaultReport], tasks: Sequence[TaskRow]) -> Ma
     for fault in sorted(faults, key=lambda fault: (fault.kind != "link", fault.id)):
         if (rule := fault.traffic) is not None and (word := _rule_label(rule)):
             for task in tasks:
-                if not task.past and _is_singled_out(place_of(task), rule, is_partition=fault.kind == "partition"):
+                if not task.past and _should_label_task(place_of(task), rule, is_partition=fault.kind == "partition"):
                     marks[task.id] = TrafficMark(word, rule.is_between_nodes)
     return marks
 
@@ -45,7 +45,7 @@ def _rule_label(rule: TrafficRule) -> str:
     return f"±{rule.delay.jitter_ms:g}ms" if rule.delay.jitter_ms else ""
 
 
-def _is_singled_out(place: Place, rule: TrafficRule, *, is_partition: bool) -> bool:
+def _should_label_task(place: Place, rule: TrafficRule, *, is_partition: bool) -> bool:
     """Whether to mark the task. A partition affects every task, so only the side that was split off is marked."""
     side = rule.side_of(place)
     if side is None or not is_partition:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from swarmtui.commands.framework.request_log import Request, RequestState
 from swarmtui.commands.teaching.node_values import NodeValues
-from swarmtui.console.drawing.caption import client_row, pen_with_label
+from swarmtui.console.drawing.caption import client_row, start_labelled_line
 from swarmtui.console.drawing.ink import Line, one_line, shorten
 
 TALL_ROWS = 3
@@ -30,13 +30,13 @@ def client_rows(
     if not is_tall:
         return [*rows, client_row(lines, width)]
     for at, (request, line) in enumerate(zip(requests[-TALL_ROWS:], lines[-TALL_ROWS:], strict=True)):
-        pen = pen_with_label("" if at else "client", width).spans(line)
+        pen = start_labelled_line("" if at else "client", width).spans(line)
         rows.append(pen.skip(2).write(one_line(request.reason), "quiet").line())
     return rows
 
 
 def _values_row(key: str, values: NodeValues, managers: Sequence[str], width: int) -> Line:
-    pen = pen_with_label(shorten(one_line(key), KEY_LETTERS_MAX), width)
+    pen = start_labelled_line(shorten(one_line(key), KEY_LETTERS_MAX), width)
     for name in managers:
         value = values.get(name, key)
         text, ink = (value.text, "strong") if value.is_current else (f"{value.text}?", "quiet")

@@ -65,7 +65,7 @@ def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
         elif event.data.get("rule") == "newer-term" and (event.node, event.seq + 1, sender) in answers:
             in_new_term.add((event.node, event.seq + 1))
         else:
-            rows = _rows_of(event)
+            rows = _event_to_rows(event)
             if (event.node, event.seq) in in_new_term:
                 rows.insert(1, Row(event.node, "", f"{event.node} moves to term {event.term}", ink="follower"))
             yield from ((event.time, row) for row in rows)
@@ -82,7 +82,7 @@ def _election_step(event: Event) -> str:
     return role_of(event) or str(event.data.get("what", ""))
 
 
-def _rows_of(event: Event) -> list[Row]:
+def _event_to_rows(event: Event) -> list[Row]:
     node, step, data = event.node, _election_step(event), event.data
     if step in ANSWERS:
         voter, candidate = data.get("by", node), data.get("to", node)

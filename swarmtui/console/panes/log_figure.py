@@ -60,7 +60,7 @@ def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> Lo
     rows: list[BoxRow] = []
     for side in picture.sides:  # in the same order as the cards
         on_side = ((at, node) for at, node in enumerate(managers) if node.name in side)
-        own = [_row(node, [column[at] for column in columns], picture, end) for at, node in on_side]
+        own = [_node_box_row(node, [column[at] for column in columns], picture, end) for at, node in on_side]
         rows += [attrs.evolve(row, is_behind_wall=bool(rows) and row is own[0]) for row in own]
     lines = log_boxes(indexes, rows, boxes_width, spaced=height >= 2 * len(rows))
     if not words_width:
@@ -104,7 +104,7 @@ def _log_rows(book: LogBook, picture: Picture, top: int, count: int) -> list[Log
 def _boxes_at_index(book: LogBook, picture: Picture, index: int) -> list[Box]:
     (row,) = _log_rows(book, picture, index, 1)
     managers = picture.managers
-    boxes = [_box(cell, row, node) for cell, node in zip(row.cells, managers, strict=True)]
+    boxes = [_cell_to_box(cell, row, node) for cell, node in zip(row.cells, managers, strict=True)]
 
     def is_on_a_minority() -> bool:
         lacking = (Entry.MISSING, Entry.CONFLICTING)
@@ -123,7 +123,7 @@ def _boxes_at_index(book: LogBook, picture: Picture, index: int) -> list[Box]:
     return boxes
 
 
-def _box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
+def _cell_to_box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
     if cell.state == "absent":
         is_known = node.condition.answers or node.condition.is_dead or node.condition is NodeCondition.PAUSED
         return Box(Entry.MISSING if is_known and node.term else Entry.UNKNOWN)
@@ -136,7 +136,7 @@ def _box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
     return Box(Entry.COMMITTED if cell.committed else Entry.UNCOMMITTED, cell.term)
 
 
-def _row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: int) -> BoxRow:
+def _node_box_row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: int) -> BoxRow:
     look, answers = LOOKS[node.condition], node.condition.answers
     is_usual = node.condition is NodeCondition.FOLLOWER
     name = shorten(one_line(node.name), NAME_WIDTH_MAX)

@@ -30,7 +30,7 @@ def node_table(nodes: Sequence[NodeRow], picture: Picture, width: int, selected:
     tasks = header.room - lane - 1
     lines = [header.field("tasks", tasks + 1, "quiet").write("last 60 s", "quiet").line()]
     for node in nodes:
-        look, values = LOOKS[node.condition], _values(node)
+        look, values = LOOKS[node.condition], _column_values(node)
         pen = Pen(width).write("▸" if node.name == selected else " ", "key").write(look.glyph, look.ink).skip()
         pen.field(one_line(node.name), names, "strong" if node.condition.answers else look.ink).skip()
         for title, room in columns.items():
@@ -42,7 +42,7 @@ def node_table(nodes: Sequence[NodeRow], picture: Picture, width: int, selected:
     return lines
 
 
-def _values(node: NodeRow) -> dict[str, Span]:
+def _column_values(node: NodeRow) -> dict[str, Span]:
     look, record = LOOKS[node.condition], node.record
     values = {
         "role": (look.word, look.ink),
