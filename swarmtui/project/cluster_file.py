@@ -164,7 +164,7 @@ def parse_project(
 
 
 def _with_variable_value(source: ValueSource, root: Located) -> ValueSource:
-    """Read a secret's or config's variable. An included file has its own environment, which is used here."""
+    """Fill in the value of a secret or config that comes from a variable, using the declaring file's environment."""
     if not source.variable:
         return source
     known = root.lookup(f"{source.kind}s.{source.key}.environment").source.environment

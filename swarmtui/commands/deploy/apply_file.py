@@ -126,7 +126,7 @@ def _without_file_labels(spec: ServiceSpec) -> ServiceSpec:
 
 
 def _last_applied_spec(service: Service, file: ServiceSpec) -> ServiceSpec:
-    """Return the file's spec as it was last applied. If `file_spec` is missing, reconstruct it."""
+    """Return the spec that the project file last gave this service. Reconstruct it if `file_spec` is missing."""
     if service.file_spec is not None:
         return service.file_spec
     if service.spec.labels.get(FILE_LABEL) == with_digest_label(file).labels[FILE_LABEL]:
@@ -211,7 +211,7 @@ def plan_changes(
     groups = topological_groups(wanted, dependency_graph(wanted.values()))
     for name in (name for group in groups for name in group):
         file, service = wanted[name], existing.get(name)
-        # Create new services first, but after any changed dependency, whose old tasks would satisfy `depends_on`.
+        # Create new services first, but after a changed dependency: its old tasks must not satisfy `depends_on`.
         new = update if {one.service for one in file.depends_on} & {one.file.name for one in update} else create
         if service is None:
             new.append(Change(with_digest_label(file), file))

@@ -111,7 +111,7 @@ async def store_values(
 
 
 def local_files(context: Context, service: ServiceSpec, sources: Sequence[ValueSource]) -> list[tuple[TaskFile, bytes]]:
-    """Read the secrets and configs for `run` from their local sources, because only tasks get them from the cluster."""
+    """Read the secrets and configs for `run` from their local sources. The cluster delivers them only to tasks."""
     known = {(source.kind, source.name): source for source in sources if not source.external}
     files = []
     for file in task_files(service.task_template.container_spec):

@@ -100,7 +100,7 @@ def _candidate_ports(port: PortConfig, skip: int) -> Iterable[PortConfig]:
 
 
 def _with_published_port(port: PortConfig, number: int) -> PortConfig:
-    """Publish the port at `number`. If that is the preferred number, drop the range, as 0.5.0 did."""
+    """Publish the port at `number`. If that is the port's first choice, drop its range, as swarmtui 0.5.0 did."""
     if number == port.published_port:
         return attrs.evolve(port, published_range=())
     return attrs.evolve(port, published_port=number)
@@ -120,5 +120,5 @@ def _is_privileged(port: PortConfig) -> bool:
 
 def _try_bind(port: PortConfig) -> int:
     error = bind_error(port.address or loopback.IPV4, port.published_port, port.protocol)
-    # The engine binds host-mode ports, and it has privileges and perhaps addresses that this process lacks.
+    # For a host-mode port only "in use" counts: the container engine binds it, and may have more privileges.
     return 0 if port.publish_mode is PublishMode.HOST and error != errno.EADDRINUSE else error

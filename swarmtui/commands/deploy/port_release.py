@@ -36,7 +36,7 @@ async def release_ports(context: Context, wanted: Mapping[str, ServiceSpec]) -> 
 
 
 def _without_ports(service: Service, ports: Collection[Port]) -> Service:
-    """Remove the ports from the spec and from `file_spec`. Otherwise `up` would keep the removal as a manual change."""
+    """Remove the ports from the spec, and also from `file_spec` so that `up` does not see a manual change."""
 
     def without(spec: ServiceSpec) -> ServiceSpec:
         kept = tuple(one for one in spec.endpoint_spec.ports if (one.published_port, one.protocol) not in ports)

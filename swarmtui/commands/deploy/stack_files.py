@@ -64,7 +64,7 @@ async def _wait_for_deploy(context: Context, file: ClusterFile, began: float, *,
     names = [name for group in groups for name in group]
     ids = [services[name].id for name in names if name in services and not services[name].schedule]
     await wait_for_services(context, ids, quiet=quiet, until_updated=True)
-    for service in (await fetch(context, "service")).services:  # one may have rolled back while we waited for another
+    for service in (await fetch(context, "service")).services:  # check for a rollback during the wait
         if service.id in ids and (trouble := find_rollback_since(service, began)):
             raise CommandFailed(str(trouble))
 

@@ -44,7 +44,7 @@ def _listen(path: str) -> trio.SocketListener:
         raise CommandFailed(f"the Docker API of this cluster is already served at unix://{path}")
     try:
         listener = socket.socket(fileno=local_sockets.listen_at(path))
-        os.chmod(path, SOCKET_MODE)  # the private directory protects the socket until then
+        os.chmod(path, SOCKET_MODE)  # until this call, only the private directory protects the socket
     except OSError as error:
         raise CommandFailed(
             f"cannot listen on {path}: {error.strerror or error}; set XDG_RUNTIME_DIR to another directory"

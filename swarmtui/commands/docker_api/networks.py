@@ -81,7 +81,7 @@ async def all_networks(context: Context, services: Sequence[Service]) -> list[Ne
     for service in services:
         found += networks_of(service.spec.task_template, context.cluster.manifest)
     for record in await context.cluster.kv.list(KEY_PREFIX):
-        with suppress(ValueError, msgspec.DecodeError, ApiError):  # anyone can write to the key-value store
+        with suppress(ValueError, msgspec.DecodeError, ApiError):  # skip invalid entries: any client can write keys
             found.append(_parse_network(known_fields(msgspec.json.decode(record.value), NETWORK)[0]))
     return list({network.name: network for network in found}.values())
 

@@ -46,7 +46,7 @@ def read_spec(
     if refused := [path for path in ignored if path.rpartition(".")[2].lower() in RESTRICTING_FIELDS]:
         raise ApiError(f"not supported for a {runtime}: {', '.join(refused)}", HTTPStatus.NOT_IMPLEMENTED)
     for key in ("UpdateConfig", "RollbackConfig"):
-        if fields.get(key, {}).get("Monitor") == 0:  # Go cannot distinguish 0 from a missing value
+        if fields.get(key, {}).get("Monitor") == 0:  # treat 0 as unset, as Go does
             del fields[key]["Monitor"]
     try:
         spec = read_service_spec(fields, strict=True)

@@ -57,7 +57,7 @@ async def update(kind: str, context: Context, request: Request) -> Response:
         await values.stage(name, data, labels=labels)
         await values.roll_out(name)
     elif labels != found.labels:
-        if isinstance(found, Secret):  # the write would replace the data, which no client can read
+        if isinstance(found, Secret):  # an update would overwrite the secret's data, which we cannot read
             raise ApiError("changing a secret's labels without its Data is not supported", HTTPStatus.NOT_IMPLEMENTED)
         await context.cluster.transact(Transaction((Update(attrs.evolve(found, labels=labels), found.version),)))
     return Response()
@@ -74,7 +74,7 @@ async def _read_newest(kind: str, context: Context) -> list[Secret | Config]:
 
 def _read_posted(kind: str, request: Request) -> tuple[str, dict[str, str], bytes]:
     fields, others = known_fields(request.json(), VALUE)
-    if others:  # the response has no place for warnings
+    if others:  # reject unsupported fields, because this response cannot carry warnings
         raise ApiError(f"not supported for a {kind}: {', '.join(others)}", HTTPStatus.NOT_IMPLEMENTED)
     try:
         data = base64.b64decode(fields.get("Data", "").replace("\n", ""), validate=True)

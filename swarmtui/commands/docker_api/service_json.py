@@ -29,7 +29,7 @@ def service_json(service: Service, manifest: Manifest) -> Json:
         iteration = status.iteration + is_run_requested(service)
         shown["JobStatus"] = {"JobIteration": {"Index": iteration}, "LastExecution": engine_time(status.started_at)}
     if reason := idle_reason(service):
-        # Without this status, the docker command would wait for tasks that are not going to start.
+        # Report a completed update, or the docker command would wait for tasks that will never start.
         time = shown["UpdatedAt"]
         shown["UpdateStatus"] = {"State": "completed", "StartedAt": time, "CompletedAt": time, "Message": reason}
     return shown

@@ -100,7 +100,7 @@ async def _updated_spec(
         raise ApiError("service mode change is not allowed", HTTPStatus.NOT_IMPLEMENTED)
     if runtime_of(body, runtime) is not runtime:
         raise ApiError("changing between process and container is not supported", HTTPStatus.NOT_IMPLEMENTED)
-    # SDKs read the spec with insertDefaults, and post the default restart delay back.
+    # SDKs post back the default restart delay that they read with insertDefaults. Do not count that as a change.
     has_delay = posted.task_template.restart_policy.delay_ns is not None
     shown = with_defaults(service, tables.clusters[0]).spec if has_delay else stored
     served, ignored_before = read_spec(spec_json(shown, manifest), runtime, networks, manifest)
@@ -124,7 +124,7 @@ def _with_spec(service: Service, spec: ServiceSpec) -> Service:
     if spec.task_template.force_update != service.spec.task_template.force_update:
         return forced(service, spec)
     changed = with_spec(service, spec)
-    if not has_open_update(service):  # The docker command would mistake the earlier update's status for this one's.
+    if not has_open_update(service):  # clear the old status, or the docker command takes it for the new one
         return attrs.evolve(changed, update_status=None)
     return changed if attrs.evolve(service.spec, mode=spec.mode) == spec else resumed(changed)
 

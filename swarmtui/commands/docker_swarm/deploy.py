@@ -183,7 +183,7 @@ async def _build_report(
     networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
     updated = {name: service for name, service in services.items() if name in preview.specs}
     deployed = await read_deployed(context.swarm, updated, networks)
-    known = set(credentials.in_pairs(project.variables))  # a credential may have been interpolated into a command
+    known = set(credentials.in_pairs(project.variables))  # to be hidden even inside a command line
     diffs = [compare(spec, deployed, known) for spec in specs]
     for diff in (diff for diff in diffs if diff.dropped):
         engine = f"Docker Engine {context.swarm.engine_version}"
@@ -227,7 +227,7 @@ async def _execute_deploy(context: Context, arguments: Arguments, ready: _Deploy
         await run_docker(context, words, stdin=value.data, quiet=True)
         if not quiet:
             context.out.show(Line(f"Creating {value.kind} {value.name}"))
-    for kind, one in plan.removals:  # before the deploy, which may need their ports
+    for kind, one in plan.removals:  # remove first: the deploy may need the freed ports
         await context.swarm.delete(f"/{kind}s/{one['ID']}")
         if not quiet:
             context.out.show(Line(f"Removing {kind} {one['Spec']['Name']}"))

@@ -61,7 +61,7 @@ def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
 
 
 def check_restrictions(plan: Plan, file: SwarmFile) -> None:
-    """Add an error for each restriction that Docker would ignore. Deployed services already run without them."""
+    """Add an error for each restriction that Docker would ignore, except in services that are already deployed."""
     deployed = plan.in_stack("services")
     for service, key in file.ignored_restrictions:
         if plan.name_of(service) not in deployed:

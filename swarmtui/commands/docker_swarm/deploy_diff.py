@@ -16,7 +16,7 @@ from swarmtui.docker_swarm.spec_fields import field_name
 from swarmtui.docker_swarm.stored_spec import StoredForm
 from swarmtui.objects.records import Node
 
-LIVE = ("new", "pending", "assigned", "accepted", "ready", "running")  # desired states
+LIVE = ("new", "pending", "assigned", "accepted", "ready", "running")  # the desired states of live tasks
 UNFINISHED_UPDATES = ("updating", "paused", "rollback_started", "rollback_paused")
 
 Json = Mapping[str, Any]
@@ -85,7 +85,7 @@ def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:
     if not live and service["Spec"]["Mode"].get("Replicated") != {"Replicas": 0}:
         live = sorted(tasks, key=lambda task: task["CreatedAt"])[-1:]
     for task in live:
-        # The API does not show the ports that a task was created with.
+        # The API does not show a task's ports, so take them from the service spec that created the task.
         spec = service.get("PreviousSpec", {}) if task["ID"] in deployed.outdated else service["Spec"]
         endpoint = deployed.form.of_service({"EndpointSpec": spec.get("EndpointSpec")}).get("EndpointSpec")
         yield CurrentTask(deployed.form.of_task(task["Spec"]), endpoint, deployed.nodes.get(task.get("NodeID", "")))

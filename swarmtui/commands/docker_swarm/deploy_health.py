@@ -86,7 +86,7 @@ def _count_tasks(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _Ta
     activity = [task.state for task in live if not task.is_unplaceable and not task.state == task.desired == "running"]
     activity += ["stopping" for task in tasks if task.state == "running" and not task.is_live]
     obstacles = [task.error for task in current if task.is_unplaceable]
-    is_short = len({task.slot for task in (*live, *completed)}) < wanted  # if false, the ended slots were scaled away
+    is_short = len({task.slot for task in (*live, *completed)}) < wanted  # fewer slots are filled than wanted
     given_up = [task for task in ended if is_short and task.desired == "shutdown" and task not in completed]
     obstacles += [f"not restarted after: {task.error or 'exit code 0'}" for task in given_up]
     has_old_tasks = any(task.state == "running" and not task.is_current for task in tasks)
@@ -152,7 +152,7 @@ class ServiceHealth:
         update = service.get("UpdateStatus") or {}
         state, error = update.get("State"), f": {self._last_error}" if self._last_error else ""
         if state == "paused" and count.is_reached and count.word == "completed":
-            state = "completed"  # Docker also pauses an update when a one-off task succeeds quickly
+            state = "completed"  # not a failure: Docker also pauses an update when a one-off task exits quickly
         if state in ("paused", "rollback_paused", "rollback_completed"):
             return SlotMark.FAILED, f"{update.get('Message', state)}{error}"
         if count.obstacle and not count.is_reached:

@@ -65,7 +65,7 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], r
                 f"{problem}; run docker login, or this deploy would erase the login that the service has"
             )
         elif is_unchanged:
-            service["image"] = in_use  # otherwise Docker drops the digest and replaces every task
+            service["image"] = in_use  # keep the deployed digest, or Docker replaces every task
             plan.warnings.append(f"{problem}; the service keeps the image it has")
         elif await _is_on_manager(swarm, image):
             plan.warnings.append(f"{problem}; the manager has a copy, and tasks fail on nodes that do not")

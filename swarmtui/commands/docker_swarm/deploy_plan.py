@@ -63,7 +63,7 @@ def labels_of(one: Mapping[str, Any]) -> Mapping[str, str]:
 
 def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
     deployed = plan.in_stack("services")
-    # Docker's own --prune would also remove the services of an inactive profile.
+    # Prune here, because Docker's own --prune would also remove the services of an inactive profile.
     for name in sorted(deployed.keys() - map(plan.name_of, (*plan.tables["services"], *file.left_out))):
         if prune:
             plan.remove("service", deployed[name])

@@ -135,7 +135,7 @@ async def _serving(recorder: _Recorder, api_version: str) -> AsyncIterator[str]:
     async def serve(stream: trio.SocketStream) -> None:
         await Connection(stream, recorder.answer, _to_api_error, api_version).serve()
 
-    # TMPDIR may be too long for the path of a socket.
+    # Use /tmp, because TMPDIR may be too long for a socket path.
     with tempfile.TemporaryDirectory(prefix="swarmtui-", dir="/tmp") as directory, socket.socket(socket.AF_UNIX) as raw:
         raw.bind(path := f"{directory}/preview.sock")
         raw.listen()

@@ -140,7 +140,7 @@ def _reusable_versions(plan: Plan, wanted: _DeclaredValue) -> list[Mapping[str, 
         for name, one in plan.existing[f"{wanted.kind}s"].items()
         if re.fullmatch(rf"{re.escape(wanted.base)}(\.v\d+)?", name) and (name in own or name in used)
     }
-    if wanted.kind != CONFIG and len(versions) > 1:  # an unused secret without a digest is unlikely to match
+    if wanted.kind != CONFIG and len(versions) > 1:  # skip unused secrets without a digest: they rarely match
         versions = {name: one for name, one in versions.items() if name in used or DIGEST_LABEL in labels_of(one)}
     return [versions[name] for name in sorted(versions, key=lambda name: name not in used)]
 
@@ -156,7 +156,7 @@ def _plan_new_value(plan: Plan, wanted: _DeclaredValue) -> NewValue:
 def _plan_reuse(plan: Plan, wanted: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
     kind, name, old = wanted.kind, stored["Spec"]["Name"], labels_of(stored)
     is_compared = kind == CONFIG or DIGEST_LABEL in old
-    labels = dict(wanted.labels if name in plan.in_stack(f"{kind}s") else old)  # another stack may share it
+    labels = dict(wanted.labels if name in plan.in_stack(f"{kind}s") else old)  # keep other stacks' labels
     if kind != CONFIG or DIGEST_LABEL in old:
         labels[DIGEST_LABEL] = wanted.digest(labels)
     if not is_compared:
@@ -174,7 +174,7 @@ def _declare_as_external(plan: Plan, source: ValueSource, name: str) -> None:
     declared = plan.tables[f"{source.kind}s"]
     declared[source.key] = {"external": True, "name": name}
     for service in plan.tables["services"].values() if source.kind == CONFIG else ():
-        if service.get("credential_spec") == {"config": source.key}:  # Docker looks this one up by its stored name
+        if service.get("credential_spec") == {"config": source.key}:  # Docker needs the config's stored name
             service["credential_spec"], declared[name] = {"config": name}, declared[source.key]
 
 

@@ -66,7 +66,8 @@ class StackWatch:
                     if not self._quiet and state not in self._states and state.mark is not SlotMark.FAILED:
                         self._out.show(Line(f"{state.name}: {state.text}"))
                 marks, before = [state.mark for state in states], [state.mark for state in self._states]
-                # A failure must last two polls, because a service that has just become healthy may fix it.
+                # Accept a failure only after two polls: another service may have just become healthy and fixed its
+                # cause.
                 has_failed = {*marks} <= {SlotMark.RUNNING, SlotMark.FAILED} and marks == before
                 self._states, self._outage, answered_at = states, "", trio.current_time()
                 if has_failed or {*marks} == {SlotMark.RUNNING}:
@@ -83,7 +84,7 @@ class StackWatch:
         found = {one["Spec"]["Name"]: one for one in await self._swarm.get("/services", filters(label=self._label))}
 
         current, states = {task["ID"] for task in up_to_date}, []
-        # A task on a lost node is reported as running until that node returns.
+        # Skip the unfinished tasks on lost nodes: Docker reports them as running until the node returns.
         tasks = [
             task for task in tasks if has_ended(task) or not task.get("NodeID") or nodes.get(task["NodeID"]) == "ready"
         ]

@@ -29,7 +29,7 @@ from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine
 
 FOLLOWED_MAX = 8  # each service takes a connection, and sshd starts to refuse logins at 10
 SORTED_LINES_MAX = 100_000  # longer output is sorted in parts of this size
-SILENCE_S = 10.0  # Docker keeps the stream open while it waits for a node that has just failed
+SILENCE_S = 10.0  # timeout for a silent stream: Docker keeps it open while waiting for a failed node
 
 
 async def show(context: Context, arguments: Arguments) -> None:
@@ -117,7 +117,7 @@ class _LogReader:
             if found := await self._convert_line(service, line):
                 live.hold(found[0], [found[1]])
 
-        # Docker reports missing nodes only when a stream ends.
+        # Report the down nodes now, because Docker reports them only when the stream ends.
         used = {task.node_id for task in self._view.tasks if task.service_id == service.id}
         if down := used & down_nodes(self._view.nodes):
             await report(LogGap("", tuple(down)))
@@ -125,7 +125,7 @@ class _LogReader:
         self._context.out.show(Note(f"{service.name} was removed"))
 
     async def _convert_line(self, service: Service, line: LogLine | LogGap) -> tuple[Source, OutputLine] | None:
-        """Return the line with its source, or None if it is filtered out. A gap is shown as a note."""
+        """Return the line with its source, or None if it is filtered out. Missing output (LogGap) prints a note."""
         if isinstance(line, LogGap):
             nodes = ", ".join(sorted({self._node_names.get(id, id) for id in line.node_ids}))
             problem = f"cannot read the logs on {nodes}" if nodes else line.text

@@ -75,7 +75,7 @@ async def _change_nodes(
     view = await read_view(context.swarm, tasks=False)
     nodes = [resolve_node(word, view) for word in arguments.texts("nodes") or (arguments.text("node"),)]
     changes = {}
-    # The node that we are connected to goes last, because once demoted it accepts no more changes.
+    # Change the node that we are connected to last, because once demoted it accepts no more changes.
     for node in sorted(nodes, key=lambda node: node.id == context.swarm.node_id):
         change = await begin_change(context.swarm, Node.TABLE, node.id, node.name)
         changes[node.name] = with_labels(change.setting(values), arguments)

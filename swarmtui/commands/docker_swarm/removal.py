@@ -88,7 +88,7 @@ async def _remove_stack(context: Context, stack: str, contents: Contents, *, det
     async def networks_are_gone() -> bool:
         return not await _list_stack_objects(context, "network", stack)
 
-    if not detach:  # a deployment would reuse a network that is about to disappear
+    if not detach:  # wait, or the next deploy could reuse a network that is being removed
         await _wait_with_timeout(context, stack, networks_are_gone)
 
 

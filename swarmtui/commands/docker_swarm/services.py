@@ -54,7 +54,7 @@ async def scale(context: Context, arguments: Arguments) -> None:
     scaled: list[str] = []
 
     async def scale_one(word: str) -> None:
-        if changes[word].is_needed:  # Docker would overwrite the spec that a rollback returns to
+        if changes[word].is_needed:  # skip a no-op write, which would overwrite the spec saved for rollback
             await write(context, changes[word])
         context.out.show(Line(f"{word} scaled to {counts[word]}"))
         scaled.append(changes[word].seen["ID"])

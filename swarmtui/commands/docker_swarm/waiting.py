@@ -91,5 +91,5 @@ class DockerUpdateOutcome(UpdateOutcome):
             return
         failed = [task for task in own if has_failed(task) and task.created_at >= status.started_at]
         if first := min(failed, key=lambda task: task.created_at, default=None):
-            self._cause = self._cause or first.status.error  # Docker may delete that task before the rollback ends
+            self._cause = self._cause or first.status.error  # save it now: Docker may delete the failed task
         self.rolled_back = ": ".join(filter(None, ("the update failed and was rolled back", self._cause)))

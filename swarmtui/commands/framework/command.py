@@ -284,10 +284,10 @@ QuorumEffect = Callable[["View", Arguments], "Effect"]
 class Command:
     """The definition of a command, with a `name` such as ("service", "ls").
 
-    `undo` tells the user how to revert the command. `interrupted` is printed after Ctrl-C, for commands whose work
-    continues in the cluster. `effect` predicts whether the command would cost the quorum or a service's last replica. A
-    `brief` command only reads or makes one write, so the warm process may run it unless it follows a stream. With
-    --docker, `on_docker` runs instead of `run`; a command without `on_docker` is refused.
+    `undo` tells the user how to revert the command. `interrupted` is printed after Ctrl-C if the work continues in the
+    cluster. `effect` predicts the loss of the quorum or of a service's last replica. A `brief` command only reads or
+    makes one write, so a preloaded background process may run it, unless it follows a stream. With --docker,
+    `on_docker` runs instead of `run`; a command without `on_docker` is refused.
     """
 
     name: tuple[str, ...]

@@ -157,7 +157,7 @@ def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:
 
 
 def predict_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
-    """Predict the effect of cutting these links. A one-way cut counts fully: it drops the request or the response."""
+    """Predict the effect of cutting these network links. A one-way cut counts as two-way, as it breaks every call."""
     up = _live_voters(view)
     cut = frozenset(map(frozenset, pairs))
     before = _count_reachable_managers(view)

@@ -110,7 +110,7 @@ class Progress:
 
 @attrs.frozen
 class ProgressLine:
-    """The progress of one service or of the cluster. The status mark RUNNING means that it is done."""
+    """The progress of one service or of the cluster. A `mark` of RUNNING means that this line is done."""
 
     name: str
     mark: SlotMark

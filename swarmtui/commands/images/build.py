@@ -31,7 +31,7 @@ from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.build_flags import BUILDX_EXTRAS
 
 BUILDKIT_VARIABLE = "DOCKER_BUILDKIT"
-# With the containerd image store, an image's id covers its provenance record, which differs for every build.
+# Turn off provenance records: with the containerd image store, they give every build a different image ID.
 STABLE_IMAGE_ID = {"BUILDX_NO_DEFAULT_ATTESTATIONS": "1"}
 ERROR_OUTPUT = 2  # build progress goes to stderr, because it is not the command's result
 
@@ -75,7 +75,7 @@ async def with_built_images(
             context.out.show(message_type(f"building {name}"))
             await build_image(context, name, build, directory, flags)
             image = await image_id(context.place.environment, build.image)
-        for user, spec in file.services.items():  # a worker often names the image that the web service builds
+        for user, spec in file.services.items():  # several services may use the built image
             if image_of(spec) == with_default_tag(build.image):
                 services[user] = _with_built_image_label(spec, image)
     return attrs.evolve(file, services=services)
@@ -120,7 +120,7 @@ async def build_image(context: Context, name: str, build: Build, directory: Path
                 source = ("--file", str(files.copy_dockerfile(scratch)), build.context)
             else:
                 source = ("--file", files.pack(scratch / "context.tar"), "-")
-                directory = scratch  # podman would prefer a Dockerfile of that name in its working directory
+                directory = scratch  # so that podman does not pick up the project's Dockerfile instead
                 stdin = stack.enter_context((scratch / "context.tar").open("rb"))
         except (OSError, ValueError) as error:
             raise CommandFailed(f"cannot build {name}: {error}; fix this or edit .dockerignore") from None

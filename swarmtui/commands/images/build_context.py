@@ -64,7 +64,7 @@ class BuildContext:
         else:
             inside, files[IGNORE_FILE] = OUTSIDE_NAME, archive.with_name(IGNORE_FILE)
             _write_lines(files[IGNORE_FILE], [*(lines or [IGNORE_FILE]), OUTSIDE_NAME])
-        # Docker detects an archive from its first kilobyte, which a PAX header would fill completely.
+        # Use the GNU format: Docker detects an archive from its first kilobyte, which a PAX header would fill.
         with tarfile.open(archive, "w", format=tarfile.GNU_FORMAT) as tar:
             for name, path in {**files, inside: dockerfile}.items():
                 tar.add(path, name, recursive=False, filter=_with_root_owner)

@@ -23,7 +23,7 @@ class SavedTerminal:
             return
         before = signal.signal(signal.SIGTTOU, signal.SIG_IGN)
         with suppress(OSError, termios.error):  # the terminal was closed
-            if not _is_another_job(os.tcgetpgrp(0)):  # another job has the terminal after Ctrl-Z and bg
+            if not _is_another_job(os.tcgetpgrp(0)):  # after Ctrl-Z and bg, leave the terminal to its new owner
                 termios.tcsetattr(0, termios.TCSANOW, self._modes)
                 os.tcsetpgrp(0, os.getpgrp())
         signal.signal(signal.SIGTTOU, before)

@@ -29,7 +29,7 @@ from swarmtui.platforms.processes import LIBRARY_PATH
 
 STANDARD_INPUT = 0
 NOT_FOUND, NOT_EXECUTABLE = 127, 126  # the exit codes that shells use
-SIGNALED = 128  # plus the signal number
+SIGNALED = 128  # exit code after a signal: this plus the signal number
 FORWARDED = (signal.SIGTERM, signal.SIGHUP, signal.SIGINT)
 PROGRAM_PARENT = PACKAGE_PARENT / "swarmtui" / "agent" / "launcher" / "program_parent.py"
 TIME_UPDATE_INTERVAL_S = 0.25  # interval at which the supervisor is sent the remaining time

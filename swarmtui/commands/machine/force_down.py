@@ -1,4 +1,4 @@
-"""Stops a cluster whose host is still starting, suspended (SIGSTOP), unresponsive or dead."""
+"""Stops a cluster whose host process is still starting, suspended (SIGSTOP), unresponsive or dead."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Keeps a cluster that runs 0.5.0 from deleting its anonymous volumes on shutdown (see `engine.adopted_volumes`)."""
+"""Keeps a swarmtui 0.5.0 cluster from deleting its anonymous volumes on shutdown (see `engine.adopted_volumes`)."""
 
 from __future__ import annotations
 

@@ -115,4 +115,4 @@ class LastRun:
                 image_id=task.status.image_id,
                 container_id=task.status.container_id,
             )
-        return TaskStatus(TaskState.SHUTDOWN, task.status.timestamp)  # it never started, or was killed with its node
+        return TaskStatus(TaskState.SHUTDOWN, task.status.timestamp)  # never started, or killed with its node

@@ -77,7 +77,7 @@ class ThisMachine:
             plant = Planter(with_relative_paths(backup))
 
         def may_replace(directory: Path) -> bool:
-            return is_copy and self.original_of(directory) is not None  # its data is already in `backup`
+            return is_copy and self.original_of(directory) is not None  # `backup` holds the copied cluster's data
 
         try:
             return create_cluster(cluster_file, base, files=files, plant=plant, may_replace=may_replace)
@@ -215,7 +215,7 @@ class ThisMachine:
         from swarmtui.datadir.host_info import is_held, running_host
         from swarmtui.datadir.layout import Layout
 
-        is_task = not Layout(directory).nodes.is_dir()  # a task's view of the directory has no nodes and no host
+        is_task = not Layout(directory).nodes.is_dir()  # inside a task, the directory has no `nodes`
         if not is_task and running_host(directory) is None and not is_held(directory):
             # Nodes do not outlive their host, so anything that answers at their addresses belongs to another cluster,
             # such as a copy of this directory in a container that shares the network.

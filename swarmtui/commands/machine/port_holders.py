@@ -9,7 +9,7 @@ from swarmtui.platforms import IS_MACOS
 from swarmtui.platforms.listeners import listener_of
 from swarmtui.platforms.psutil_errors import UNREADABLE
 
-AIRPLAY_PORTS = (5000, 7000)  # 5000 is also the first port of a Procfile
+AIRPLAY_PORTS = (5000, 7000)  # used by macOS; 5000 is also the first port of a Procfile
 AIRPLAY = "AirPlay Receiver; turn it off in System Settings or use another port (for a Procfile, set PORT)"
 
 

@@ -1,4 +1,4 @@
-"""Shuts down a running cluster and waits for its host to exit."""
+"""Shuts down a running cluster and waits for its host process to exit."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ EXIT_TIMEOUT_S = 90.0  # the host limits its own shutdown to the longest stop gr
 async def shut_down(
     context: Context, directory: Path, name: str, *, with_progress: bool = False, keep_run: bool = False
 ) -> None:
-    """Shut the cluster down and wait for its host to exit. `keep_run` keeps containers and data for `logs` and `ps`."""
+    """Shut the cluster down and wait until it has exited. `keep_run` keeps containers and data for `logs` and `ps`."""
     if keep_run:
         from swarmtui.commands.machine.last_run import save_run
 

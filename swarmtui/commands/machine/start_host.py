@@ -1,4 +1,4 @@
-"""Starts a cluster's host unless it is running. Concurrent calls are safe."""
+"""Starts a cluster's host process, which runs the nodes, unless it is running. Concurrent calls are safe."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ async def _wait_for_host_exit_after_rename(directory: Path) -> None:
 
 
 def explain_lock(directory: Path) -> str:
-    """Return the error message for a directory that is locked although no host can be found."""
+    """Return the error message for a cluster directory that is locked although no host process can be found."""
     if read_info(Layout(directory)) is None:
         return f"a host has locked {directory} but is not listening yet; see {Layout(directory).host_log}"
     where = "in another container or on another machine that shares this directory"
@@ -89,7 +89,7 @@ def _last_log_line(layout: Layout) -> str:
 
 
 async def wait_gone(directory: Path, limit_s: float) -> bool:
-    """Wait until no host holds the directory. Return False on timeout."""
+    """Wait until no host process holds the directory's lock. Return False on timeout."""
     with trio.move_on_after(limit_s):
         while True:
             if running_host(directory) is None and not is_held(directory):

@@ -88,7 +88,7 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
     by_id = {node.id: node for node in nodes}
     own = [_mark_ended_if_node_lost(task, by_id.get(task.node_id)) for task in tasks if task.service_id == service.id]
     own = without_removed_slots(service, own)
-    # Order by log index, not by time. A slot whose newest task is on a down node waits for a replacement.
+    # Find each slot's newest task by spec version, not by time. If its node is down, the slot awaits a replacement.
     newest_of: dict[str, Task] = {}
     for task in sorted(own, key=lambda task: -task.spec_version):
         newest_of.setdefault(_slot_name(task, by_id), task)
@@ -144,7 +144,7 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
 
 
 def _mark_ended_if_node_lost(task: Task, node: Node | None) -> Task:
-    """Mark a task as ended if it is never restarted and its node is down or drained. No agent reports this."""
+    """Mark a task as ended if its node is down or drained and it is never restarted. No agent reports such an end."""
     is_final = task.desired_state is TaskState.SHUTDOWN and task.spec.restart_policy.condition is RestartCondition.NONE
     if node is None or not task.slot or not is_final:
         return task

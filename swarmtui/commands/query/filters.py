@@ -18,7 +18,7 @@ VALUES: Mapping[str, tuple[str, ...]] = {
     "desired-state": ("running", "shutdown", "accepted", "ready", "complete", "remove"),
     "status": tuple(ContainerState),
 }
-"""The valid values for each of these filter keys. Without this check, a typo would just match nothing."""
+"""The valid values by filter key. Other values are rejected, because a typo would silently match nothing."""
 
 T = TypeVar("T")
 Match = Callable[[T, str], bool]

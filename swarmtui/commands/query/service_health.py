@@ -35,7 +35,7 @@ if TYPE_CHECKING:  # keeps trio and the command framework out of the console's s
     from swarmtui.commands.framework.command import Context
     from swarmtui.commands.query.views import Tables
 
-_ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")  # Docker does not say why that task failed
+_ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")  # a Docker message that names a failed task but no cause
 
 Standing = tuple[Service, Sequence[Task], Convergence]
 """A service with its tasks and its convergence."""

@@ -206,7 +206,7 @@ class _Selector:
                 named = f"named {name} " if name else ""
                 raise ProjectNotStarted(f"no cluster {named}in {directory.parent}; see: swarmtui ls")
             return directory
-        nearest = discovery.nearest_cluster(self._start)  # may be a copy, whose original has the same name
+        nearest = discovery.nearest_cluster(self._start)  # first, because a copied cluster shares its name
         if nearest is not None and self._has_name(nearest):
             return nearest
         found = [one.directory for one in self._machine.clusters() if self._has_name(one.directory)]
@@ -244,7 +244,7 @@ class _Selector:
 
         Raises NoCluster if that project has no cluster and the scope forbids using the one above it.
         """
-        is_above = self._start.is_relative_to(directory.parent)  # otherwise it is the built-in default cluster
+        is_above = self._start.is_relative_to(directory.parent)  # false for the built-in default cluster
         found = self._surroundings.search_leniently(self._surroundings.upward(directory))
         if scope is not Scope.OWN_CLUSTER and not (found and discovery.holds_cluster(found.base / DIRECTORY_NAME)):
             return None  # skip the slow check for includes, which could not change the result

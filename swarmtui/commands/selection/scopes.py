@@ -43,14 +43,14 @@ _COMMANDS = {
 }
 SCOPES = {words: scope for scope, text in _COMMANDS.items() for words in text.split(", ")}
 
-# Docker's verbs that correspond to the commands with the scope NEAREST_CLUSTER.
+# With these verbs, `swarmtui docker` only reads or adds something, and so gets the scope NEAREST_CLUSTER.
 _DOCKER_VERBS = {"info", "version", "events", "ls", "list", "ps", "inspect", "logs", "services", "create", "deploy"}
 
 
 def command_scope(command: Command, arguments: Arguments) -> Scope:
     """Return a command's scope. Commands that are not in SCOPES get the most restrictive scope."""
     if command.words == "stack deploy" and arguments.flag("prune") and not arguments.text("stack"):
-        return Scope.OWN_CLUSTER  # it would remove the services of the project above
+        return Scope.OWN_CLUSTER  # in a nested project, --prune would remove the parent project's services
     if command.words == "docker" and _DOCKER_VERBS.intersection(arguments.texts("args")[:2]):
         return Scope.NEAREST_CLUSTER
     return SCOPES.get(command.words, Scope.OWN_CLUSTER)

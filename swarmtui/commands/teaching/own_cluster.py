@@ -38,7 +38,7 @@ def with_check_timings(file: ClusterFile) -> ClusterFile:
 
 @contextmanager
 def own_cluster(context: Context, lesson: Lesson, player: Player) -> Iterator[Path]:
-    """Yield the cluster's `.swarmtui/` once the first manager leads, the services run and the setup step is done."""
+    """Start a lesson's cluster, run its services and setup step, and yield its `.swarmtui/` directory."""
     context = attrs.evolve(context, out=_Quiet())
     with temporary_directory(context, state_directory() / "lessons") as base:
         context.machine.create(lesson.cluster, base, ())

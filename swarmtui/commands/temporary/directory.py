@@ -25,7 +25,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.datadir.output_directory import remove_output
 from swarmtui.engine.volume_engines import volume_engines
 
-LOCK_NAME = "lesson.lock"  # 0.6.0 uses this name, and one of its lessons may be running
+LOCK_NAME = "lesson.lock"  # same name as in swarmtui 0.6.0, whose running lessons must not be deleted
 
 
 @contextmanager

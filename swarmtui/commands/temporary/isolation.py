@@ -30,7 +30,7 @@ def isolated(file: ClusterFile, project: Path, allowed_volumes: Collection[str])
         file,
         name=file.name[: NAME_LENGTH_MAX - len(NAME_SUFFIX)] + NAME_SUFFIX,
         services=services,
-        compose_project="",  # without it, the engine's objects are named after the cluster's ID
+        compose_project="",  # so that containers, volumes and networks are named after the cluster's ID
         base_directory=str(project),
     )
 

@@ -142,7 +142,7 @@ def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[Se
     for port in spec.endpoint_spec.ports:
         if _should_replace_port(port, free_ports):
             ports.append(attrs.evolve(port, published_port=take(1), published_range=()))
-            # No address can refer to a random port.
+            # Skip ephemeral ports: no address in the project can refer to one.
             if port.protocol == "tcp" and port.published_range != EPHEMERAL_PORTS:
                 moves.append(_PortChange(spec, port.published_port, ports[-1].published_port))
         else:

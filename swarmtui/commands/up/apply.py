@@ -66,7 +66,7 @@ async def apply_and_wait(
             extend_deadline(trio.current_time())
         file = plan.file_to_apply
         awaited = file.services if file is not None else None
-        # Create this before applying the file, because a service can fail while others are still being written.
+        # Set up the health wait before applying the file: a service can fail while others are still being written.
         health = HealthWait(context, plan.env_file, deployment.options, progress, awaited, extend_deadline)
         if file is not None:
             read = partial(fetch, context, "node", "cluster", "service", consistent=not deployment.was_running)

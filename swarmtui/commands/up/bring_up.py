@@ -66,7 +66,7 @@ async def _up_in_foreground(context: Context, deployment: Deployment) -> None:
 
 async def _up_with_console(context: Context, deployment: Deployment) -> OpenConsole:
     directory = deployment.plan.directory
-    if deployment.was_running:  # an upgrade asks for confirmation, which needs the terminal
+    if deployment.was_running:  # upgrade before the console opens, because the prompt needs the terminal
         await _start_or_upgrade_host(context, deployment)
 
     async def steps(context: Context, health_timeout_s: float, on_applied: Callable[[], None]) -> None:
@@ -96,7 +96,7 @@ async def up_detached(context: Context, deployment: Deployment) -> None:
 async def _apply_project(context: Context, deployment: Deployment, on_applied: Callable[[], None]) -> int:
     """Apply the project, wait until it is healthy, and return the number of failures."""
     from swarmtui.commands.query.port_notes import show_assigned_ports
-    from swarmtui.commands.up.apply import apply_and_wait  # `_start_or_upgrade_host` has already loaded this
+    from swarmtui.commands.up.apply import apply_and_wait  # slow to import, so it is preloaded during startup
 
     failures = await apply_and_wait(context, deployment, on_applied=on_applied)
     if not failures:

@@ -61,7 +61,7 @@ async def prepare_plan(context: Context, options: UpOptions, plan: UpPlan) -> Up
             file = await _with_existing_data(context, plan, file, None if plan.copied else existing)
         has_policy = any(spec.task_template.container_spec.pull_policy for spec in file.services.values())
         if file.builds or options.pull or has_policy:
-            from swarmtui.commands.images.provide import provide_images  # most projects build nothing
+            from swarmtui.commands.images.provide import provide_images  # imported only when needed
 
             file = await provide_images(context, file, plan.env_file.parent, options)
         if not running and (line := hosts_hint(file.services)):
@@ -147,7 +147,7 @@ def inactive_venv_note(base: Path, services: Mapping[str, ServiceSpec], shell: M
         programs = os.path.realpath(base / name / "bin")
         if programs in map(os.path.realpath, path.split(os.pathsep)):
             return ""
-        # Tasks fall back to swarmtui's own environment, which may be this one.
+        # Tasks fall back to swarmtui's own virtual environment, which may also be the project's.
         fallback = os.path.realpath(os.path.dirname(sys.executable))
         if affected := programs_changed(services, f"{path}:{fallback}", f"{programs}:{path}"):
             return (

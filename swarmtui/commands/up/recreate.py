@@ -42,7 +42,7 @@ async def recreate(context: Context, marked: Sequence[Service]) -> None:
 
 
 async def _newer_images(context: Context, services: Sequence[Service]) -> dict[str, str]:
-    """Return the newer image by service ID. Images built from the file are skipped, as applying it updates them."""
+    """Return the newer images by service ID. Skip images that the project builds: applying the file updates those."""
     return await newer_images(context, (one for one in services if one.image_id != built_image(one.spec)))
 
 

@@ -29,7 +29,7 @@ async def _run_client(context: Context, words: tuple[str, ...]) -> None:
 
     environment = {key: value for key, value in context.place.environment.items() if key not in CONNECTION_VARIABLES}
     async with serving(context, new_id()[:NAME_LENGTH]) as address:
-        # With --host, docker refuses a second --host or --context. DOCKER_HOST would be overridden silently.
+        # Pass --host rather than DOCKER_HOST, so that docker rejects a --host or --context among the user's arguments.
         code = await context.machine.run_program(("docker", "--host", address, *words), environment, STOP_GRACE_S)
     if code:
         raise FailedWith("", code)

@@ -1,4 +1,4 @@
-"""`lab`, `lab ls` and `lab check`. `cli/lab` runs them, because commands may not import the Raft core."""
+"""`lab`, `lab ls` and `lab check`. The lab itself is in `cli/lab`, because commands may not import the Raft core."""
 
 from __future__ import annotations
 

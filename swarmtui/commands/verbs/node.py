@@ -128,7 +128,7 @@ async def change_node(context: Context, node: Node, change: Callable[[NodeSpec],
 
     written = await change_spec(context.cluster, node, change, lambda node, spec: attrs.evolve(node, spec=spec))
     if written.spec == node.spec:
-        await fetch(context, "node", consistent=True)  # a no-op must also fail without a quorum
+        await fetch(context, "node", consistent=True)  # nothing was written, so check for a quorum
 
 
 def node_update_effect(view: View, arguments: Arguments) -> Effect:

@@ -179,7 +179,7 @@ COMMANDS: tuple[Command, ...] = (
             "cluster started for them stops when the command exits."
         ),
         parameters=(
-            # After `run`, Compose's -p means --publish.
+            # Drop -p (project name), because in Compose's `run` it means --publish.
             *(attrs.evolve(one, flags=tuple(word for word in one.flags if word != "-p")) for one in FILE_OPTIONS),
             VARIABLES,
             *COMMAND_OPTIONS,

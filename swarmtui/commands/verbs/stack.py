@@ -157,7 +157,7 @@ COMMANDS: tuple[Command, ...] = (
         risk=Risk.CHANGE,
         undo="stack rm STACK",
         interrupted=CONTINUES_IN_BACKGROUND,
-        in_console=False,  # it reads secrets and may build images
+        in_console=False,  # a deploy reads secrets and may build images
         examples=("stack deploy -c compose.yaml shop", "stack deploy -c compose.yaml --prune --detach=false shop"),
     ),
     Command(

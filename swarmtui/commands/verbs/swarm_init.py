@@ -80,7 +80,7 @@ def _refuse_if_a_quorum_can_come_back(best: Survey, usable: Sequence[Survey]) ->
     if all(len(here & set(half)) >= majority(len(half)) for half in halves):
         voters, needed = len(best.voters), majority(len(best.voters))
         names = ", ".join(f"{one.name} {_describe_state(one)}" for one in usable)
-        # `heal` also ends pauses and network cuts, but it needs a running host process.
+        # Suggest `heal` if a manager is running: it also ends pauses and network cuts, but needs the host process.
         back = "heal" if any(one.condition is Condition.RUNNING for one in usable) else "up"
         raise CommandFailed(
             f"{len(here)} of {voters} managers are recoverable ({names}) and a quorum needs {needed}; bring them "
@@ -177,7 +177,7 @@ async def _plan_and_confirm(context: Context, arguments: Arguments, directory: P
 
 
 async def _survey_running_manager(cluster: Cluster, one: Survey, members: Mapping[str, str]) -> Survey:
-    """Complete a running manager's survey from its own report, or leave it unchanged if it does not respond.
+    """Add a running manager's own report to its `Survey`, or leave that unchanged if the manager does not respond.
 
     The report lists node IDs, which `members` maps to Raft member IDs.
     """

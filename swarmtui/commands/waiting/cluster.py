@@ -239,7 +239,7 @@ class HealthWait:
         return worst_first([*filter(None, found), *self._lasting_port_troubles(port_troubles(report, tables.services))])
 
     def _is_fatal(self, trouble: Trouble) -> bool:
-        """Whether the problem ends the wait at once. Failures from before `up` do not, as it may have fixed them."""
+        """Whether the problem ends the wait at once. Earlier failures do not, because this `up` may have fixed them."""
         if trouble.kind in (Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED):
             earlier = (self._earlier_exits or {}).get(trouble.service, {})
             return not self._exits[trouble.service].keys() <= earlier.keys()
@@ -265,7 +265,7 @@ class HealthWait:
         waiting = [f"{node.name} is {_why_not_ready(node, powers.get(node.name))}" for node in unready]
         # While nodes are missing, a task that fits no node may still be placed, so keep waiting for it.
         waiting += [str(one) for one in states if one.is_behind or (waiting and one.convergence.stuck)]
-        if waiting:  # a full disk may be the cause: it blocks all writes
+        if waiting:  # also mention full disks, which block all writes
             waiting += [node.disk for node in status.nodes if node.disk]
         waiting += [f"port {port} is not listening yet" for port in pending_ports(report)]
         return [*waiting, *self._taken_since]

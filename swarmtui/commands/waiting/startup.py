@@ -108,7 +108,7 @@ async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) ->
     off = [why for node in managers if (why := _explain_node_off(node, report))]
     can_run = len(managers) - len(off)
     if managers and can_run < (status.quorum.needed if status.term else 1):
-        way = await recovery_advice(context.cluster)  # the advice in `off` requires a quorum
+        way = await recovery_advice(context.cluster)  # the per-node fixes would need a quorum
         raise CommandFailed(way or "; ".join(off))
 
 

@@ -142,7 +142,7 @@ async def start_in_order(context: Context, names: Collection[str]) -> None:
 
 
 async def release_held_services(context: Context) -> None:
-    """Let the services start that were held back until `up` applied the file, even by an interrupted `up`."""
+    """Start the services that were held back until `up` had applied the file, including after an interrupted `up`."""
     for service in (await fetch(context, "service")).services:
         if service.held:
             await _change_service(context, service, lambda now: attrs.evolve(now, held=False))

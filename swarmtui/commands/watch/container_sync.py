@@ -72,7 +72,7 @@ async def sync(context: Context, name: str, places: SyncedFiles, rule: WatchRule
             if await _is_running(context, docker, found.container):
                 await record_synced(context, name, before, replace=True)
             raise
-        if gone:  # after the copy, because the image may have no `rm`
+        if gone:  # delete after copying, so that the copy happens even if the image has no `rm`
             await _run_command(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *gone))
         if rule.command:
             await _run_command(context, (*docker, "exec", *rule.exec_flags, found.container, *rule.command))

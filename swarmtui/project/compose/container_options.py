@@ -85,7 +85,7 @@ def check_container_signal(value: str | int) -> str:
 
 
 def _security_fields(options: list[str], read: Callable[[str], str]) -> dict[str, Any]:
-    """Convert `security_opt` to engine fields. The client, not the engine, handles seccomp files and `systempaths`."""
+    """Convert `security_opt` to engine fields, resolving seccomp files and `systempaths` as Docker's client does."""
     fields: dict[str, Any] = {_SECURITY: []}
     for option in options:
         match re.split("[:=]", option, maxsplit=1):

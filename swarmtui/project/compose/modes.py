@@ -63,7 +63,7 @@ def read_mode(service: Table, deploy: Table) -> ServiceMode:
 
 
 def _parse_schedule(value: object) -> str:
-    """Validate a schedule. An empty one, left by an unset variable, is rejected because the job would run at once."""
+    """Validate a schedule. Reject an empty one (from an unset variable), because the job would then run at once."""
     if schedule := check_schedule(value):
         return schedule
     raise ValueError('is empty; use a schedule such as "0 3 * * *", or omit the key')

@@ -118,7 +118,7 @@ def _mode_or_attachments(
             table.refuse("network_mode", "cannot be combined with networks")
         return mode, ()
     attachments = _read_attachments(table, declared)
-    # Stack files select a network mode this way.
+    # A stack file selects a network mode by attaching the service to a single built-in network.
     if len(attachments) == 1 and attachments[0].network.name in BUILT_IN_NETWORKS:
         return attachments[0].network.name, ()
     return "", attachments
@@ -167,7 +167,7 @@ def _read_network(key: str, table: Table) -> NetworkSpec:
         for position, value in enumerate(ipam.read("config", _as_list, list[Any]()))
     ]
     driver, options = table.text("driver", "") or "bridge", table.pairs("driver_opts")
-    if driver == "overlay":  # all nodes share one engine, which need not be in swarm mode
+    if driver == "overlay":  # use a bridge: all nodes share one engine, which need not be in swarm mode
         driver, options = "bridge", {}
     flags: dict[str, Any] = {flag: table.flag(flag, default) for flag, default in _FLAGS.items()}
     return NetworkSpec(

@@ -42,7 +42,7 @@ def keep_earlier_readings(
     for reading in readings:
         kind, name, *rest = reading.path
         service = str(name) if kind == "services" else ""
-        # A new service must get the same password as the database that it connects to.
+        # A new service takes old variable values from the other services, so that a shared password still matches.
         is_shared = not service or (service not in deployed and rest[0] == "environment" and reading.value is not None)
         specs = [spec for key, spec in deployed.items() if is_shared or key == service]
         if not any(_spec_has_reading(spec, reading) for spec in specs):

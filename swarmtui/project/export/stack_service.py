@@ -70,7 +70,7 @@ def _with_commands(name: str, service: Located, how: Translation) -> Located:
         if command and isinstance(command.value, str) and is_yaml(command.source.name):
             with suppress(ValueError):  # reported when the result is checked against Docker's schema
                 dockers = as_written = split_command(command.value)
-                with suppress(ValueError):  # a comment may contain an unmatched quote
+                with suppress(ValueError):  # fails if a shell comment contains an unmatched quote
                     as_written = list(shell_split(command.value))
                 words = how.choose(("services", name, key), dockers, as_written, _COMMAND_ADVICE)
                 service = service.with_keys(**{key: words})
@@ -95,7 +95,7 @@ def _with_deploy(service: Located, table: Table, is_awaited: bool, notes: list[s
     has_schedule = service.get("schedule") or (service.get(OWN_KEY) or service).get("schedule")
     if (is_awaited or has_schedule) and (restart.get("condition") or restart.with_value("any")).value == "any":
         deploy = deploy.with_keys(restart_policy=restart.with_keys(condition="on-failure"))
-    if has_schedule:  # in job mode, a service deployed with 0 replicas would run no task when scaled
+    if has_schedule:  # use replicated mode: a job deployed with 0 replicas runs no task when scaled up
         notes.append("Docker has no schedules: the job is exported with 0 replicas; scale it to 1 to run it once")
         deploy = deploy.with_keys(mode="replicated", replicas=0)
     if (mode := deploy.get("mode")) and str(mode.value).endswith("-job") and deploy.get("update_config"):

@@ -37,7 +37,7 @@ class ComparingReader(ProjectReader):
     def interpolate_value(self, one: Located, key: str, environment: Mapping[str, str]) -> Located:
         filled = super().interpolate_value(one, key, environment)
         if filled is not one and "$" in one.value and is_yaml(one.source.name):
-            is_octal_mode = key.endswith(".mode") and filled.value.startswith("0")  # Docker would read it as decimal
+            is_octal_mode = key.endswith(".mode") and filled.value.startswith("0")  # Docker reads 0440 as decimal
             if is_octal_mode or filled.value != fill_variables(one.value, self.shell):
                 is_entry = key.endswith(".environment")
                 self.unlike_docker.append((f"{key}.{one.value.partition('=')[0]}" if is_entry else key, one))
@@ -46,10 +46,10 @@ class ComparingReader(ProjectReader):
 
 @attrs.frozen
 class Translation:
-    """The state of one translation. Its lists become the fields of `SwarmFile`.
+    """The state of one translation into a stack file. Its lists become the fields of `SwarmFile`.
 
-    `directory` is the project's. `awaited` names the services whose completion others wait for, and `secret_variables`
-    the variables that hold a secret.
+    `directory` is the project directory. `awaited` names the services whose completion others wait for.
+    `secret_variables` names the variables that hold a secret.
     """
 
     reader: ProjectReader

@@ -1,4 +1,4 @@
-"""Finds container restrictions that Docker Swarm cannot apply, so that dropping them would widen access."""
+"""Finds the container restrictions that Docker Swarm cannot apply. Dropping one would widen a container's access."""
 
 from __future__ import annotations
 

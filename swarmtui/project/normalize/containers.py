@@ -55,7 +55,7 @@ def _volume_settings(volume: Located | None) -> dict[str, Located]:
     if volume is None:
         return {}
     keys = {key: item for key, item in volume.table().items() if key in (*VOLUME_KEYS, "labels")}
-    if (driver := keys.get("driver")) and driver.value == "local":  # the default
+    if (driver := keys.get("driver")) and driver.value == "local":  # omit the default driver
         del keys["driver"]
     if (external := keys.get("external")) and isinstance(external.value, dict):  # the older `external: {name: NAME}`
         keys |= {**external.table(), "external": external.with_value(True)}

@@ -160,7 +160,7 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
     service = with_variables(service, key, reader, has_port=has_port)
     if environment := service.get("environment"):
         if (port := environment.get("PORT")) and is_procfile(port.source.name) and _has_auto_port(service):
-            environment = environment.without("PORT")  # it would hide the task's own port
+            environment = environment.without("PORT")  # a fixed PORT would override the task's own port
         has_env_file = bool(service.get("env_file"))
         changed["environment"] = _fill_bare_names(environment, reader.environment, has_file=has_env_file)
     if (develop := service.get("develop")) and (watch := develop.get("watch")) and isinstance(watch.value, list):
@@ -230,7 +230,8 @@ def _fill_bare_names(environment: Located, shell: Mapping[str, str], *, has_file
     }
     if has_file and any(item.value is None for item in table.values()):
         with suppress(ValueError):  # reported when the table is read
-            # A bare name hides the env file's variable, and only the list form preserves a bare name.
+            # Use the list form, which alone can hold a name without a value. Such a name unsets the env file's
+            # variable.
             return environment.with_value([_as_entry(name, item) for name, item in table.items()])
     return environment.with_value(table)
 
