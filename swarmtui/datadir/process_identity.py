@@ -65,9 +65,7 @@ class ProcessName:
         return self.start_ticks or self.start_time
 
     def find(self) -> psutil.Process | None:
-        """Return the psutil process, or None if it has exited or is a zombie. psutil guards signals against pid
-        reuse.
-        """
+        """Return the process, or None if it has exited or is a zombie. psutil guards signals against pid reuse."""
         if self.boot_id != boot_id() or self.pid <= 1:
             return None
         try:

@@ -92,9 +92,7 @@ class Run:
         return earlier.cluster
 
     def play_all(self) -> None:
-        """Play to the end, but stop before a `rewind` that would undo a violation. Raises InvalidScript for a bad
-        move.
-        """
+        """Play to the end, but stop before a `rewind` that would undo a violation. Raises InvalidScript."""
         try:
             self.go_to(len(self.steps))
         except InvalidMove as error:
