@@ -30,15 +30,15 @@ def original_of(directory: Path, manifest: Manifest, noted: Path | None = None) 
     if not Layout(directory).nodes.is_dir():
         return None  # a task's connection directory has no nodes
     is_at_home = bool(manifest.home) and is_same_directory(Path(manifest.home), directory)
-    for other in _last_directories(manifest, noted):
-        if not is_same_directory(directory, other) and _holds_original(other, manifest.id, is_at_home):
+    for other in _previous_cluster_directories(manifest, noted):
+        if not is_same_directory(directory, other) and _holds_original_cluster(other, manifest.id, is_at_home):
             return other
     info = read_info(Layout(directory))
     served = served_directory(info) if info is not None else None
     if (
         served is not None
         and not is_same_directory(directory, served)
-        and _holds_original(served, manifest.id, is_at_home=False)
+        and _holds_original_cluster(served, manifest.id, is_at_home=False)
     ):
         return served
     return None
@@ -57,7 +57,7 @@ def user_name(uid: int) -> str:
         return f"user {uid}"
 
 
-def _last_directories(manifest: Manifest, noted: Path | None) -> Iterator[Path]:
+def _previous_cluster_directories(manifest: Manifest, noted: Path | None) -> Iterator[Path]:
     """Yield the directories in which the cluster may last have been started."""
     if noted is not None:
         yield noted
@@ -65,7 +65,7 @@ def _last_directories(manifest: Manifest, noted: Path | None) -> Iterator[Path]:
         yield Path(manifest.home)
 
 
-def _holds_original(other: Path, cluster_id: str, is_at_home: bool) -> bool:
+def _holds_original_cluster(other: Path, cluster_id: str, is_at_home: bool) -> bool:
     """Whether `other` holds this cluster and is not itself a copy of the directory being checked."""
     try:
         if not Layout(other).nodes.is_dir():

@@ -7,7 +7,7 @@ import attrs
 from swarmtui.explain import rules
 from swarmtui.explain.elections import describe_election_event, explain_term, find_win, role_of
 from swarmtui.explain.entries import describe_truncations, explain_truncation, is_truncation
-from swarmtui.explain.event_fields import availability_of
+from swarmtui.explain.event_fields import new_availability
 from swarmtui.explain.explanation import Explanation, join_names
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import REPORT_DELAY_S
@@ -40,7 +40,7 @@ def explain_cluster(facts: Facts) -> Explanation:
 
 
 def _is_drain(event: Event) -> bool:
-    return availability_of(event) == Availability.DRAIN
+    return new_availability(event) == Availability.DRAIN
 
 
 def _describe_quorum(facts: Facts) -> str:

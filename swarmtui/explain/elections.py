@@ -75,7 +75,7 @@ def find_win(events: Sequence[Event], term: int) -> Event | None:
     return next((event for event in reversed(events) if event.term == term and role_of(event) == "leader"), None)
 
 
-def votes_in(events: Sequence[Event], term: int) -> dict[str, str]:
+def votes_in_term(events: Sequence[Event], term: int) -> dict[str, str]:
     """Return each node's known vote in `term`."""
     votes: dict[str, str] = {}
     for event in events:
@@ -96,7 +96,7 @@ def describe_win(events: Sequence[Event], term: int) -> str:
     cause = describe_reason(win)
     if win.data.get("rule") == "timer" and _timed_out_first(win, events):
         cause += " first"
-    voters = [name for name, vote in votes_in(events, term).items() if vote == win.node != name]
+    voters = [name for name, vote in votes_in_term(events, term).items() if vote == win.node != name]
     return f"{win.node} won: {cause}" + (f"; {join_names(voters)} voted for it" if voters else "")
 
 
@@ -112,7 +112,7 @@ def _timed_out_first(win: Event, events: Sequence[Event]) -> bool:
 def describe_lost_terms(won: int, facts: Facts) -> str:
     """Describe the terms without a winner just before term `won`, or return "" if there were none."""
     first = won
-    while votes_in(facts.events, first - 1) and not _leader_of(first - 1, facts):
+    while votes_in_term(facts.events, first - 1) and not _leader_in_term(first - 1, facts):
         first -= 1
     parts = []
     for cause, group in itertools.groupby(range(first, won), lambda term: _why_no_winner(term, facts)[0]):
@@ -144,10 +144,10 @@ def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.Rule]:
 
 def _known_votes(term: int, facts: Facts) -> dict[str, str]:
     reported = {name: one.vote for name, one in facts.standings.items() if one.term == term and one.vote}
-    return votes_in(facts.events, term) | reported
+    return votes_in_term(facts.events, term) | reported
 
 
-def _leader_of(term: int, facts: Facts) -> str:
+def _leader_in_term(term: int, facts: Facts) -> str:
     """Return the leader of `term` as reported by itself or a follower, or "" if unknown."""
     if win := find_win(facts.events, term):
         return win.node
@@ -168,7 +168,7 @@ def describe_election_event(event: Event, events: Sequence[Event]) -> str:
         case "candidate":
             return f"{node} became a candidate in term {term} and voted for itself: {describe_reason(event)}"
         case "follower" | "learner" as role:
-            led = _role_before(event, events) == "leader" or data.get("rule") == "contact-lost"
+            led = _previous_role(event, events) == "leader" or data.get("rule") == "contact-lost"
             return f"{node} {'stepped down' if led else f'is a {role} in term {term}'}: {describe_reason(event)}"
         case "vote granted":
             to = data["to"]
@@ -185,7 +185,7 @@ def describe_election_event(event: Event, events: Sequence[Event]) -> str:
     return f"{node}: {event.text}"
 
 
-def _role_before(event: Event, events: Sequence[Event]) -> str:
+def _previous_role(event: Event, events: Sequence[Event]) -> str:
     """Return the node's previous role, or "" if it has restarted since (which resets `seq`)."""
     seq = event.seq
     for one in reversed(events):
@@ -270,7 +270,7 @@ def _why_no_vote(name: str, term: int, facts: Facts) -> str:
 
 
 def _describe_term_without_win(term: int, votes: Mapping[str, str], facts: Facts) -> tuple[str, rules.Rule]:
-    if leader := _leader_of(term, facts):
+    if leader := _leader_in_term(term, facts):
         return f"{leader} won term {term}. The events of that election are no longer kept.", rules.ELECTION
     if not votes and term == 1:
         return "Term 1 had no election: a new cluster begins in it, with an entry that lists its voters.", rules.FIRST
@@ -291,7 +291,7 @@ def _describe_end_of_leadership(win: Event, facts: Facts) -> str:
         return "It is still the leader."
     later = [event for event in facts.events if event.time > win.time and role_of(event)]
     own = next((event for event in later if event.node == win.node), None)
-    if own is not None and _role_before(own, facts.events) == "leader":
+    if own is not None and _previous_role(own, facts.events) == "leader":
         return f"At {facts.format_time(own.time)} {describe_election_event(own, facts.events)}."
     if (heir := next((event for event in later if role_of(event) == "leader"), None)) is not None:
         return f"At {facts.format_time(heir.time)} {heir.node} took over, in term {heir.term}."

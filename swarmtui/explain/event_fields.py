@@ -24,7 +24,7 @@ def event_subtype(event: Event) -> str:
     return next(old, "")
 
 
-def availability_of(event: Event) -> str:
+def new_availability(event: Event) -> str:
     """Return the availability that a node was given, or "" for any other event."""
     if event.kind != "node":
         return ""

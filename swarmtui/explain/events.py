@@ -6,7 +6,7 @@ import attrs
 
 from swarmtui.explain import elections, rules
 from swarmtui.explain.entries import describe_truncations, explain_truncation, is_truncation
-from swarmtui.explain.event_fields import availability_of, event_subtype
+from swarmtui.explain.event_fields import event_subtype, new_availability
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import REPORT_DELAY_S
@@ -106,7 +106,7 @@ def _cited_rule(event: Event) -> rules.Rule:
         return rule
     if event.kind == "node" and "member" in event.data:
         return rules.MEMBERS
-    if availability_of(event):
+    if new_availability(event):
         return rules.DRAIN
     return RULES_BY_KIND.get(event.kind, rules.HOST)
 

@@ -33,12 +33,12 @@ class Explanation:
         return [one_line(text) for text in self.answer if text]
 
     def lines(self, width: int) -> list[str]:
-        blocks = [_wrapped(text, width) for text in self.paragraphs]
+        blocks = [_wrap_text(text, width) for text in self.paragraphs]
         if self.rows:
             blocks.append(self._table(width))
         for rule in dict.fromkeys(self.rules):
             source = f" ({rule.source})" if rule.source else ""
-            blocks.append(_wrapped(f"Rule: {rule.text}{source}", width))
+            blocks.append(_wrap_text(f"Rule: {rule.text}{source}", width))
         return [line for block in blocks for line in ("", *block)][1:]
 
     def _table(self, width: int) -> list[str]:
@@ -48,13 +48,13 @@ class Explanation:
         lines = []
         for *cells, text in rows:
             start = "".join(cell.ljust(room) for cell, room in zip(cells, widths, strict=True))
-            for part in _wrapped(text, max(LAST_COLUMN_MIN, width - len(start))):
+            for part in _wrap_text(text, max(LAST_COLUMN_MIN, width - len(start))):
                 lines.append(start + part)
                 start = " " * len(start)
         return lines + ([f"… and {len(self.rows) - ROWS_MAX} more"] if len(self.rows) > ROWS_MAX else [])
 
 
-def _wrapped(text: str, width: int) -> list[str]:
+def _wrap_text(text: str, width: int) -> list[str]:
     return textwrap.wrap(text, width, break_on_hyphens=False) or [""]
 
 

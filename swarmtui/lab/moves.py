@@ -67,7 +67,7 @@ def _find_node(cluster: Cluster, id: str) -> Node:
     return cluster.nodes[id]
 
 
-def _running_node(cluster: Cluster, id: str) -> Node:
+def _find_running_node(cluster: Cluster, id: str) -> Node:
     node = _find_node(cluster, id)
     if node.core is None:
         raise InvalidMove(f"{id} is down")
@@ -119,7 +119,7 @@ def _settle(cluster: Cluster) -> str:
 
 
 def _timeout(cluster: Cluster, id: str) -> str:
-    node = _running_node(cluster, id)
+    node = _find_running_node(cluster, id)
     if node.is_leader:
         timer, result = "heartbeat", "sends an empty AppendEntries to every other node"
     else:
@@ -131,7 +131,7 @@ def _timeout(cluster: Cluster, id: str) -> str:
 
 
 def _write(cluster: Cluster, id: str, value: str = "") -> str:
-    node = _running_node(cluster, id)
+    node = _find_running_node(cluster, id)
     if not re.fullmatch("[A-Za-z0-9]*", value) or len(value) > VALUE_LETTERS_MAX:
         raise InvalidMove(f"invalid value {value!r}: use at most {VALUE_LETTERS_MAX} letters or digits")
     request = Request(id, is_write=True, value=value or cluster.client.next_value())
@@ -146,7 +146,7 @@ def _write(cluster: Cluster, id: str, value: str = "") -> str:
 
 
 def _read(cluster: Cluster, id: str) -> str:
-    node = _running_node(cluster, id)
+    node = _find_running_node(cluster, id)
     request = Request(id, is_write=False, floor=cluster.judge.observer.acknowledged)
     cluster.note(Kind.ACTION, id, "client reads x")
     for effect in cluster.advance(node, ReadAsked(cluster.client.add(request))):
@@ -162,7 +162,7 @@ def _read(cluster: Cluster, id: str) -> str:
 
 
 def _crash(cluster: Cluster, id: str) -> str:
-    cluster.crash(_running_node(cluster, id), "crashes")
+    cluster.crash(_find_running_node(cluster, id), "crashes")
     return f"{id} loses power, and with it everything that is not synced to its disk."
 
 
@@ -199,13 +199,13 @@ def _heal(cluster: Cluster) -> str:
 
 
 def _stall(cluster: Cluster, id: str) -> str:
-    _running_node(cluster, id).is_stalled = True
+    _find_running_node(cluster, id).is_stalled = True
     cluster.note(Kind.FAULT, id, "disk stalls")
     return f"{id}'s disk stalls: what it writes from now on stays in memory until it syncs."
 
 
 def _sync(cluster: Cluster, id: str) -> str:
-    node = _running_node(cluster, id)
+    node = _find_running_node(cluster, id)
     node.is_stalled = False
     cluster.note(Kind.ACTION, id, "disk syncs")
     cluster.advance(node)

@@ -72,14 +72,14 @@ class Script:
         return "\n".join(line.removeprefix(own).strip() for line in lines if not line.startswith(other))
 
     def text(self) -> str:
-        lines = _comment(self.introduction)
+        lines = _format_comment(self.introduction)
         lines += [f"{key} {value}" for key in SETTINGS if (value := getattr(self, key))]
         for step in self.steps:
-            lines += [*_comment(step.caption), step.move]
+            lines += [*_format_comment(step.caption), step.move]
         return "\n".join(lines).lstrip() + "\n"
 
 
-def _comment(text: str) -> list[str]:
+def _format_comment(text: str) -> list[str]:
     return ["", *(f"# {line}" for line in text.splitlines())] if text else []
 
 

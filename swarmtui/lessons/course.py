@@ -82,7 +82,7 @@ class Course:
         """Advance past the newest page. A failure ends the lesson, since later pages would not match the cluster."""
         self._figures = turn.figures
         if turn.failure:
-            self._seen.append(_off_course_page(self._seen[-1].place, turn.failure))
+            self._seen.append(_failure_page(self._seen[-1].place, turn.failure))
         else:
             self._seen.append(self._fill_page(self._upcoming.send(turn)))
         self._at = len(self._seen) - 1
@@ -118,7 +118,7 @@ class Course:
         yield Page("end", free, is_last=True)
 
 
-def _off_course_page(place: str, failure: str) -> Page:
+def _failure_page(place: str, failure: str) -> Page:
     text = f"The rest would not match the screen. Restart it on a new cluster, or explore this one. Cause: {failure}"
     return Page(place, text, verdict="The lesson has gone off course.", is_good=False, is_last=True)
 

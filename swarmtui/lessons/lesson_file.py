@@ -135,13 +135,13 @@ class _Reader:
             until=table.read("until", _one_or_many(self._read_condition), ()),
             within_s=table.read("within", _parse_timeout_s, WITHIN_S),
             then=table.read("then", self._check_text, ""),
-            read=table.read("read", self._check_figure, ""),
+            read=table.read("read", self._check_variable_name, ""),
             filter=table.read("filter", self._check_text, ""),
             pane=table.read("pane", _parse_pane, ""),
             line=line_of(self._numbered, table.path),
         )
 
-    def _check_figure(self, value: Any) -> str:
+    def _check_variable_name(self, value: Any) -> str:
         name = as_text(value)
         if name not in self._names and not name.startswith(KEYS):
             kin = [known for known in self._names if known.rpartition(".")[0] == name.rpartition(".")[0]]
@@ -155,11 +155,11 @@ class _Reader:
         if len(text) > TEXT_LENGTH_MAX:
             raise ValueError(f"too long: {len(text)} characters, at most {TEXT_LENGTH_MAX}; split the step")
         for name in PLACEHOLDER.findall(text):
-            self._check_figure(name)
+            self._check_variable_name(name)
         return text
 
     def _read_remember(self, value: Any) -> tuple[tuple[str, str], ...]:
-        pairs = tuple((name, self._check_figure(figure)) for name, figure in as_pairs(value).items())
+        pairs = tuple((name, self._check_variable_name(figure)) for name, figure in as_pairs(value).items())
         for name, _ in pairs:
             if name in self._names:
                 raise ValueError(f"{name!r} is already defined; choose another name")
@@ -168,7 +168,7 @@ class _Reader:
 
     def _read_condition(self, text: str) -> Condition:
         condition = Condition.parse(self._check_text(text))
-        self._check_figure(condition.figure)
+        self._check_variable_name(condition.figure)
         return condition
 
     def _read_command(self, text: str) -> str:

@@ -147,6 +147,6 @@ def task_name(task: Task, node: Node | None = None) -> str:
     return f"{task.service_name} on {node.name if node is not None else task.node_id}"
 
 
-def placement_of(service: Service | None, task: Task) -> Placement:
+def current_placement(service: Service | None, task: Task) -> Placement:
     """Return the service's current placement rules, or the task's own if the service is gone."""
     return service.spec.task_template.placement if service is not None else task.spec.placement

@@ -265,12 +265,12 @@ class Answers:
         if call.asked:
             # Do not await between these two lines: the attestation and the rows must come from the same state.
             attestation = self._attest(call)
-            rows = self._key_rows(call, "")
+            rows = self._build_key_rows_answer(call, "")
             # A leader without a quorum, or with unapplied entries, knows that the client would reject its attestation.
             if attestation.leader != attestation.member or (attestation.quorum and rows.index >= attestation.commit):
                 rows.attestation = attestation
                 return rows
-        return self._key_rows(
+        return self._build_key_rows_answer(
             call, await self._confirm_read(self._require_manager(), node_calls.Consistency.LINEARIZABLE, call.timeout_s)
         )
 
@@ -282,7 +282,7 @@ class Answers:
             raise CallRejected("stops", f"{self.node.name} is shutting down")
         return attestation
 
-    def _key_rows(self, call: GetKeys, why: str) -> KeyRows:
+    def _build_key_rows_answer(self, call: GetKeys, why: str) -> KeyRows:
         """Return as many rows as fit in an answer, or a refusal if `why` gives a reason."""
         store = self._require_manager().consensus.store
         rows = [] if why else store.key_rows(call.keys)

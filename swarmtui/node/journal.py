@@ -45,9 +45,9 @@ class NodeJournal:
 
     def write(self) -> None:
         """Write everything that happened since the last write."""
-        self._journal.write(time.time(), self._new_items(), self._full_report)
+        self._journal.write(time.time(), self._new_items(), self._full_state_items)
 
-    def _full_report(self) -> Iterator[Timed]:
+    def _full_state_items(self) -> Iterator[Timed]:
         yield time.time(), self._answers.report()
 
     def _new_items(self) -> Iterator[Timed]:
@@ -69,4 +69,4 @@ class NodeJournal:
             yield mark.time, log_lines(core, store, first, mark.last, mark.commit)
         if core.members.current != self._members:  # the membership changed, so the last report is outdated
             self._members = core.members.current
-            yield from self._full_report()
+            yield from self._full_state_items()

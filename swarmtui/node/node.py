@@ -93,7 +93,7 @@ class Node:
         self.sessions = SessionRouter(
             entry.id, self.peers.send_agent, self._to_local_agent, self._probe, self._provide_value
         )
-        self._connector = AgentConnector(self._send_from_agent, self._agent_managers)
+        self._connector = AgentConnector(self._send_from_agent, self._managers_for_agent)
         self.agent: Agent = make_agent(self._connector)
         self._stopping = trio.Event()
         self.observers = Observers(entry.id, events)
@@ -133,7 +133,7 @@ class Node:
             self._update_wanted_peers()
             nursery.start_soon(self.peers.run)
             await nursery.start(self.agent.run)
-            nursery.start_soon(self._watch_for_gaps)
+            nursery.start_soon(self._detect_suspensions)
             await self._stopping.wait()
             await self._shut_down()
             nursery.cancel_scope.cancel()
@@ -166,7 +166,7 @@ class Node:
             await trio.sleep(TRANSFER_MESSAGES * NODE_CLOCK.transit_s * NODE_CLOCK.factor)
         await self.agent.stop()
 
-    async def _watch_for_gaps(self) -> None:
+    async def _detect_suspensions(self) -> None:
         """Detect that this process was paused or the machine slept, by measuring how late a timer fires."""
         while True:
             due = trio.current_time() + GAP_CHECK_INTERVAL_S
@@ -302,7 +302,7 @@ class Node:
 
     # ---- the agent ----
 
-    def _agent_managers(self) -> list[str]:
+    def _managers_for_agent(self) -> list[str]:
         """Return the managers that the agent may use: this node if it is a voter, or else the connected ones."""
         if self._side is not None and self._side.is_voter:
             return [self.entry.id]

@@ -65,7 +65,7 @@ class RaftCore(RaftState):
         now: float,
     ) -> None:
         super().__init__(node_id=node_id, cluster=cluster, options=options, restored=restored, draw=draw, now=now)
-        self.role = Follower(self, "", self._first_timer())
+        self.role = Follower(self, "", self._initial_election_timer())
         own_membership.enforce_removals(self)
 
     # ---- public interface ----
@@ -187,7 +187,7 @@ class RaftCore(RaftState):
         """Return `Leader.quorum_among`, or () if this node is not the leader."""
         return self.role.quorum_among(asked) if isinstance(self.role, Leader) else ()
 
-    def _first_timer(self) -> ElectionTimer:
+    def _initial_election_timer(self) -> ElectionTimer:
         """Return the initial election timer. It expires immediately if this node is the only voter."""
         return ElectionTimer(self.now, 0.0) if self.members.voters == (self.node_id,) else self.new_timer()
 

@@ -82,7 +82,7 @@ class LeaderMembership:
     def on_request(self, asked: MembersAsked) -> None:
         """Append the requested configuration, or refuse the request."""
         core = self.core
-        why = self._why_not_now(asked)
+        why = self._why_change_must_wait(asked)
         if why is None:
             try:
                 wanted = next_configuration(core.members.current, asked.changes)
@@ -96,7 +96,7 @@ class LeaderMembership:
                     return
         core.emit(Refused(asked.ticket, why))
 
-    def _why_not_now(self, asked: MembersAsked) -> Why | None:
+    def _why_change_must_wait(self, asked: MembersAsked) -> Why | None:
         core, members = self.core, self.core.members
         if asked.term != core.ballot.term:
             return Why("wrong-term", asked=asked.term, mine=core.ballot.term)

@@ -22,7 +22,7 @@ from swarmtui.raft.voting import answer_vote_request
 
 def receive(core: RaftState, message: AnyMessage) -> None:
     """Handle a message: adopt a higher term, reject a lower one, and pass the message to the current role."""
-    why = why_not_ours(core, message)
+    why = why_drop_message(core, message)
     if why is not None:
         core.drop(message, why)
         return
@@ -53,7 +53,7 @@ def receive(core: RaftState, message: AnyMessage) -> None:
             on_chunk(core, message)
 
 
-def why_not_ours(core: RaftState, message: AnyMessage) -> Why | None:
+def why_drop_message(core: RaftState, message: AnyMessage) -> Why | None:
     """Return why a message must be dropped regardless of its term, or None if it is valid for this node."""
     if message.cluster != core.cluster:
         return Why("another-cluster", cluster=message.cluster, mine=core.cluster)

@@ -64,7 +64,7 @@ class Replication:
 
     def has_sent_commit(self, commit: int) -> bool:
         """Return whether every replicating peer has been sent this commitIndex."""
-        return not any(_needs_commit(progress, commit) for progress in self.progress.values())
+        return not any(_needs_commit_notice(progress, commit) for progress in self.progress.values())
 
     def _send_entries(self, peer: str, progress: Progress) -> bool:
         """Send one batch starting at nextIndex. If it has been compacted, try a snapshot and return False."""
@@ -125,7 +125,7 @@ class Replication:
         """Send an empty AppendEntries to the peers that have not been sent this commitIndex."""
         self._round = round_number
         for peer, progress in self.progress.items():
-            if _needs_commit(progress, commit):
+            if _needs_commit_notice(progress, commit):
                 self._send_empty_append(peer, progress)
 
     # ---- replies ----
@@ -258,6 +258,6 @@ class Replication:
         return False
 
 
-def _needs_commit(progress: Progress, commit: int) -> bool:
+def _needs_commit_notice(progress: Progress, commit: int) -> bool:
     """Return whether a replicating peer has not yet been sent this commitIndex."""
     return progress.state is REPLICATE and progress.commit_sent < commit

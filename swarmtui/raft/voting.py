@@ -34,7 +34,7 @@ def answer_pre_vote(core: RaftState, request: VoteRequest) -> None:
     """Reply whether we would grant this vote. Our term, vote and election timer do not change (dissertation 9.6)."""
     ballot = core.ballot
     could_vote = request.term > ballot.term or (request.term == ballot.term and ballot.may_vote_for(request.source))
-    rival = _fresh_candidate(core)
+    rival = _recent_candidate(core)
     if rival and rival != request.source:
         # A second candidate could split the vote.
         _refuse(core, request, Why("rival", rival=core.name(rival), mine=ballot.term))
@@ -50,7 +50,7 @@ def answer_pre_vote(core: RaftState, request: VoteRequest) -> None:
         core.send(_grant(core, request))
 
 
-def _fresh_candidate(core: RaftState) -> str:
+def _recent_candidate(core: RaftState) -> str:
     """Return the candidate of an election that has just started and may still succeed, or ""."""
     if isinstance(core.role, Candidate) and not core.role.pre:
         return "" if core.role.is_overdue() else core.node_id

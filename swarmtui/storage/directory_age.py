@@ -65,7 +65,7 @@ def check_age(node_directory: Path, raft: Path, now: Seen, last: int, files: Fil
     outer = _read_marker(outer_marker_path(node_directory), now.member, files)
     noted = _read_marker(progress_path(node_directory), now.member, files)
     outer = attrs.evolve(outer, term=max(outer.term, noted.term), commit=max(outer.commit, noted.commit))
-    _refuse_older(node_directory, inner, outer, now, last)
+    _raise_if_rolled_back(node_directory, inner, outer, now, last)
     return max(inner.starts, outer.starts)
 
 
@@ -83,7 +83,7 @@ def record_start(node_directory: Path, raft: Path, now: Seen, last: int, files: 
     return seen
 
 
-def _refuse_older(node_directory: Path, inner: Seen, outer: Seen, now: Seen, last: int) -> None:
+def _raise_if_rolled_back(node_directory: Path, inner: Seen, outer: Seen, now: Seen, last: int) -> None:
     reason = ""
     if inner.starts < outer.starts:
         reason = f"its start count is {inner.starts}, but was {outer.starts}"

@@ -82,16 +82,16 @@ _spare: list[int] = []
 def _open(path: Path, flags: int) -> int:
     """Open a file. If descriptors have run out, use a reserved one so that the log keeps working."""
     try:
-        return _open_one(path, flags)
+        return _open_and_refill_spares(path, flags)
     except OSError as error:
         if error.errno != errno.EMFILE or not _spare:
             raise
     with contextlib.suppress(IndexError):  # another thread may have taken the last reserved descriptor
         os.close(_spare.pop())
-    return _open_one(path, flags)
+    return _open_and_refill_spares(path, flags)
 
 
-def _open_one(path: Path, flags: int) -> int:
+def _open_and_refill_spares(path: Path, flags: int) -> int:
     descriptor = os.open(path, flags | os.O_CLOEXEC, 0o600)
     with contextlib.suppress(OSError):
         while len(_spare) < SPARE_DESCRIPTORS:

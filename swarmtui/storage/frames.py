@@ -101,7 +101,7 @@ def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) 
     if magic != _MAGIC and not any(data[offset : offset + HEAD_BYTES]):
         return _classify_missing_header(data, offset, number, seed)
     if magic != _MAGIC or chain != crc32(data[offset : offset + HEAD_BYTES - 4], seed):
-        if _is_zero(data, offset + HEAD_BYTES):
+        if _is_zero_to_end(data, offset + HEAD_BYTES):
             return End(offset, "a frame with an incomplete header")
         return Bad(offset, "frame header checksum mismatch")
     if version > FRAME_FORMAT:
@@ -120,7 +120,7 @@ def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) 
 
 def _classify_missing_header(data: bytes, offset: int, number: int, seed: int) -> End | Bad:
     """Classify an all-zero header as the end of the log, unless its sector has data or a later frame exists."""
-    if _is_zero(data, offset):
+    if _is_zero_to_end(data, offset):
         return End(offset)
     if any(data[offset : _next_sector(offset)]):
         return Bad(offset, "missing frame header")
@@ -146,7 +146,7 @@ def _classify_bad_checksum(data: bytes, offset: int, stop: int, number: int, see
     return Bad(offset, "checksum mismatch in a fully written frame")
 
 
-def _is_zero(data: bytes, start: int) -> bool:
+def _is_zero_to_end(data: bytes, start: int) -> bool:
     # Faster than comparing a memoryview, which goes byte by byte.
     return data.endswith(bytes(max(0, len(data) - start)))
 

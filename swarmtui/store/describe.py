@@ -67,8 +67,8 @@ def _describe_operation(operation: Operation, store: Store | None) -> str:
     if isinstance(operation, Update):
         return _describe_update(operation.record, store)
     if isinstance(operation, Remove):
-        return f"remove {_title_by_id(operation.table, operation.id, store)}"
-    return f"require {_title_by_id(operation.table, operation.id, store)}"
+        return f"remove {_display_name_by_id(operation.table, operation.id, store)}"
+    return f"require {_display_name_by_id(operation.table, operation.id, store)}"
 
 
 def _describe_put(put: Put) -> str:
@@ -167,7 +167,7 @@ def _colon_suffix(text: str) -> str:
     return f": {text}" if text else ""
 
 
-def _title_by_id(table: str, id: str, store: Store | None) -> str:
+def _display_name_by_id(table: str, id: str, store: Store | None) -> str:
     cls = TABLES.get(table)
     record = store.get(cls, id) if store is not None and cls is not None else None
     if record is not None:

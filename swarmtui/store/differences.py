@@ -17,7 +17,7 @@ DIFFERENCES_MAX = 4  # the most differences that one message lists
 VALUE_LENGTH_MAX = 40  # characters
 
 
-def spec_of(record: Record) -> Any:
+def user_set_fields(record: Record) -> Any:
     """Return the part of a record that users set: its spec, or else all fields that the store does not write."""
     spec = getattr(record, "spec", None)
     if spec is not None:

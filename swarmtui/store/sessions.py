@@ -165,7 +165,7 @@ class FrozenSessions:
             yield id, since, used, lowest, [(serial, _encode_result(kept)) for serial, kept in results.items()]
 
 
-def session_of_row(row: Any) -> tuple[int, int, float, int, dict[int, Kept]]:
+def decode_session_row(row: Any) -> tuple[int, int, float, int, dict[int, Kept]]:
     """Decode one row from `FrozenSessions.rows`. Raises TypeError or ValueError."""
     id, since, used, lowest, results = row
     if not all(type(number) is int for number in (id, since, lowest)):

@@ -22,7 +22,7 @@ import msgspec
 
 from swarmtui.objects import codec
 from swarmtui.objects.records import TABLES, KeyValue, Lease, Record
-from swarmtui.store.sessions import FrozenSessions, session_of_row
+from swarmtui.store.sessions import FrozenSessions, decode_session_row
 from swarmtui.store.shards import FrozenShards, Shards
 from swarmtui.store.tables import KV
 
@@ -156,7 +156,7 @@ def read_snapshot(chunks: Iterable[bytes], beside: Frozen | None = None) -> Froz
                 raise MalformedSnapshot(f"invalid block in section {section!r}")
             count += len(body)
             if section == SESSIONS:
-                sessions += [session_of_row(row) for row in body]
+                sessions += [decode_session_row(row) for row in body]
             else:
                 _read_records(tables[section], TABLES[section], body)
         except (codec.MalformedObject, TypeError, ValueError, RecursionError) as error:

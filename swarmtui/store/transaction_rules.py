@@ -28,7 +28,7 @@ from swarmtui.objects.operations import (
 )
 from swarmtui.objects.records import Config, KeyValue, Lease, Record, Secret, Service, Task, with_versions
 from swarmtui.objects.secret_references import ids_in_use, references_of
-from swarmtui.store.differences import describe_changes_since, spec_of
+from swarmtui.store.differences import describe_changes_since, user_set_fields
 from swarmtui.store.tables import Table, Tables
 from swarmtui.store.watch import Change
 
@@ -166,7 +166,7 @@ def _update(draft: Draft, operation: Update) -> None:
         record = _with_spec_from(stored, record)
     if isinstance(stored, Task) and isinstance(record, Task):
         _check_states_increase(stored, record)
-    spec_stays = spec_of(record) == spec_of(stored)
+    spec_stays = user_set_fields(record) == user_set_fields(stored)
     spec_version = stored.spec_version if spec_stays else draft.index
     updated = with_versions(
         record, version=draft.index, spec_version=spec_version, created_at=stored.created_at, updated_at=draft.time

@@ -81,9 +81,9 @@ class Reports(ControlLoop):
                 self._waiting[task_id] = _PendingStatus(_truncate_texts(status), [pending])
             else:
                 known.reports.append(pending)
-                if _is_later(status, known.status):
+                if _is_newer_status(status, known.status):
                     known.status = _truncate_texts(status)
-        self._count_stored(pending)
+        self._on_status_stored(pending)
 
     def _should_store(self, task_id: str, status: TaskStatus, node_id: str) -> bool:
         task = self.store.get(Task, task_id)
@@ -93,9 +93,9 @@ class Reports(ControlLoop):
             return False
         if task.status.state.is_terminal:
             return False  # a restarted agent may report a different final state for the same task
-        return _is_later(status, task.status)
+        return _is_newer_status(status, task.status)
 
-    def _count_stored(self, pending: _PendingReport) -> None:
+    def _on_status_stored(self, pending: _PendingReport) -> None:
         pending.unstored -= 1
         if pending.unstored == 0:
             self.to_acknowledge.append((pending.key, pending.serial))
@@ -128,7 +128,7 @@ class Reports(ControlLoop):
             task_id = next(iter(self._waiting))
             waiting = self._waiting.pop(task_id)
             task = self.store.get(Task, task_id)
-            if task is not None and _is_later(waiting.status, task.status):
+            if task is not None and _is_newer_status(waiting.status, task.status):
                 if task.status.passed_monitor:  # a restarted agent forgets this flag
                     waiting.status = attrs.evolve(waiting.status, passed_monitor=True)
                 batch[task_id] = waiting
@@ -138,7 +138,7 @@ class Reports(ControlLoop):
 
     def _mark_stored(self, waiting: _PendingStatus) -> None:
         for pending in waiting.reports:
-            self._count_stored(pending)
+            self._on_status_stored(pending)
 
     def on_outcome(self, decision: Decision, verdict: Verdict | None, moment: Moment) -> None:
         """Acknowledge a stored batch, or requeue a failed one."""
@@ -156,11 +156,11 @@ class Reports(ControlLoop):
                 self._waiting[task_id] = waiting
                 continue
             newer.reports += waiting.reports
-            if _is_later(waiting.status, newer.status):
+            if _is_newer_status(waiting.status, newer.status):
                 newer.status = waiting.status
 
 
-def _is_later(status: TaskStatus, than: TaskStatus) -> bool:
+def _is_newer_status(status: TaskStatus, than: TaskStatus) -> bool:
     """Whether `status` is newer, by the same rule that the store applies to an Advance."""
     return status.state > than.state or (status.state == than.state and status.timestamp > than.timestamp)
 

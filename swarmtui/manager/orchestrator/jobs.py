@@ -39,12 +39,12 @@ class JobOrchestrator(Orchestrator):
 
     def on_node_change(self, before: object, after: object, node_id: str) -> None:
         if suitability_changed(before, after) or is_down(self.store.get(Node, node_id)):
-            self._mark_jobs()
+            self._mark_jobs_dirty()
 
     def rescan(self, moment: Moment) -> None:
-        self._mark_jobs()
+        self._mark_jobs_dirty()
 
-    def _mark_jobs(self) -> None:
+    def _mark_jobs_dirty(self) -> None:
         self.mark_dirty(service.id for service in self.store.all(Service) if service.is_job)
 
     def decide_incrementally(self, key: str, moment: Moment) -> IncrementalDecision:
@@ -119,7 +119,7 @@ class JobOrchestrator(Orchestrator):
         tasks = list(self.store.tasks(service_id=service.id))
         takes_new_nodes = isinstance(mode, GlobalJobMode) and not mode.schedule
         current = status.iteration if status.is_running or takes_new_nodes else None
-        steps = [Step(set_desired(task, TaskState.REMOVE)) for task in tasks if _has_no_slot(task, slots)]
+        steps = [Step(set_desired(task, TaskState.REMOVE)) for task in tasks if _has_lost_its_slot(task, slots)]
         if not steps:
             past = (task for task in tasks if task.job_iteration != current)
             steps = [Step(set_desired(task, TaskState.SHUTDOWN)) for task in past if _may_run(task, slots)]
@@ -151,7 +151,7 @@ def _replicated_steps(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -
     return steps
 
 
-def _has_no_slot(task: Task, slots: Slots) -> bool:
+def _has_lost_its_slot(task: Task, slots: Slots) -> bool:
     """Whether the task must be removed because the job was scaled down or, for a global job, its node was removed."""
     mode = slots.service.mode
     if task.desired_state >= TaskState.REMOVE:

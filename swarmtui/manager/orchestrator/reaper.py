@@ -48,18 +48,20 @@ class Reaper(Reconciler):
                     or _max_attempts(before) != _max_attempts(service)
                     or change.after is None
                 ):
-                    self._mark_tasks(list(self.store.tasks(service_id=service.id)))
+                    self._mark_tasks_dirty(list(self.store.tasks(service_id=service.id)))
                 elif is_under_way(before) and not is_under_way(service):
-                    self._mark_tasks([task for task in self.store.tasks(service_id=service.id) if _is_past_task(task)])
+                    self._mark_tasks_dirty(
+                        [task for task in self.store.tasks(service_id=service.id) if _is_past_task(task)]
+                    )
             case Cluster() as cluster:
                 before = change.before
                 if not isinstance(before, Cluster) or before.task_history_limit != cluster.task_history_limit:
                     self.rescan(moment)
 
     def rescan(self, moment: Moment) -> None:
-        self._mark_tasks(list(self.store.tasks()))
+        self._mark_tasks_dirty(list(self.store.tasks()))
 
-    def _mark_tasks(self, tasks: list[Task]) -> None:
+    def _mark_tasks_dirty(self, tasks: list[Task]) -> None:
         self.mark_dirty(
             _task_key(task) for task in tasks if is_removable(task) or task.status.state is TaskState.ORPHANED
         )
@@ -67,20 +69,20 @@ class Reaper(Reconciler):
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         kind, _, rest = key.partition("|")
-        victims = self._deletable_task(rest) if kind == TASK else self._excess_history(rest)
+        victims = self._task_if_deletable(rest) if kind == TASK else self._prunable_tasks(rest)
         if not victims:
             return None
         operations = tuple(Remove(Task.TABLE, task.id, version=task.version) for task in victims[:OPERATIONS_MAX])
         return Decision((key,), operations, more=len(victims) > OPERATIONS_MAX)
 
-    def _deletable_task(self, task_id: str) -> list[Task]:
+    def _task_if_deletable(self, task_id: str) -> list[Task]:
         task = self.store.get(Task, task_id)
         if task is None:
             return []
         is_orphan = task.status.state is TaskState.ORPHANED and self.store.get(Service, task.service_id) is None
         return [task] if is_orphan or is_removable(task) else []
 
-    def _excess_history(self, rest: str) -> list[Task]:
+    def _prunable_tasks(self, rest: str) -> list[Task]:
         service_id, number, node_id = rest.split("|")
         slot: SlotKey = (service_id, int(number), node_id)
         service = self.store.get(Service, service_id)
@@ -92,7 +94,7 @@ class Reaper(Reconciler):
         occupied = any(map(is_runnable, tasks))
         history = [task for task in (by_age if occupied else by_age[:-1]) if _is_past_task(task)]
         if service is not None and is_under_way(service):
-            decides = self._deciding_task(service, by_age)
+            decides = self._task_that_decides_update(service, by_age)
             history = [task for task in history if task is not decides and not task.by_update]
         staying = next(filter(is_runnable, by_age), None)
         if service is not None and staying is not None and is_drained(self.store.get(Node, staying.node_id)):
@@ -103,7 +105,7 @@ class Reaper(Reconciler):
             history = [task for task in history if task not in tried]
         return history[: len(tasks) - limit]
 
-    def _deciding_task(self, service: Service, by_age: list[Task]) -> Task | None:
+    def _task_that_decides_update(self, service: Service, by_age: list[Task]) -> Task | None:
         since = service.update_status.since if service.update_status is not None else 0
         staying = [task for task in by_age if task.desired_state < TaskState.REMOVE]
         monitored = monitored_tasks(

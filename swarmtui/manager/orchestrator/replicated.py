@@ -68,7 +68,7 @@ class Orchestrator(Reconciler):
             case Node() as node:
                 self.on_node_change(before, after, node.id)
             case Cluster():
-                if _relevant_settings(before) != _relevant_settings(after):
+                if _orchestration_settings(before) != _orchestration_settings(after):
                     self.rescan(moment)
 
     def _is_replacing_tasks(self, service_id: str) -> bool:
@@ -88,7 +88,7 @@ class Orchestrator(Reconciler):
     def on_node_change(self, before: object, after: object, node_id: str) -> None:
         was = before if isinstance(before, Node) else None
         now = after if isinstance(after, Node) else None
-        if (is_invalid(now) or is_drained(was)) and _eviction_fields(was) != _eviction_fields(now):
+        if (is_invalid(now) or is_drained(was)) and _down_and_drain_state(was) != _down_and_drain_state(now):
             self.mark_dirty(task.service_id for task in self.store.tasks(node_id=node_id))
 
     def rescan(self, moment: Moment) -> None:
@@ -269,11 +269,11 @@ def _affects_update(before: object, after: object) -> bool:
     )
 
 
-def _eviction_fields(node: Node | None) -> tuple[object, ...]:
+def _down_and_drain_state(node: Node | None) -> tuple[object, ...]:
     return () if node is None else (is_down(node), is_drained(node), node.spec.drain_order)
 
 
-def _relevant_settings(cluster: object) -> tuple[object, ...]:
+def _orchestration_settings(cluster: object) -> tuple[object, ...]:
     if not isinstance(cluster, Cluster):
         return ()
     return (cluster.shutting_down, cluster.restart_delay_s, cluster.restart_delay_after_death_s)

@@ -70,7 +70,7 @@ def tasks_to_shut_down(slots: Slots, slot: Slot, new: Task, config: UpdateConfig
 
 def is_failing(slots: Slots, slot: Slot) -> bool:
     """Whether an up-to-date task has failed in this slot and none is running."""
-    tried = _attempts_at_version(slots, slot)
+    tried = _up_to_date_attempts(slots, slot)
     if not tried or any(map(is_up, tried)) or outcome_of(tried[-1]) is Outcome.PASSED:
         return False
     return any(outcome_of(task) is Outcome.FAILED for task in tried)
@@ -101,7 +101,7 @@ def fits_nowhere(slot: Slot) -> bool:
 
 
 def is_first_attempt(slots: Slots, slot: Slot) -> bool:
-    return not any(ended_by_itself(task) or fails_health_check(task) for task in _attempts_at_version(slots, slot))
+    return not any(ended_by_itself(task) or fails_health_check(task) for task in _up_to_date_attempts(slots, slot))
 
 
 def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
@@ -137,7 +137,7 @@ def _most_advanced_task(tasks: Sequence[Task]) -> Task:
     return max(tasks, key=lambda task: (not has_ended(task), task.status.state, -task.spec_version))
 
 
-def _attempts_at_version(slots: Slots, slot: Slot) -> list[Task]:
+def _up_to_date_attempts(slots: Slots, slot: Slot) -> list[Task]:
     """Return the slot's up-to-date tasks that were created after its last outdated task."""
     tried: list[Task] = []
     for task in reversed(slot.tasks):
@@ -149,7 +149,7 @@ def _attempts_at_version(slots: Slots, slot: Slot) -> list[Task]:
 
 def _is_out_of_restarts(slots: Slots, slot: Slot) -> bool:
     """Whether an up-to-date task has ended in this slot and may not be restarted."""
-    tried = _attempts_at_version(slots, slot)
+    tried = _up_to_date_attempts(slots, slot)
     if not tried:
         return False
     cause = restart_cause(tried[-1], slots.node(tried[-1].node_id))

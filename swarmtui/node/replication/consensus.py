@@ -109,7 +109,7 @@ class Consensus:
         """Schedule a step for a new proposal, unless a disk result or a peer's reply will trigger one anyway."""
         if self._is_writing:
             return
-        if self._waits_for_round:
+        if self._should_wait_for_round:
             self._sleep.deadline = min(self._sleep.deadline, NODE_CLOCK.real(self._batch_until))
         else:
             self._wakeup.set()
@@ -148,7 +148,7 @@ class Consensus:
         return self.core.role.kind is Role.LEADER and self.core.log.oldest_write_at is not None
 
     @property
-    def _waits_for_round(self) -> bool:
+    def _should_wait_for_round(self) -> bool:
         """Whether new proposals should wait for a replication round that has just started.
 
         On a fast network that round ends soon, and sharing the next one is cheaper than starting another. Proposals do
@@ -194,7 +194,7 @@ class Consensus:
             if refused is None:
                 callback("")
                 return
-            why = self._raft_events.with_target_named(refused.why)
+            why = self._raft_events.with_target_node_name(refused.why)
             self._raft_events.refused("transfer", why)
             callback(str(why))
 
@@ -227,7 +227,7 @@ class Consensus:
 
     def _deadline(self) -> float:
         due = math.inf if (deadline := self.core.deadline) is None else deadline
-        if self.proposals.has_unflushed and not self._is_writing and self._waits_for_round:
+        if self.proposals.has_unflushed and not self._is_writing and self._should_wait_for_round:
             due = min(due, self._batch_until)
         return due
 
@@ -254,7 +254,7 @@ class Consensus:
             raise
 
     def _step(self, wiring: Wiring) -> None:
-        if self.proposals.has_unflushed and not self._is_writing and not self._waits_for_round:
+        if self.proposals.has_unflushed and not self._is_writing and not self._should_wait_for_round:
             self.proposals.flush()
             self._batch_until = self.core.now + BATCH_WAIT_MAX_S
         effects = self._drain()

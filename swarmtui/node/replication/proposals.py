@@ -298,7 +298,7 @@ class Proposals:
         """Give one outcome to all undecided transactions of a call."""
         if call.undecided:
             call.outcomes = [outcome if known is None else known for known in call.outcomes]
-            self._count_decided(call, call.undecided)
+            self._on_transactions_decided(call, call.undecided)
 
     def _fail_slices(self, slices: Sequence[_CallSlice], outcome: Outcome) -> None:
         for call_slice in slices:
@@ -312,9 +312,9 @@ class Proposals:
         call = call_slice.call
         if call.undecided:
             call.outcomes[call_slice.first : call_slice.first + call_slice.count] = outcomes
-            self._count_decided(call, call_slice.count)
+            self._on_transactions_decided(call, call_slice.count)
 
-    def _count_decided(self, call: PendingCall, count: int) -> None:
+    def _on_transactions_decided(self, call: PendingCall, count: int) -> None:
         call.undecided -= count
         if not call.undecided:
             self._count -= len(call.outcomes)

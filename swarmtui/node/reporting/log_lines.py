@@ -26,14 +26,14 @@ def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) 
             else entry_text(entry, store),
             len(entry.data),
             entry.index <= commit,
-            *_commit_details(core, entry.index),
+            *_commit_holders_index_and_term(core, entry.index),
         )
         for entry in entries
     )
     return LogLines(lines, held_first, held_last, commit)
 
 
-def _commit_details(core: RaftCore, index: int) -> tuple[tuple[str, ...], int, int]:
+def _commit_holders_index_and_term(core: RaftCore, index: int) -> tuple[tuple[str, ...], int, int]:
     counted, holders = core.commits.commit_of(index)
     if not counted:
         return (), 0, 0

@@ -106,7 +106,7 @@ class Observers:
     async def observe(self, call: Observe) -> AsyncIterator[Mark | Event]:
         """Yield events and Raft state summaries until closed. Without `follow`, stop after the buffered events."""
         wakeup, status_changed = Wakeup(), Wakeup()
-        notify_changed = self._notify_both(wakeup, status_changed)
+        notify_changed = self._combine_wakeups(wakeup, status_changed)
         self._events.listen(wakeup.set)
         if call.marks:
             self._mark_listeners.add(notify_changed)
@@ -140,7 +140,7 @@ class Observers:
             self._mark_listeners.discard(notify_changed)
 
     @staticmethod
-    def _notify_both(first: Wakeup, second: Wakeup) -> Callable[[], None]:
+    def _combine_wakeups(first: Wakeup, second: Wakeup) -> Callable[[], None]:
         def notify() -> None:
             first.set()
             second.set()

@@ -37,7 +37,7 @@ class RaftEvents:
             line = attrs.evolve(effect, why=in_real_time(effect.why)) if effect.why else effect
             self._events.emit(effect.topic, line, term=effect.term, index=effect.index, data=event_data(effect))
 
-    def with_target_named(self, why: Why) -> Why:
+    def with_target_node_name(self, why: Why) -> Why:
         heir = why.operands.get("heir")
         return why if heir is None else Why(why.name, **{**why.operands, "heir": self._node_name(heir)})
 
