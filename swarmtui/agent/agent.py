@@ -225,7 +225,7 @@ class Agent:
             elif status.state.is_terminal:
                 self._reports.put(task_id, status)
             else:  # Save the failure, so that the next restart does not report it as a new one.
-                failed = _failed_by_restart(status)
+                failed = _mark_failed_by_restart(status)
                 await self._write_status(task_id, task_id, failed)
                 self._reports.put(task_id, failed)
 
@@ -302,7 +302,7 @@ class Agent:
             return
         elif task.status.state >= TaskState.STARTING:
             # The task was started here before a restart, and its saved status is gone.
-            self._report(task, _failed_by_restart(task.status))
+            self._report(task, _mark_failed_by_restart(task.status))
         elif len(self._runners) >= TASKS_MAX:
             self._report(
                 task, _new_status(TaskState.REJECTED, f"too many tasks on {self._node.name} (limit {TASKS_MAX})")
@@ -391,7 +391,7 @@ def _new_status(state: TaskState, error: str) -> TaskStatus:
     return TaskStatus(state, time.time(), MESSAGES[state], error)
 
 
-def _failed_by_restart(before: TaskStatus) -> TaskStatus:
+def _mark_failed_by_restart(before: TaskStatus) -> TaskStatus:
     now = max(time.time(), before.timestamp)
     return attrs.evolve(
         before, state=TaskState.FAILED, timestamp=now, message=MESSAGES[TaskState.FAILED], error=NODE_WAS_RESTARTED

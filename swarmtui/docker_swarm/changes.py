@@ -49,7 +49,7 @@ class Change:
     def describe(self) -> list[str]:
         """Return a line for each field that changes. Environment values are left out."""
         spec = self.seen["Spec"]
-        after = self.seen["PreviousSpec"] if self.is_rollback else _patched(spec, self.values)
+        after = self.seen["PreviousSpec"] if self.is_rollback else _patch_spec(spec, self.values)
         return [_describe_change(change) for change in changed_fields(spec, after)]
 
 
@@ -71,7 +71,7 @@ async def apply_change(swarm: DockerSwarm, change: Change) -> list[str]:
     for _ in range(ATTEMPTS_MAX):
         query = {"version": str(current["Version"]["Index"])} | ({"rollback": "previous"} if change.is_rollback else {})
         try:
-            answer = await swarm.post(f"{change.path}/update", query, _patched(current["Spec"], change.values))
+            answer = await swarm.post(f"{change.path}/update", query, _patch_spec(current["Spec"], change.values))
         except Refused as error:
             if OUT_OF_SEQUENCE not in str(error):
                 raise
@@ -95,7 +95,7 @@ def _value_at(value: Any, field: Field) -> Any:
     return value
 
 
-def _patched(spec: dict[str, Any], values: Mapping[Field, Any]) -> dict[str, Any]:
+def _patch_spec(spec: dict[str, Any], values: Mapping[Field, Any]) -> dict[str, Any]:
     spec = copy.deepcopy(spec)
     for (*parents, last), value in values.items():
         parent = spec

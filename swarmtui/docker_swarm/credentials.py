@@ -36,7 +36,7 @@ def is_credential_option(key: str, value: Any) -> bool:
     return bool(_IS_OPTION.search(f"{key}={value}"))
 
 
-def in_text(text: str) -> Iterator[re.Match[str]]:
+def find_in_text(text: str) -> Iterator[re.Match[str]]:
     """Yield a match for each credential in the text. The group `value` is the credential, possibly in quotes."""
     for notation in _NOTATIONS if _SEPARATOR.search(text) else ():
         yield from (found for found in notation.finditer(text) if not _REFERENCE.fullmatch(found["value"].strip("\"'")))
@@ -46,13 +46,13 @@ def is_credential_pair(name: str, value: str) -> bool:
     return bool(value and _IS_NAME.search(name)) and not _REFERENCE.fullmatch(value)
 
 
-def in_pairs(pairs: Mapping[str, Any]) -> Iterator[str]:
+def find_in_pairs(pairs: Mapping[str, Any]) -> Iterator[str]:
     """Yield the credentials in variables or labels."""
     for name, value in pairs.items():
         yield from [value] if is_credential_pair(name, str(value)) else _credential_values(str(value))
 
 
-def in_options(options: Mapping[str, Any]) -> Iterator[str]:
+def find_in_options(options: Mapping[str, Any]) -> Iterator[str]:
     """Yield the credentials in driver options, whole and split at commas: Docker's errors may quote only a part."""
     for key, value in options.items():
         for option in _NEXT_OPTION.split(f"{key}={value}"):
@@ -63,7 +63,7 @@ def in_options(options: Mapping[str, Any]) -> Iterator[str]:
             yield from (text, *text.split(",")) if is_credential_option(name, "") else _credential_values(text)
 
 
-def in_command(words: Sequence[str]) -> Iterator[str]:
+def find_in_command(words: Sequence[str]) -> Iterator[str]:
     """Yield the credentials in a command. An argument is a whole value, even if it contains spaces."""
     pairs = [*pairwise(words), *(word.partition("=")[::2] for word in words)]
     yield from (value for flag, value in pairs if flag[:1] == "-" != value[:1] and is_credential_pair(flag, value))
@@ -71,4 +71,4 @@ def in_command(words: Sequence[str]) -> Iterator[str]:
 
 
 def _credential_values(text: str) -> Iterator[str]:
-    return (found["value"].strip("\"'") for found in in_text(text))
+    return (found["value"].strip("\"'") for found in find_in_text(text))

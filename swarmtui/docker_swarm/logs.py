@@ -231,7 +231,7 @@ class _Follower:
                 if known_leader not in (None, leader):
                     self._attempt.cancel()
                 if down - known_down:
-                    for id in sorted((down - known_down) & await self._used_nodes()):
+                    for id in sorted((down - known_down) & await self._fetch_task_node_ids()):
                         await self._report(
                             LogGap(f"node {read_node(nodes[id]).name} is down; its logs are not available", (id,))
                         )
@@ -242,7 +242,7 @@ class _Follower:
                 known_leader = []  # the stream's connection may be dead too, so it is replaced after the outage
             await trio.sleep(CHECK_INTERVAL_S)
 
-    async def _used_nodes(self) -> set[str]:
+    async def _fetch_task_node_ids(self) -> set[str]:
         query = filters(service=[self._id]) if self._kind == "service" else filters(id=[self._id])
         return {Fields(task).text("NodeID") for task in await self._swarm.get("/tasks", query)}
 

@@ -88,7 +88,7 @@ def with_unique_names(nodes: Sequence[Node]) -> list[Node]:
 
 
 def read_service(service: Fields) -> Service:
-    _, checksum = _template(service["Spec"]["TaskTemplate"])
+    _, checksum = _read_template_and_checksum(service["Spec"]["TaskTemplate"])
     job = service["JobStatus"]
     job_status = JobStatus(iteration=_job_run_number(job), started_at=job.time("LastExecution"), spec_version=checksum)
     return Service(
@@ -124,7 +124,7 @@ def with_job_result(service: Service, tasks: Sequence[Task]) -> Service:
 
 
 def read_task(task: Fields, service: Service) -> Task:
-    spec, checksum = _template(task["Spec"])
+    spec, checksum = _read_template_and_checksum(task["Spec"])
     created_at = task.time("CreatedAt")
     status, desired = _task_status(task["Status"], created_at), _task_state(task.text("DesiredState"))
     if desired is TaskState.COMPLETE and not status.state.is_terminal:
@@ -160,7 +160,7 @@ def _spec_with_assigned_ports(service: Fields, name: str) -> ServiceSpec:
     return attrs.evolve(spec, endpoint_spec=EndpointSpec(ports))
 
 
-def _template(spec: Fields) -> tuple[TaskSpec, int]:
+def _read_template_and_checksum(spec: Fields) -> tuple[TaskSpec, int]:
     """Return the task spec and its checksum. `Runtime` is ignored: Docker sets it in services but not in tasks."""
     return _shared_template(msgspec.json.encode({**spec.json, "Runtime": None}, order="sorted"))
 

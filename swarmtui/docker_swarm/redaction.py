@@ -67,13 +67,13 @@ def credentials_in(value: Any) -> set[str]:
     found: set[str] = set()
     for name, item in _fields(value):
         if name == "Env":
-            found.update(credentials.in_pairs(dict(str(entry).partition("=")[::2] for entry in item)))
+            found.update(credentials.find_in_pairs(dict(str(entry).partition("=")[::2] for entry in item)))
         elif name in COMMANDS:
-            found.update(credentials.in_command(list(map(str, item))))
+            found.update(credentials.find_in_command(list(map(str, item))))
         elif name == "Source":
-            found.update(credentials.in_pairs({name: item}))
+            found.update(credentials.find_in_pairs({name: item}))
         elif isinstance(item, dict):
-            found.update(credentials.in_options(item) if name in OPTIONS else credentials.in_pairs(item))
+            found.update(credentials.find_in_options(item) if name in OPTIONS else credentials.find_in_pairs(item))
     return found
 
 
@@ -139,7 +139,7 @@ def _redact_field(name: str, value: Any, owner: dict[str, Any], known: Collectio
 
 
 def _redact_command(words: list[str], known: Collection[str]) -> list[str]:
-    own = set(credentials.in_command(words))
+    own = set(credentials.find_in_command(words))
     return [_hide_credentials(_hide_suffix(word, own), {*known, *own}) for word in words]
 
 
@@ -166,13 +166,13 @@ def _redact_label(key: str, value: Any, known: Collection[str]) -> Any:
 def _hide_credentials(text: str, known: Collection[str]) -> str:
     """Hide credentials that have a known notation, and any value in `known` that is long enough to search for."""
     values = [value for value in known if len(value) >= SEARCHED_LENGTH_MIN]
-    spellings = {one: value for value in values for one in _spellings(value) if one in text}
+    spellings = {one: value for value in values for one in _escaped_and_raw_forms(value) if one in text}
     if spellings:
         pattern = "|".join([_TAG, *map(re.escape, sorted(spellings, key=len, reverse=True))])
         text = re.sub(
             pattern, lambda found: _placeholder(spellings[found[0]]) if found[0] in spellings else found[0], text
         )
-    for found in sorted(credentials.in_text(text), key=lambda found: found.start("value"), reverse=True):
+    for found in sorted(credentials.find_in_text(text), key=lambda found: found.start("value"), reverse=True):
         start, end = found.span("value")
         if text[start:end] == found["value"]:  # otherwise another notation has already hidden it
             text = text[:start] + _placeholder(found["value"]) + text[end:]
@@ -191,12 +191,12 @@ def _hide_variable(error: str, entry: str) -> str:
             return f'"{_redact_variable(entry)}"'  # Go escapes some characters differently from JSON
         return found[0].replace(quoted, _placeholder(quoted)) if "{{" in value and quoted in value else found[0]
 
-    for spelling in _spellings(entry):
+    for spelling in _escaped_and_raw_forms(entry):
         error = re.sub(rf"(?<!\w){re.escape(spelling)}", lambda _: _redact_variable(entry), error)
     return _QUOTED.sub(hide, error)
 
 
-def _spellings(text: str) -> tuple[str, str]:
+def _escaped_and_raw_forms(text: str) -> tuple[str, str]:
     return json.dumps(text, ensure_ascii=False)[1:-1], text
 
 

@@ -32,7 +32,7 @@ class CurrentTask:
     node: Node | None
 
 
-def replacement_by(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -> Replacement:
+def predict_replacement(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -> Replacement:
     """Predict which tasks an update to `spec` replaces. `spec` must be in Docker's stored form."""
     if any(mode.endswith("Job") for mode in spec["Mode"]):
         return Replacement.JOB

@@ -110,8 +110,8 @@ def _container_spec(task: Fields) -> ContainerSpec:
         mounts=tuple(map(_mount, spec.each("Mounts"))),
         tty=spec.get("TTY", False),
         open_stdin=spec.get("OpenStdin", False),
-        secrets=tuple(_reference("Secret", one) for one in spec.each("Secrets")),
-        configs=tuple(_reference("Config", one) for one in spec.each("Configs")),
+        secrets=tuple(_read_file_reference("Secret", one) for one in spec.each("Secrets")),
+        configs=tuple(_read_file_reference("Config", one) for one in spec.each("Configs")),
         engine_options=_engine_options(spec) | _log_driver(task["LogDriver"]),
         networks=tuple(
             NetworkAttachment(NetworkSpec(key=one.text("Target")), one.texts("Aliases"))
@@ -161,7 +161,7 @@ def _mount(mount: Fields) -> Mount:
     )
 
 
-def _reference(kind: str, reference: Fields) -> FileReference:
+def _read_file_reference(kind: str, reference: Fields) -> FileReference:
     file = reference["File"]
     uid, gid = (int(text) if text.isdecimal() else None for text in (file.text("UID"), file.text("GID")))
     mode = file.get("Mode", 0) if "Mode" in file else None

@@ -110,11 +110,11 @@ class StoredForm:
         if isinstance(value, dict):
             return value if name in TEXT_TABLES else self._normalize_object(name, value)
         if name == "Nameservers" and value and self._parses_addresses:
-            return _shortest_form(value)
+            return _normalize_ipv6_address(value)
         return value.lower() if isinstance(value, str) and name in LOWER_CASE else value
 
 
-def _shortest_form(text: str) -> str:
+def _normalize_ipv6_address(text: str) -> str:
     try:
         address = ipaddress.IPv6Address(text)
     except ValueError:

@@ -31,9 +31,11 @@ async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, st
         try:
             volumes = await _anonymous_volumes(engine, container)
             for target, name in volumes.items():
-                _record_volume(directory, engine.address, slot_volume_key(_slot_of(container), target), name)
+                _record_volume(directory, engine.address, slot_volume_key(_parse_slot_name(container), target), name)
             if volumes and hold:
-                await engine.create(f"swarmtui-volumes-{container['Id'][:12]}", _holder_config(container, volumes))
+                await engine.create(
+                    f"swarmtui-volumes-{container['Id'][:12]}", _volume_holder_config(container, volumes)
+                )
         except EngineRefused as error:
             if error.status not in (404, 409):  # the container is gone, or its volumes are already held
                 raise
@@ -51,13 +53,13 @@ async def _anonymous_volumes(engine: Engine, container: Json) -> dict[str, str]:
     return {one["Destination"]: one["Name"] for one in mounts if one["Name"] not in named}
 
 
-def _slot_of(container: Json) -> str:
+def _parse_slot_name(container: Json) -> str:
     """Return SERVICE.SLOT, taking the slot from the container's name, PROJECT.SERVICE.SLOT.TASK."""
     slot = container["Names"][0].rpartition(".")[0].rpartition(".")[2]
     return f"{container['Labels'][SERVICE]}.{slot}"
 
 
-def _holder_config(container: Json, volumes: Mapping[str, str]) -> Json:
+def _volume_holder_config(container: Json, volumes: Mapping[str, str]) -> Json:
     mounts = [{"Type": "volume", "Source": name, "Target": target} for target, name in volumes.items()]
     return {
         "Image": container["ImageID"],

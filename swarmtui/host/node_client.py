@@ -42,7 +42,7 @@ class NodeClient:
             for task_id in task_ids:
                 await caller.call(SignalTask(task_id, "stop"), CALL_TIMEOUT_S)
 
-        await self._with_caller(node, send_signals)
+        await self._call_over_new_connection(node, send_signals)
 
     async def set_link_faults(self, node: NodeEntry, call: node_calls.SetLinkFaults) -> None:
         _raise_if_refused(await self.request(node, call, CALL_TIMEOUT_S))
@@ -60,7 +60,7 @@ class NodeClient:
                     if isinstance(answer, node_calls.RecordsChanged):
                         on_change(answer)
 
-        await self._with_caller(node, follow)
+        await self._call_over_new_connection(node, follow)
 
     async def propose(self, managers: Iterable[NodeEntry], transaction: Transaction, timeout_s: float) -> bool:
         """Propose a transaction to each manager in turn, and return whether one of them committed it."""
@@ -79,9 +79,9 @@ class NodeClient:
         async def send_call(caller: Caller) -> Answer:
             return await caller.call(call, timeout_s)
 
-        return await self._with_caller(node, send_call)
+        return await self._call_over_new_connection(node, send_call)
 
-    async def _with_caller(self, node: NodeEntry, use: Callable[[Caller], Awaitable[T]]) -> T:
+    async def _call_over_new_connection(self, node: NodeEntry, use: Callable[[Caller], Awaitable[T]]) -> T:
         try:
             connection = await dial(node.address, self._credentials, node.id, timeout_s=DIAL_TIMEOUT_S)
         except DialFailed as error:

@@ -82,7 +82,7 @@ class NodeControl:
 
     def faults(self) -> tuple[host_calls.FaultReport, ...]:
         self._now()
-        return tuple(map(self._tasks.with_findings, self._table.reports()))
+        return tuple(map(self._tasks.with_traffic_findings, self._table.reports()))
 
     def _now(self) -> float:
         """Return the wall time. If the clock was set, first shift the faults so that `--for 30s` still lasts 30 s."""

@@ -39,7 +39,7 @@ def targets_of(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
     """
     healthy, others = list[Target](), list[Target]()
     for task in sorted(tasks, key=lambda task: (task.slot, task.id)):
-        if task.desired_state > TaskState.RUNNING or not (port := _port_of(task, config)):
+        if task.desired_state > TaskState.RUNNING or not (port := _local_port_of_task(task, config)):
             continue
         target = Target(task, port)
         if task.status.state is TaskState.RUNNING and not is_unhealthy(task):
@@ -49,7 +49,7 @@ def targets_of(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
     return healthy or others
 
 
-def _port_of(task: Task, config: PortConfig) -> int:
+def _local_port_of_task(task: Task, config: PortConfig) -> int:
     """Return the task's local port, or 0 if it has none. During an update, an old task keeps its old target port."""
     own = next((port for port in task.ports if port.binding == config.binding), config)
     if task.spec.is_container:

@@ -41,7 +41,7 @@ class MalformedObject(ValueError):
 # ---- the converter ----
 
 
-def _strict_hook(*kinds: type) -> Callable[[Any, Any], Any]:
+def _make_strict_hook(*kinds: type) -> Callable[[Any, Any], Any]:
     def structure(value: Any, _: Any) -> Any:
         if type(value) in kinds:
             return value
@@ -70,7 +70,7 @@ def _decode_enum(value: Any, cls: Any) -> Any:
     return cls(value)
 
 
-def _deferred_hook(cls: Any) -> Callable[[], Callable[[Any, Any], Any]]:
+def _make_deferred_hook(cls: Any) -> Callable[[], Callable[[Any, Any], Any]]:
     """Return a function that returns the decoding hook of `cls`, which is built on first use or by `prepare`.
 
     A hook takes a millisecond to build, and a short command never meets most of the optional parts of a record.
@@ -83,7 +83,7 @@ def _deferred_hook(cls: Any) -> Callable[[], Callable[[Any, Any], Any]]:
 def _make_tuple_hook(cls: Any) -> Callable[[Any, Any], Any]:
     """Build the hook for `tuple[X, ...]`. It accepts only lists and tuples; cattrs would also split a string."""
     member = get_args(cls)[0]
-    hook = _deferred_hook(member)
+    hook = _make_deferred_hook(member)
 
     def structure(value: Any, _: Any) -> Any:
         if type(value) is not list and type(value) is not tuple:
@@ -100,7 +100,7 @@ def _is_optional(cls: Any) -> bool:
 def _make_optional_hook(cls: Any) -> Callable[[Any, Any], Any]:
     """Build the hook for `X | None`. With cattrs's own, `prepare` could not prebuild the hook for X."""
     member = get_args(cls)[0]
-    hook = _deferred_hook(member)
+    hook = _make_deferred_hook(member)
     return lambda value, _: None if value is None else hook()(value, member)
 
 
@@ -140,9 +140,9 @@ class _Converter(cattrs.Converter):
 
 def _make_converter(detailed_validation: bool) -> cattrs.Converter:
     result = _Converter(omit_if_default=True, detailed_validation=detailed_validation)
-    result.register_structure_hook(str, _strict_hook(str))
-    result.register_structure_hook(int, _strict_hook(int))
-    result.register_structure_hook(bool, _strict_hook(bool))
+    result.register_structure_hook(str, _make_strict_hook(str))
+    result.register_structure_hook(int, _make_strict_hook(int))
+    result.register_structure_hook(bool, _make_strict_hook(bool))
     result.register_structure_hook(float, _decode_float)
     result.register_structure_hook(bytes, _decode_bytes)
     result.register_structure_hook(enum.IntEnum, _decode_enum)  # Otherwise the hook for `int` would match.

@@ -54,7 +54,7 @@ def seconds_until_met(dependency: Dependency, known: RecordLookup) -> float:
         case Condition.STARTED:
             return 0.0 if any(_has_started(task, known) for task in own) else math.inf
         case Condition.HEALTHY:
-            return min((_healthy_in_s(task, known) for task in own), default=math.inf)
+            return min((_seconds_until_healthy(task, known) for task in own), default=math.inf)
         case Condition.COMPLETED:
             return 0.0 if _is_complete(service, own) else math.inf
 
@@ -133,7 +133,7 @@ def _has_started(task: Task, known: RecordLookup) -> bool:
     return task.status.state is TaskState.COMPLETE or (task.status.state is TaskState.FAILED and _has_failed(task))
 
 
-def _healthy_in_s(task: Task, known: RecordLookup) -> float:
+def _seconds_until_healthy(task: Task, known: RecordLookup) -> float:
     if task.status.state is not TaskState.RUNNING or is_unhealthy(task) or not _is_alive(task, known):
         return math.inf
     if enabled_health_check(task.spec.container_spec) is not None:

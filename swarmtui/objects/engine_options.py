@@ -44,7 +44,7 @@ def shared_namespaces(options: Mapping[str, Any]) -> dict[str, str]:
     return {field: mode.removeprefix("service:") for field, mode in modes.items() if mode.startswith("service:")}
 
 
-def volume_owners(options: Mapping[str, Any]) -> list[tuple[bool, str, str]]:
+def parse_volumes_from(options: Mapping[str, Any]) -> list[tuple[bool, str, str]]:
     """Parse each entry of `volumes_from` into (is a service, name, suffix), with the suffix `:ro`, `:rw` or ""."""
     owners = []
     for entry in options.get(VOLUMES_FROM, ()):

@@ -22,21 +22,21 @@ SyncedFiles = Mapping[str, str]
 
 def read_synced(directory: Path, service: str, image_id: str) -> SyncedFiles:
     try:
-        return dict(json.loads(_list_path(directory, service).read_bytes())[_digest(image_id)])
+        return dict(json.loads(_synced_list_path(directory, service).read_bytes())[_digest(image_id)])
     except (OSError, ValueError, KeyError, TypeError):
         return {}
 
 
 def write_synced(directory: Path, service: str, image_id: str, places: SyncedFiles) -> None:
     """Save the service's list of synced files. Raises OSError."""
-    file = _list_path(directory, service)
+    file = _synced_list_path(directory, service)
     file.parent.mkdir(exist_ok=True)
     temporary = file.with_suffix(".tmp")
     temporary.write_text(json.dumps({_digest(image_id): places}), encoding="utf-8")
     temporary.replace(file)
 
 
-def _list_path(directory: Path, service: str) -> Path:
+def _synced_list_path(directory: Path, service: str) -> Path:
     return directory / SYNCED_NAME / f"{service}.json"
 
 

@@ -64,13 +64,13 @@ class Located:
 
     def with_keys(self, **keys: Any) -> Located:
         """Return the table with these keys set, skipping None. Plain values get the table's own location."""
-        added = {key: self._locate_here(value) for key, value in keys.items() if value is not None}
+        added = {key: self._wrap_with_own_location(value) for key, value in keys.items() if value is not None}
         return self.with_value({**self.table(), **added})
 
     def without(self, *keys: str) -> Located:
         return self.with_value({key: value for key, value in self.table().items() if key not in keys})
 
-    def _locate_here(self, value: Any) -> Located:
+    def _wrap_with_own_location(self, value: Any) -> Located:
         return value if isinstance(value, Located) else locate(value, self.source, self.line)
 
     def plain(self) -> Any:

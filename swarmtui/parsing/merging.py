@@ -187,18 +187,18 @@ def _plain_value_at(one: Located, key: str) -> object:
     return item.plain() if (item := one.get(key)) else None
 
 
-def _for_service_keys(rule: T, *keys: str) -> dict[str, T]:
+def _rules_for_service_keys(rule: T, *keys: str) -> dict[str, T]:
     return {f"services.*.{key}": rule for key in keys}
 
 
 _RULES: Mapping[str, Rule] = {
-    **_for_service_keys(_replace, "command", "entrypoint", "healthcheck.test"),
-    **_for_service_keys(_merge_pairs, "environment", "labels", "annotations", "sysctls", "deploy.labels"),
-    **_for_service_keys(_merge_pairs, "build.args", "build.labels", "build.additional_contexts", "build.ssh"),
-    **_for_service_keys(
+    **_rules_for_service_keys(_replace, "command", "entrypoint", "healthcheck.test"),
+    **_rules_for_service_keys(_merge_pairs, "environment", "labels", "annotations", "sysctls", "deploy.labels"),
+    **_rules_for_service_keys(_merge_pairs, "build.args", "build.labels", "build.additional_contexts", "build.ssh"),
+    **_rules_for_service_keys(
         _long_syntax_rule(_as_list), "env_file", "label_file", "dns", "dns_opt", "dns_search", "tmpfs", "profiles"
     ),
-    **_for_service_keys(_long_syntax_rule(_as_host_list), "extra_hosts", "build.extra_hosts"),
+    **_rules_for_service_keys(_long_syntax_rule(_as_host_list), "extra_hosts", "build.extra_hosts"),
     "services.*.depends_on": _long_syntax_rule(partial(as_table, key="depends_on")),
     "services.*.networks": _long_syntax_rule(partial(as_table, key="networks")),
     "services.*.build": _long_syntax_rule(_as_build),
@@ -214,13 +214,13 @@ _RULES: Mapping[str, Rule] = {
 }
 
 
-def _whole_value(item: Located) -> str:
+def _value_as_key(item: Located) -> str:
     return repr(item.plain())
 
 
 def _volume_target(item: Located) -> str:
     target = item.value.split(":")[:2][-1] if isinstance(item.value, str) else _plain_value_at(item, "target")
-    return posixpath.normpath(str(target or _whole_value(item)))
+    return posixpath.normpath(str(target or _value_as_key(item)))
 
 
 def _file_target(directory: str, item: Located) -> str:
@@ -233,8 +233,8 @@ def _file_path(item: Located) -> str:
 
 
 _IDENTITIES: Mapping[str, Callable[[Located], str]] = {
-    **_for_service_keys(
-        _whole_value, "ports", "expose", "profiles", "cap_add", "cap_drop", "networks.*.link_local_ips"
+    **_rules_for_service_keys(
+        _value_as_key, "ports", "expose", "profiles", "cap_add", "cap_drop", "networks.*.link_local_ips"
     ),
     "services.*.volumes": _volume_target,
     "services.*.tmpfs": lambda item: posixpath.normpath(str(item.plain()).partition(":")[0]),

@@ -41,7 +41,7 @@ async def with_state_hidden(engine: Engine, body: Json, mounts: Sequence[Json], 
 
     `mounts` are all of the container's mounts, as entries of `HostConfig.Mounts`. Raises EngineAway and EngineRefused.
     """
-    binds = [bind for mount in mounts if (bind := await _as_bind(engine, mount))]
+    binds = [bind for mount in mounts if (bind := await _resolve_bind_mount(engine, mount))]
     tmpfs = body["HostConfig"]["Tmpfs"]
     targets = [_container_path(target) for target in (*tmpfs, *(mount["Target"] for mount in mounts))]
     hidden = await run_in_thread(_directories_by_target, binds, targets, state_directory) if binds else {}
@@ -57,7 +57,7 @@ def hidden_directories_exist(container: Json) -> bool:
     return all(map(os.path.isdir, json.loads(container["Config"]["Labels"].get(HIDDEN, "[]"))))
 
 
-async def _as_bind(engine: Engine, mount: Json) -> _Bind | None:
+async def _resolve_bind_mount(engine: Engine, mount: Json) -> _Bind | None:
     """Return the host directory that the mount exposes, or None if there is none or it cannot be covered."""
     options, source = mount.get("BindOptions", {}), mount["Source"]
     if options.get("Propagation") in ("shared", "rshared"):

@@ -103,14 +103,14 @@ async def prepare_networking(
     async with cluster_lock(env):
         for one in spec.attachments:
             network = await ensure_network(engine, one.network, env.manifest, plan.stack)
-            identity = _service_identity(one, plan, env) if as_service else {}
+            identity = _service_aliases_and_addresses(one, plan, env) if as_service else {}
             endpoints[network["Name"]] = _endpoint_settings(one, plan) | identity
             # Do not expose process tasks on an external network, unless it is the project's default network.
             if not one.network.external or one.network.key == DEFAULT_NETWORK:
                 bridge = bridge or local_bridge(network)
         if bridge:
             _register_bridge(bridge, env.state_directory, plan.stack)
-    hosts = await _hosts_file(bridge, env, plan) if bridge else None
+    hosts = await _create_hosts_file(bridge, env, plan) if bridge else None
     return Networking(next(iter(endpoints)), endpoints, hosts)
 
 
@@ -131,7 +131,7 @@ def _endpoint_settings(one: NetworkAttachment, plan: ContainerPlan) -> dict[str,
     return without_empty_values({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
 
 
-def _service_identity(one: NetworkAttachment, plan: ContainerPlan, env: TaskEnvironment) -> dict[str, Any]:
+def _service_aliases_and_addresses(one: NetworkAttachment, plan: ContainerPlan, env: TaskEnvironment) -> dict[str, Any]:
     task = plan.task
     names = [*service_aliases(plan.stack, task.service_name), *plan.config["Labels"].get(ALIASES_LABEL, "").split()]
     if task.slot and not plan.stack:
@@ -150,7 +150,7 @@ def _register_bridge(bridge: str, directory: Path, stack: str) -> None:
         replace_file(stack_file_path(directory, BRIDGE_NAME, stack), " ".join((*known, bridge)).encode(), durable=False)
 
 
-async def _hosts_file(bridge: str, env: TaskEnvironment, plan: ContainerPlan) -> HostsFile:
+async def _create_hosts_file(bridge: str, env: TaskEnvironment, plan: ContainerPlan) -> HostsFile:
     gateway = bridge.partition("/")[0]
     await wait_until_forwarded(env.state_directory, gateway, plan.stack)
     links = plan.task.spec.container_spec.links

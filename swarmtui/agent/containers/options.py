@@ -20,7 +20,7 @@ from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 from swarmtui.engine.proxies import with_proxies
 from swarmtui.engine.responses import Json
-from swarmtui.objects.engine_options import VOLUMES_FROM, shared_namespaces, volume_owners, with_options
+from swarmtui.objects.engine_options import VOLUMES_FROM, parse_volumes_from, shared_namespaces, with_options
 from swarmtui.objects.specs import ContainerSpec, Mount, TaskSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import MountType
@@ -134,7 +134,7 @@ async def _wait_for_container(engine: Engine, service: str, labels: Mapping[str,
 async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> tuple[Json, list[Json]]:
     """Return `body` with `volumes_from` resolved, and the inherited mounts as entries of `HostConfig.Mounts`."""
     owners, inherited = [], dict[str, Json]()
-    for is_service, name, access in volume_owners(spec.engine_options):
+    for is_service, name, access in parse_volumes_from(spec.engine_options):
         states = (*_RUNNING, "exited")
         container = await _wait_for_container(engine, name, body["Labels"], states) if is_service else name
         owners.append(container + access)

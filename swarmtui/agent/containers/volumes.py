@@ -169,7 +169,7 @@ async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], e
     A missing external volume is an error, because the engine would create it empty. Raises EngineRefused, EngineAway
     and OSError.
     """
-    for mount, entry in _named_entries(task.spec.container_spec, config):
+    for mount, entry in _named_volume_entries(task.spec.container_spec, config):
         volume = await find_volume(engine, mount, env.manifest)
         if volume.owner is None and mount.must_exist:
             raise EngineRefused(404, missing_volume_text(mount.source))
@@ -189,12 +189,12 @@ async def confirm_volumes(engine: Engine, spec: ContainerSpec, config: Mapping[s
 
     Call this once the container exists, because from then on its volumes cannot be deleted.
     """
-    for mount, entry in _named_entries(spec, config):
+    for mount, entry in _named_volume_entries(spec, config):
         if not mount.external and (await find_volume(engine, mount, manifest)).name != entry["Source"]:
             raise EngineRefused(409, f"volume {entry['Source']} was replaced while the container was being created")
 
 
-def _named_entries(spec: ContainerSpec, config: Mapping[str, Any]) -> list[tuple[Mount, Json]]:
+def _named_volume_entries(spec: ContainerSpec, config: Mapping[str, Any]) -> list[tuple[Mount, Json]]:
     entries = {entry["Target"]: entry for entry in config["HostConfig"]["Mounts"]}
     return [(mount, entries[mount.target]) for mount in spec.mounts if is_named_volume(mount)]
 

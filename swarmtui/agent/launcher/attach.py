@@ -110,7 +110,7 @@ class Attachments:
                 self._disconnect(attachment)
 
     def send_output(self, running: RunningTask, data: bytes) -> None:
-        for attachment in self._attached_to(running):
+        for attachment in self._clients_attached_to(running):
             if len(attachment.unsent) < UNREAD_BYTES_MAX:
                 self._send_frame(attachment, {"shown": data.decode("latin-1")})
 
@@ -125,14 +125,14 @@ class Attachments:
 
     def send_exit(self, running: RunningTask) -> None:
         """Send the exit status to the task's clients and close its input."""
-        for attachment in self._attached_to(running):
+        for attachment in self._clients_attached_to(running):
             attachment.has_exited = True
             self._send_frame(attachment, {"exit": running.status})
             if not attachment.unsent:
                 self._disconnect(attachment)
         self._close_input(running)
 
-    def _attached_to(self, running: RunningTask) -> list[Attachment]:
+    def _clients_attached_to(self, running: RunningTask) -> list[Attachment]:
         return [attachment for attachment in self._attachments.values() if attachment.running is running]
 
     # ---- connecting ----

@@ -70,14 +70,14 @@ def compiled() -> bytes:
 @contextlib.contextmanager
 def launcher_program() -> Iterator[tuple[list[str], tuple[int, ...]]]:
     """Yield the launcher's command line and the descriptors that it must inherit. Raises OSError."""
-    with _unnamed_file(compiled()) as codes:
+    with _open_anonymous_file(compiled()) as codes:
         text = SCRIPT.format(codes=codes, packages=PACKAGES, program=PROGRAM, libraries=LIBRARY_PATH)
-        with _unnamed_file(text.encode()) as script:
+        with _open_anonymous_file(text.encode()) as script:
             yield [sys.executable, "-S", "-I", f"/dev/fd/{script}"], (script, codes)
 
 
 @contextlib.contextmanager
-def _unnamed_file(data: bytes) -> Iterator[int]:
+def _open_anonymous_file(data: bytes) -> Iterator[int]:
     with open(os.memfd_create("launcher"), "r+b") if hasattr(os, "memfd_create") else tempfile.TemporaryFile() as file:
         file.write(data)
         file.flush()

@@ -70,7 +70,7 @@ class Limiter:
                 if resource != CPU:
                     self._cgroup.limit(resource, self._limits[resource])
             except OSError as error:
-                self._poll_instead(resource, error)
+                self._fall_back_to_polling(resource, error)
 
     def _after_exec(self) -> None:
         """Set the CPU limit. Setting a tiny limit before exec would block the launcher for seconds."""
@@ -78,12 +78,12 @@ class Limiter:
             try:
                 self._cgroup.limit(CPU, self._limits[CPU])
             except OSError as error:
-                self._poll_instead(CPU, error)
+                self._fall_back_to_polling(CPU, error)
 
     def _has_cgroup(self, resource: str) -> bool:
         return resource in self._limits and resource not in self.polled
 
-    def _poll_instead(self, resource: str, error: OSError) -> None:
+    def _fall_back_to_polling(self, resource: str, error: OSError) -> None:
         self.polled.add(resource)
         with contextlib.suppress(OSError):
             print(

@@ -144,11 +144,11 @@ class Tasks:
 
     def freeze(self, running: RunningTask) -> None:
         running.is_frozen = True
-        trees.freeze(running.root, self._other_roots(running), self._pid)
+        trees.freeze(running.root, self._roots_of_other_tasks(running), self._pid)
 
     def thaw(self, running: RunningTask) -> None:
         running.is_frozen = False
-        trees.thaw(running.root, self._other_roots(running), self._pid)
+        trees.thaw(running.root, self._roots_of_other_tasks(running), self._pid)
 
     def kill_all(self) -> str:
         """Kill all descendants of the launcher. Return a message about any that could not be killed, or ""."""
@@ -157,11 +157,11 @@ class Tasks:
             running.release_limits()
         return _unkillable_text(unkillable) if unkillable else ""
 
-    def _other_roots(self, running: RunningTask) -> list[trees.Root]:
+    def _roots_of_other_tasks(self, running: RunningTask) -> list[trees.Root]:
         return [other.root for other in self.by_name.values() if other is not running]
 
     def _find_processes(self, running: RunningTask, table: Table | None = None) -> list[Process]:
-        return trees.members(running.root, self._other_roots(running), self._pid, table)
+        return trees.members(running.root, self._roots_of_other_tasks(running), self._pid, table)
 
     # ---- exits ----
 
@@ -208,7 +208,7 @@ class Tasks:
             unkillable = [one.pid for one in found if trees.is_unkillable(one)]
             left = [one for one in found if one.pid not in unkillable]
             running.empty_scans = 0 if left else running.empty_scans + 1
-            self._note_daemons(running, left)
+            self._add_daemon_hint(running, left)
             if now < running.ended_at + LINGER_S and not self._is_proven_empty(running, table):
                 trees.kill(left, self._group)
                 running.check_at = now + running.pause_s
@@ -219,7 +219,7 @@ class Tasks:
             del self.by_name[running.task]
             self._ended(running, len(left))
 
-    def _note_daemons(self, running: RunningTask, left: list[Process]) -> None:
+    def _add_daemon_hint(self, running: RunningTask, left: list[Process]) -> None:
         """Add a hint to the task's exit reason if the program daemonized itself."""
         daemons = [one.pid for one in left if one.group != running.root.pid]
         if daemons and running.status == 0 and not running.stop_signal and not running.reason:

@@ -85,7 +85,7 @@ class OutputReader:
     def seek_tail(self, count: int, since: float = 0.0) -> None:
         """Seek to the last `count` lines, skipping ahead to approximately the time `since`."""
         self.close()
-        files = self._open_last(max(0, count))
+        files = self._open_tail_files(max(0, count))
         if since:
             files = _skip_older_output(files, since)
         self._newer.extend(files)
@@ -93,7 +93,7 @@ class OutputReader:
         if self._newer:
             self._file = self._newer.popleft()
 
-    def _open_last(self, count: int) -> list[BinaryIO]:
+    def _open_tail_files(self, count: int) -> list[BinaryIO]:
         """Open the files that hold the last `count` lines, oldest first, each positioned at its first such line."""
         newest_first: list[BinaryIO] = []
         for number in range(OUTPUT_FILES_MAX):
@@ -104,7 +104,7 @@ class OutputReader:
                 file.close()  # A rotation between the two opens gave us the same file again.
                 continue
             newest_first.append(file)
-            count -= _seek_back(file, count)
+            count -= _seek_to_last_lines(file, count)
             if not count:
                 break
         return newest_first[::-1]
@@ -191,7 +191,7 @@ class TextSearch:
         return self._text in one_line(joined)
 
 
-def _seek_back(file: BinaryIO, count: int) -> int:
+def _seek_to_last_lines(file: BinaryIO, count: int) -> int:
     """Seek to the start of the last `count` lines, and return how many there are. A split line counts once."""
     position, found = file.seek(0, os.SEEK_END), 0
     while position and count:
@@ -223,13 +223,13 @@ def _skip_older_output(files: list[BinaryIO], since: float) -> list[BinaryIO]:
 
     If the clock was set back, lines that were written later may be skipped too.
     """
-    while len(files) > 1 and _time_after(files[1], files[1].tell()) < since:
+    while len(files) > 1 and _read_next_timestamp(files[1], files[1].tell()) < since:
         files.pop(0).close()
     for file in files[:1]:
         oldest, end = file.tell(), os.fstat(file.fileno()).st_size
         while end - oldest > CHUNK_BYTES:
             middle = (oldest + end) // 2
-            if _time_after(file, middle) < since:
+            if _read_next_timestamp(file, middle) < since:
                 oldest = middle
             else:
                 end = middle
@@ -237,7 +237,7 @@ def _skip_older_output(files: list[BinaryIO], since: float) -> list[BinaryIO]:
     return files
 
 
-def _time_after(file: BinaryIO, place: int) -> float:
+def _read_next_timestamp(file: BinaryIO, place: int) -> float:
     """Return the timestamp of the first whole line at or after `place`, without moving the file position."""
     before = file.tell()
     file.seek(place)

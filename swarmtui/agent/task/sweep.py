@@ -40,7 +40,7 @@ def find_marked(cluster_id: str, node_id: str | None = None) -> list[psutil.Proc
     This process and its ancestors are excluded, even if it was started inside a task.
     """
     table = scan()
-    spared = _ancestry(os.getpid(), table)
+    spared = _pid_and_ancestors(os.getpid(), table)
     marked = [row for row in table.values() if row.pid not in spared and _is_marked(row, cluster_id, node_id or "")]
     found = []
     for row in with_descendants(marked, table):
@@ -68,7 +68,7 @@ def _is_marked(row: ProcessRow, cluster_id: str, node_id: str) -> bool:
     return mark.startswith(prefix) if mark else label_belongs_to(read_label(row.pid), cluster_id, node_id)
 
 
-def _ancestry(pid: int, table: Table) -> set[int]:
+def _pid_and_ancestors(pid: int, table: Table) -> set[int]:
     line = {pid}
     while (row := table.get(pid)) is not None and row.parent not in line:
         pid = row.parent

@@ -123,7 +123,7 @@ class VolumeClaims:
             return None
         for claim in read_claims(self._directory.parent, task.service_name):
             for volume in private:
-                if volume.key in claim.volumes and _must_end_first(claim, task):
+                if volume.key in claim.volumes and _must_wait_for_claim(claim, task):
                     return Conflict(claim, volume)
         return None
 
@@ -138,7 +138,7 @@ def _slot_key(task: Task) -> str:
     return str(task.slot or task.node_id)  # A global task's slot is its node.
 
 
-def _must_end_first(claim: Claim, task: Task) -> bool:
+def _must_wait_for_claim(claim: Claim, task: Task) -> bool:
     if claim.slot == _slot_key(task):
         return claim.task_id != task.id
     # A single replica waits for older tasks in any slot. It does not wait for newer ones, which a scale-up added.

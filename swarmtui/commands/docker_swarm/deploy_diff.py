@@ -10,7 +10,7 @@ from typing import Any
 import attrs
 
 from swarmtui.docker_swarm.client import DockerSwarm, filters, version_numbers
-from swarmtui.docker_swarm.replacement import CurrentTask, Replacement, replacement_by
+from swarmtui.docker_swarm.replacement import CurrentTask, Replacement, predict_replacement
 from swarmtui.docker_swarm.spec_diff import FieldChange, changed_fields
 from swarmtui.docker_swarm.spec_fields import field_name
 from swarmtui.docker_swarm.stored_spec import StoredForm
@@ -75,7 +75,7 @@ def compare(posted: Json, deployed: Deployed, credentials: Collection[str]) -> S
         fields = changed_fields({"Name": name}, new, credentials)
         return ServiceDiff(name, tuple(one for one in fields if one.new != {} or one.field[0] == "Mode"), None, dropped)
     fields = changed_fields(deployed.form.of_service(service["Spec"]), new, credentials)
-    return ServiceDiff(name, tuple(fields), replacement_by(new, list(_current_tasks(service, deployed))), dropped)
+    return ServiceDiff(name, tuple(fields), predict_replacement(new, list(_current_tasks(service, deployed))), dropped)
 
 
 def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:

@@ -115,7 +115,7 @@ class TaskNetwork:
                 await self._unsettled[-1].wait()
             await self._cuts.wait_settled()
 
-    def with_findings(self, report: FaultReport) -> FaultReport:
+    def with_traffic_findings(self, report: FaultReport) -> FaultReport:
         fault = self._faults.get(report.id)
         if fault is None:
             return report

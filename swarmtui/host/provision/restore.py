@@ -194,7 +194,7 @@ def _node_record(entry: NodeEntry, before: Manifest, state: Frozen) -> Node:
     return attrs.evolve(record, spec=spec)
 
 
-def _without_key(state: Frozen) -> Frozen:
+def _clear_secret_fingerprints(state: Frozen) -> Frozen:
     secrets = {id: attrs.evolve(secret, fingerprint="") for id, secret in state.tables[Secret.TABLE].items()}
     return attrs.evolve(state, tables={**state.tables, Secret.TABLE: secrets})
 
@@ -208,7 +208,7 @@ class Planter:
 
     def __call__(self, layout: NodeLayout, node: NodeEntry, manifest: Manifest) -> None:
         if self._state is None:
-            state = _without_key(self.backup.state) if self.backup.lost_secrets else self.backup.state
+            state = _clear_secret_fingerprints(self.backup.state) if self.backup.lost_secrets else self.backup.state
             self._state = initial_state(state, manifest, self.backup.head.manifest)
         if self.backup.head.secrets_key:
             write_new(layout.directory / KEY_FILE, self.backup.head.secrets_key)

@@ -98,7 +98,7 @@ class Scene:
 
     @property
     def fault(self) -> FaultReport:
-        return self.web.network.with_findings(self.table.reports()[-1])
+        return self.web.network.with_traffic_findings(self.table.reports()[-1])
 
     async def until_held(self, count: int) -> None:
         await until(lambda: self.fault.held == count, f"{count} connections are held", 30)
