@@ -129,7 +129,8 @@ _UPDATE_WORDS = {
 
 def _describe_update(record: Record, store: Store | None) -> str:
     if isinstance(record, Service):
-        return f"service {record.name} {'stopped, ' if record.stopped else ''}{_describe_progress(record)}{_describe_mode(record)}"
+        stopped = "stopped, " if record.stopped else ""
+        return f"service {record.name} {stopped}{_describe_progress(record)}{_describe_mode(record)}"
     if isinstance(record, Node):
         availability = "" if record.spec.availability is Availability.ACTIVE else f" {record.spec.availability.value}"
         return f"node {record.name} {record.status.state.value}{availability}{_colon_suffix(record.status.message)}"

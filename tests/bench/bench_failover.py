@@ -5,8 +5,8 @@ milestones of the managers that are left (from their events; one machine, one cl
 
 - *idle*: one client that is connected to the leader; the leader gets SIGKILL, and the client writes one key again and
   again, from that moment on, until one write is acknowledged: SIGKILL to that acknowledgement;
-- *loaded*: a hundred tasks of one client write without a pause; the longest time around the SIGKILL in which no write at
-  all was acknowledged.
+- *loaded*: a hundred tasks of one client write without a pause; the longest time around the SIGKILL in which no write
+  at all was acknowledged.
 
 It also counts the terms that each kill costs. `--busy 8` runs eight processes that spin beside the cluster.
 """
@@ -39,14 +39,14 @@ WRITERS = 100
 LOADED_BEFORE_S = 1.0
 LOADED_AFTER_S = 1.5
 EVENTS_QUIET_S = 0.2
-CAUGHT_UP_ENTRIES = 50  # a node that was started again has caught up when it misses fewer
+CAUGHT_UP_ENTRIES = 50  # a restarted node has caught up when it lacks fewer entries than this
 LIMIT_S = 30.0
 VALUE = b"x" * 256
 
 
 @attrs.frozen
 class Failover:
-    """`gap_s` is the figure; `milestones` are (milliseconds after the SIGKILL, node, text)."""
+    """`gap_s` is the time without writes. `milestones` are (milliseconds after the SIGKILL, node, text)."""
 
     gap_s: float
     milestones: tuple[tuple[float, str, str], ...]
@@ -63,7 +63,7 @@ async def acknowledged(cluster: swarmtui.Cluster, key: str, fates: dict[str, int
 
 
 async def milestones(cluster: swarmtui.Cluster, killed_at: float) -> tuple[tuple[float, str, str], ...]:
-    """What the managers that are left tell of the election."""
+    """Collect the remaining managers' events about the election."""
     told: list[Event] = []
 
     async def listen(name: str) -> None:
@@ -81,7 +81,7 @@ async def milestones(cluster: swarmtui.Cluster, killed_at: float) -> tuple[tuple
 
 
 async def leader_pid(cluster: swarmtui.Cluster) -> tuple[str, int]:
-    """Who leads, once everybody follows it and has caught up."""
+    """Return the leader, once every node follows it and has caught up."""
     with trio.fail_after(LIMIT_S):
         while True:
             status = await cluster.status()
@@ -145,7 +145,7 @@ async def settled_term(directory: Path) -> int:
 
 @contextlib.contextmanager
 def busy_processes(count: int) -> Iterator[None]:
-    """Each has a session of its own, as a node has: Linux may share the cores out by session. It ends with its parent."""
+    """Run processes that spin. Each has its own session, like a node, because Linux may share the CPU by session."""
     spin = f"import os\nwhile os.getppid() == {os.getpid()}: sum(range(100_000))"
     with contextlib.ExitStack() as stack:
         for _ in range(count):

@@ -1,5 +1,4 @@
-"""`python -m tests.bench.compare`: see the package. About four minutes, or with --quick one; with `--cell 1 --cell 100x100`
-only what is named, writes in flight by connections."""
+"""Run the comparison. It takes about four minutes, or one with --quick. `--cell` selects single write loads."""
 
 from __future__ import annotations
 
@@ -30,7 +29,7 @@ ONE_CONNECTION = (1, 10, 100, 1000)
 MANY_CONNECTIONS = (100, 1000)
 CONNECTIONS = 100
 READS = (1, 100, 1000)
-TWO_CLIENTS = 1000  # in flight: so many keep one client busy with nothing but waking its tasks
+TWO_CLIENTS = 1000  # in flight; this many saturate one client process
 
 
 def orders(options: argparse.Namespace) -> Iterator[Order]:
@@ -66,7 +65,7 @@ def run(contender: Contender, order: Order) -> Run:
 
 
 def measure(contenders: list[Contender], options: argparse.Namespace) -> list[Run]:
-    """Every order for every contender in turn, round by round; every second round the other way about."""
+    """Run every load on every contender, for several rounds. Every second round reverses the contenders' order."""
     runs: list[Run] = []
     for number in range(options.rounds):
         for order in orders(options):

@@ -1,4 +1,4 @@
-"""What the comparison needs of each of the three."""
+"""The interface of a system under comparison."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ class Contender(Protocol):
     name: str
 
     def describe(self) -> str:
-        """Version, and the rule by which it acknowledges: what is on a disk by then."""
+        """Return the version, and what is on disk when a write is acknowledged."""
         ...
 
     def start(self, directory: Path) -> None:
-        """Three members on loopback, their data under `directory`, and what loads them. Raises Missing."""
+        """Start three members on loopback, with data under `directory`, and a load generator. Raises Missing."""
         ...
 
     def pids(self) -> Mapping[str, int]:
-        """Its processes by what they are: leader, follower 1, follower 2, client, client 2."""
+        """Return the process IDs by role: leader, follower 1, follower 2, client and client 2."""
         ...
 
     def can(self, order: Order) -> bool: ...
@@ -34,12 +34,12 @@ class Contender(Protocol):
     def load(self, order: Order) -> Answer: ...
 
     def end(self) -> None:
-        """End every process that was started; any number of times."""
+        """Stop every process that was started. It is safe to call this twice."""
         ...
 
 
 def free_ports(count: int) -> list[int]:
-    """Ports that nobody listens on now."""
+    """Return ports that are free now."""
     sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
     ports = [one.getsockname()[1] for one in sockets]
     for one in sockets:

@@ -73,7 +73,7 @@ class Etcd:
         return {"leader": leader, **named, "client": self._loader.pid}
 
     def _leader(self) -> int:
-        """Whoever says in its log, last of all, that it became the leader."""
+        """Return the member that most recently logged that it became the leader."""
         became = {}
         for member, name in zip(self._members, ("e1", "e2", "e3"), strict=True):
             lines = (self._directory / f"{name}.log").read_text().splitlines()
@@ -104,7 +104,7 @@ class Etcd:
 
 
 def build_load(directory: Path) -> Path:
-    """The program that loads etcd. Raises Missing."""
+    """Build the load generator for etcd. Raises Missing."""
     built = directory / "etcd-load"
     if shutil.which("go") is None or not Path(DEBIAN_GO_PATH, "src/go.etcd.io/etcd/clientv3").is_dir():
         raise Missing("the load for etcd is a Go program: apt install golang-go golang-etcd-server-dev")
@@ -114,7 +114,7 @@ def build_load(directory: Path) -> Path:
 
 
 def make_certificates(directory: Path) -> None:
-    """An authority, a certificate for the members and one for the client: ECDSA P-256, as this project's."""
+    """Create a CA and certificates for the members and the client. Like swarmtui's, they use ECDSA P-256."""
     authority_key = ec.generate_private_key(ec.SECP256R1())
     authority = _certificate("authority", authority_key, "authority", authority_key, is_authority=True)
     (directory / "ca.pem").write_bytes(authority)

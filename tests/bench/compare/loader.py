@@ -1,4 +1,4 @@
-"""Orders to the process that makes the load, and its answers: one JSON object a line, for Go and Python alike."""
+"""The protocol of the load generators, in Go and in Python: one JSON object per line."""
 
 from __future__ import annotations
 
@@ -18,8 +18,10 @@ ROOT = Path(__file__).parents[3]
 
 @attrs.frozen
 class Order:
-    """`in_flight` tasks in a closed loop over `connections`, for `seconds` after `warm_up_s` that count for nothing. `clients`
-    processes share both."""
+    """A load: `in_flight` tasks in a closed loop over `connections`, shared by `clients` processes.
+
+    It is measured for `seconds`, after `warm_up_s`.
+    """
 
     kind: str  # write | read
     in_flight: int
@@ -32,7 +34,7 @@ class Order:
 
     @property
     def of_each(self) -> Order:
-        """What each of the clients does."""
+        """The share of this load that each client process generates."""
         share = {"in_flight": self.in_flight // self.clients, "connections": self.connections // self.clients}
         return attrs.evolve(self, **share, clients=1)
 
@@ -46,7 +48,7 @@ class Answer:
 
 
 def answer_of(latencies_s: list[float], failures: int) -> Answer:
-    """From the latencies of all operations that began and ended in the measured time."""
+    """Summarize the latencies of the operations that began and ended in the measured time."""
     latencies_s.sort()
     if not latencies_s:
         return Answer(0, failures, 0.0, 0.0)
@@ -55,7 +57,7 @@ def answer_of(latencies_s: list[float], failures: int) -> Answer:
 
 
 def together(answers: Sequence[Answer]) -> Answer:
-    """Of several clients: latencies are those of the slowest."""
+    """Combine the results of several clients, taking the latencies of the slowest."""
     return Answer(
         sum(answer.operations for answer in answers),
         sum(answer.failures for answer in answers),
@@ -65,12 +67,12 @@ def together(answers: Sequence[Answer]) -> Answer:
 
 
 def client_name(number: int) -> str:
-    """What a process that makes the load is called in the tables, from 0 on."""
+    """Return the name of a load generator in the tables. `number` starts at 0."""
     return f"client {number + 1}" if number else "client"
 
 
 class Loader:
-    """The process that makes the load. Raises RuntimeError when it ends unasked."""
+    """A load generator's process. Raises RuntimeError if it exits unexpectedly."""
 
     def __init__(self, command: Sequence[str], environment: Mapping[str, str] | None = None, root: Path = ROOT) -> None:
         self._command = command
@@ -78,7 +80,7 @@ class Loader:
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=root, env=environment
         )
         self.pid = self._process.pid
-        self._read()  # it says when it is ready
+        self._read()  # it prints a line when it is ready
 
     def take(self, order: Order) -> Answer:
         self.begin(order)
@@ -90,7 +92,7 @@ class Loader:
         self._process.stdin.flush()
 
     def answer(self) -> Answer:
-        """Of what was begun."""
+        """Wait for the result of the load that `begin` started."""
         return Answer(**self._read())
 
     def _read(self) -> dict[str, Any]:
@@ -112,7 +114,7 @@ class Loader:
 
 
 def serve_orders(run: Callable[[Order], Answer]) -> None:
-    """The other end, in Python: until standard input ends."""
+    """Run a Python load generator until standard input ends."""
     say({"ready": True})
     for line in sys.stdin:
         say(attrs.asdict(run(Order(**json.loads(line)))))

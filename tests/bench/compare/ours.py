@@ -1,4 +1,4 @@
-"""This project: three managers as processes with its defaults: TLS, fdatasync before every acknowledgement, all checks on."""
+"""swarmtui with three managers and its defaults: TLS, and fdatasync before every acknowledgement."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class Ours:
     def describe(self) -> str:
         return (
             f"{self.name} on Python {platform.python_version()}, defaults: fdatasync on a quorum "
-            "before every acknowledgement; TLS; all checks on; load by swarmtui.client in one process, or two where it says so"
+            "before every acknowledgement; TLS; load by swarmtui.client in one process, or two where stated"
         )
 
     def start(self, directory: Path) -> None:

@@ -1,4 +1,4 @@
-"""From measured runs to the tables that the README quotes."""
+"""Formats the measured runs as a table."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.bench.compare.loader import Answer, Order, client_name
 
 @attrs.frozen
 class Run:
-    """One contender under one order: what it answered, and the share of a core that each process took."""
+    """The result of one load on one contender, and each process's share of a core."""
 
     contender: str
     order: Order
@@ -26,7 +26,7 @@ class Run:
 
 @attrs.frozen
 class Cell:
-    """The medians of the runs of one contender under one order."""
+    """The medians of all runs of one load on one contender."""
 
     rate: float
     p50_ms: float
@@ -46,7 +46,7 @@ def cell_of(runs: Sequence[Run]) -> Cell:
 
 
 def cells(runs: Iterable[Run]) -> dict[tuple[str, Order], Cell]:
-    """By contender and order, in the order in which they were first run."""
+    """Group the runs by contender and load."""
     grouped: dict[tuple[str, Order], list[Run]] = {}
     for run in runs:
         grouped.setdefault((run.contender, run.order), []).append(run)
@@ -54,7 +54,7 @@ def cells(runs: Iterable[Run]) -> dict[tuple[str, Order], Cell]:
 
 
 def lines(run_cells: Mapping[tuple[str, Order], Cell]) -> Iterable[str]:
-    """One row a cell: rate, latencies, processor time, and what it is a multiple of."""
+    """Yield one row per cell: rate, latencies, CPU time, and swarmtui's ratio to it."""
     yield "| order | of | a second | p50 ms | p99 ms | cores: leader, followers, client | swarmtui is |"
     yield "|---|---|---|---|---|---|---|"
     for (name, order), cell in run_cells.items():
@@ -87,7 +87,7 @@ def ratio(run_cells: Mapping[tuple[str, Order], Cell], name: str, order: Order) 
 
 
 def reads_to_writes(run_cells: Mapping[tuple[str, Order], Cell], order: Order) -> str:
-    """Of a read: how many there are for one write of the same concurrency."""
+    """For a read load, return its rate as a multiple of the write rate at the same concurrency."""
     if order.kind != "read":
         return ""
     written = run_cells.get(("swarmtui", attrs.evolve(order, kind="write", to_leader=True)))
