@@ -8,9 +8,9 @@
               cluster's certificates
 
 The new log starts `INDEXES_SKIPPED` above the backup's index, and above any index that a log could have reached by now
-(`index_and_term_bounds`). The old cluster, or another one restored from the same backup, may have kept running, and a version that
-a client read there must not reappear here with different content. Every manager starts with the same snapshot, and
-terms start over.
+(`index_and_term_bounds`). The old cluster, or another one restored from the same backup, may have kept running, and a
+version that a client read there must not reappear here with different content. Every manager starts with the same
+snapshot, and terms start over.
 """
 
 from __future__ import annotations
