@@ -51,8 +51,7 @@ def name_project(
         if asked:
             check_name(asked, source)
         project = compose_name(wanted or directory) if is_compose else ""
-        # Fix the name now, or `name: ${COMPOSE_PROJECT_NAME:-shop}-dev` would be interpolated again with its own
-        # result.
+        # Override the name, or `name: ${COMPOSE_PROJECT_NAME:-shop}-dev` would be interpolated with its own result.
         overrides = wanted != written or bool(asked) or any(NAME_VARIABLE in file.text for file in files)
         return Naming(wanted if overrides else "", project)
     if wanted in ("", existing.name, existing.compose_project):

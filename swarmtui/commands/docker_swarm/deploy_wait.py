@@ -66,8 +66,7 @@ class StackWatch:
                     if not self._quiet and state not in self._states and state.mark is not SlotMark.FAILED:
                         self._out.show(Line(f"{state.name}: {state.text}"))
                 marks, before = [state.mark for state in states], [state.mark for state in self._states]
-                # Accept a failure only after two polls: another service may have just become healthy and fixed its
-                # cause.
+                # Accept a failure only after two polls: a service that just became healthy may fix its cause.
                 has_failed = {*marks} <= {SlotMark.RUNNING, SlotMark.FAILED} and marks == before
                 self._states, self._outage, answered_at = states, "", trio.current_time()
                 if has_failed or {*marks} == {SlotMark.RUNNING}:

@@ -20,7 +20,7 @@ _FATAL = (Kind.PAUSED, Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED)
 
 
 async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, quiet: bool) -> None:
-    """Wait for the one-shot services that these services depend on. Raises CommandFailed on failure or stall."""
+    """Wait for the one-shot services in `service_ids` that others in the list depend on. Raises CommandFailed."""
     poller = Poller()
     async for _ in poller:
         tables = await fetch(context, "service", "task", "node")

@@ -230,8 +230,7 @@ def _fill_bare_names(environment: Located, shell: Mapping[str, str], *, has_file
     }
     if has_file and any(item.value is None for item in table.values()):
         with suppress(ValueError):  # reported when the table is read
-            # Use the list form, which alone can hold a name without a value. Such a name unsets the env file's
-            # variable.
+            # Use the list form: only it can hold a name without a value, which unsets the env file's variable.
             return environment.with_value([_as_entry(name, item) for name, item in table.items()])
     return environment.with_value(table)
 
