@@ -36,7 +36,7 @@ from swarmtui.project.compose.ports import shared_port_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
 from swarmtui.project.compose.service import ReadFile, ServiceInputs, read_service
 from swarmtui.project.loader import FileText, ProjectReader, is_cluster_file
-from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_source_paths
+from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_relative_source_paths
 from swarmtui.project.timing_profiles import PROFILES, Profile
 
 __all__ = ["PROFILES", "ClusterFile", "InvalidClusterFile", "NodeDefinition", "bare_cluster_file", "parse_cluster_file"]
@@ -142,7 +142,7 @@ def parse_project(
         services = normalize_services(
             root, own_name if isinstance(own_name, str) else image_prefix or name, profiles, named, reader, is_stack
         )
-        root = with_source_paths(root).without("volumes").with_keys(services=services.table)
+        root = with_relative_source_paths(root).without("volumes").with_keys(services=services.table)
         if not services.names and not is_cluster_file(root.source.name):
             raise InvalidClusterFile("", _no_services_message(services.inactive))
         read = _read_cluster(

@@ -26,7 +26,7 @@ OpenScope = Callable[[Located, str], Scope]
 """Loads the scope of the file that `extends` names. The key is used in errors. Raises InvalidClusterFile."""
 
 
-def with_base(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[tuple[str, str], ...] = ()) -> Located:
+def resolve_extends(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[tuple[str, str], ...] = ()) -> Located:
     """Return the service merged over all its bases. Raises InvalidClusterFile."""
     service = scope.services[name]
     reference = service.get("extends")
@@ -47,7 +47,7 @@ def with_base(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[tuple[
         raise error_at(reference, key, f"no such service: {base_name}", nearest(base_name, base_scope.services))
     if not isinstance(base.value, dict | None):
         raise error_at(reference, key, f"{base_name} must be a table")
-    base = with_base(base_name, base_scope, open_scope, (*seen, place))
+    base = resolve_extends(base_name, base_scope, open_scope, (*seen, place))
     if (build := base.get("build")) and build.table():  # the default context is the extending project's directory
         base = base.with_keys(build=reference.with_value(build.value))
     base = without_overridden(base, scope.tagged.get(name, service))

@@ -24,7 +24,7 @@ from swarmtui.parsing.tables import InvalidClusterFile, Problems, describe_value
 from swarmtui.parsing.text_files import invalid_utf8_message
 from swarmtui.parsing.toml import read_located_toml
 from swarmtui.parsing.yaml import read_yaml
-from swarmtui.project.extends import CHAIN_TOO_LONG, Scope, with_base
+from swarmtui.project.extends import CHAIN_TOO_LONG, Scope, resolve_extends
 from swarmtui.project.procfile import is_procfile, read_procfile
 
 FILES_MAX = 5000  # per project; a file counts each time it is included
@@ -100,7 +100,7 @@ class ProjectReader:
             for document in self._parse_documents(file, directory, environment):
                 self.documents.append(document)
                 included = self._included_definitions(document, (*including, file.name))
-                own = self._with_bases(merged(included, document.without("include")), document, root)
+                own = self._resolve_all_extends(merged(included, document.without("include")), document, root)
                 root = own if root is None else merged(without_overridden(root, document), own)
         assert root is not None
         return root
@@ -174,21 +174,21 @@ class ProjectReader:
 
     # ---- extends and include ----
 
-    def _with_bases(self, root: Located, document: Located, earlier: Located | None) -> Located:
+    def _resolve_all_extends(self, root: Located, document: Located, earlier: Located | None) -> Located:
         """Resolve `extends` in `root`, which is `document` plus its includes. A base may be in an `earlier` file."""
         services = _section(root, "services")
         scope = Scope(_section(earlier or root, "services") | services, _section(document, "services"))
         extended = dict(services)
         for name in services:
             try:
-                extended[name] = with_base(name, scope, self._open_scope)
+                extended[name] = resolve_extends(name, scope, self._load_extends_scope)
             except InvalidClusterFile as error:
                 if error.message == CHAIN_TOO_LONG:  # reported once, not for each service of the chain
                     raise
                 self._unresolved.found.append(error)
         return root.with_keys(services=root.table()["services"].with_value(extended)) if services else root
 
-    def _open_scope(self, name: Located, key: str) -> Scope:
+    def _load_extends_scope(self, name: Located, key: str) -> Scope:
         """Load the services of the file that `extends` names."""
         path = _project_path(name.source, str(name.plain()))
         if (name.source, path) not in self._scopes:

@@ -15,7 +15,7 @@ from swarmtui.datadir.left_out import left_out, removed_services, unwanted_servi
 from swarmtui.project.cluster_file import ClusterFile
 
 
-async def stop_left_out(context: Context, tables: Tables) -> None:
+async def stop_excluded_services(context: Context, tables: Tables) -> None:
     """Stop the services that must not run after a cluster start, so that other services can take their ports.
 
     After `down`, the host process stops them too, but possibly later. After a crash, every service that is still in the

@@ -74,10 +74,10 @@ class UpPlan:
 
     @property
     def cluster_exists(self) -> bool:
-        return _holds_files(self.directory)
+        return _is_non_empty_directory(self.directory)
 
 
-def _holds_files(directory: Path) -> bool:
+def _is_non_empty_directory(directory: Path) -> bool:
     """Whether the cluster directory exists and is not empty."""
     try:
         return any(directory.iterdir())
@@ -235,7 +235,7 @@ def _default_name(context: Context, base: Path) -> str:
 def _existing_manifest(context: Context, base: Path) -> Manifest | None:
     """Return the manifest of the cluster in `base`, or None if there is none or it is a copy of another cluster."""
     directory = base / CLUSTER_DIRECTORY
-    if _holds_files(directory) and context.machine.original_of(directory) is None:
+    if _is_non_empty_directory(directory) and context.machine.original_of(directory) is None:
         return context.machine.manifest(directory)
     return None
 

@@ -68,7 +68,7 @@ FILTERS: Mapping[str, Match[Network]] = {
 }
 
 
-def networks_of(task: TaskSpec, manifest: Manifest) -> Iterator[Network]:
+def task_networks(task: TaskSpec, manifest: Manifest) -> Iterator[Network]:
     """Yield the networks that the task's container is attached to."""
     stack = stack_of(task.container_spec.labels)
     for one in task.container_spec.attachments if task.is_container else ():
@@ -79,7 +79,7 @@ def networks_of(task: TaskSpec, manifest: Manifest) -> Iterator[Network]:
 async def all_networks(context: Context, services: Sequence[Service]) -> list[Network]:
     found = [Network(name) for name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS)]
     for service in services:
-        found += networks_of(service.spec.task_template, context.cluster.manifest)
+        found += task_networks(service.spec.task_template, context.cluster.manifest)
     for record in await context.cluster.kv.list(KEY_PREFIX):
         with suppress(ValueError, msgspec.DecodeError, ApiError):  # skip invalid entries: any client can write keys
             found.append(_parse_network(known_fields(msgspec.json.decode(record.value), NETWORK)[0]))
@@ -118,7 +118,7 @@ async def remove(context: Context, request: Request) -> Response:
     services = (await read(context, "service")).services
     network = find_network(request.name, await all_networks(context, services))
     for service in services:
-        if any(one.name == network.name for one in networks_of(service.spec.task_template, context.cluster.manifest)):
+        if any(one.name == network.name for one in task_networks(service.spec.task_template, context.cluster.manifest)):
             raise ApiError(f"network {network.name} is in use by service {service.name}")
     if not network.is_stored:
         raise ApiError(f"{network.name} is a pre-defined network and cannot be removed", HTTPStatus.FORBIDDEN)

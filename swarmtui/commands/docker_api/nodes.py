@@ -54,7 +54,7 @@ async def remove(context: Context, request: Request) -> Response:
     return Response()
 
 
-def host_of(node: Node) -> str:
+def node_ip_address(node: Node) -> str:
     return node.status.address.rpartition(":")[0].strip("[]")
 
 
@@ -76,5 +76,5 @@ def _posted_spec(request: Request, node: Node) -> NodeSpec:
 
 def _node_json(node: Node, status: ClusterStatus) -> Json:
     shown = versioned(node) | manager_fields(node, manager_status(node, status))
-    shown["Status"]["Addr"] = host_of(node)
+    shown["Status"]["Addr"] = node_ip_address(node)
     return shown

@@ -30,7 +30,7 @@ RESTRICTING_FIELDS = ("readonly", "capabilitydrop", "privileges", "readonlyforce
 """Fields that restrict a task. Ignoring them is unsafe, so an unsupported one causes the spec to be rejected."""
 
 
-def runtime_of(body: Json, default: Runtime) -> Runtime:
+def requested_runtime(body: Json, default: Runtime) -> Runtime:
     word = known_fields(body, {"Labels": dict})[0].get("Labels", {}).get(RUNTIME_LABEL, default)
     if word not in tuple(Runtime):
         raise ApiError(f"invalid label {RUNTIME_LABEL}={word}: expected {' or '.join(Runtime)}")

@@ -71,7 +71,7 @@ _STATUS_OF_EXIT_CODE = {TRY_LATER: HTTPStatus.SERVICE_UNAVAILABLE, UNKNOWN: HTTP
 
 
 async def answer(context: Context, request: Request) -> Response | Stream:
-    path = _without_version(request.path)
+    path = _strip_api_version(request.path)
     line = f"{request.method} {path}"
     for pattern, handler in ROUTES.items():
         if found := re.fullmatch(pattern.replace("NAME", "([^/]+)"), line):
@@ -83,7 +83,7 @@ async def answer(context: Context, request: Request) -> Response | Stream:
     raise ApiError(f"{line} is not supported by swarmtui; {advice}", HTTPStatus.NOT_IMPLEMENTED)
 
 
-def _without_version(path: str) -> str:
+def _strip_api_version(path: str) -> str:
     if (found := VERSION_PREFIX.match(path)) is None:
         return path
     if rank(found[1]) < rank(API_VERSION_MIN):

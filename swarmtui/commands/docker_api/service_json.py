@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 
 from swarmtui.commands.docker_api.fields import known_fields, service_shape, task_shape
 from swarmtui.commands.docker_api.messages import Json
-from swarmtui.commands.docker_api.networks import networks_of
+from swarmtui.commands.docker_api.networks import task_networks
 from swarmtui.commands.docker_api.reads import versioned
 from swarmtui.commands.query.inspect_json import engine_time, service_spec_to_engine, task_spec_to_engine
 from swarmtui.objects.counting import listed_counts
@@ -58,7 +58,7 @@ def spec_json(spec: ServiceSpec, manifest: Manifest) -> Json:
 
 def template_json(task: TaskSpec, manifest: Manifest) -> Json:
     container, shown = task.container_spec, task_spec_to_engine(task)
-    attached = zip(networks_of(task, manifest), container.attachments, strict=False)
+    attached = zip(task_networks(task, manifest), container.attachments, strict=False)
     shown["Networks"] = [{"Target": network.id, "Aliases": list(one.aliases)} for network, one in attached]
     if container.network_mode in BUILT_IN_NETWORKS:
         shown["Networks"] = [{"Target": container.network_mode}]

@@ -11,7 +11,7 @@ from swarmtui.client.changes import change_service, roll_back
 from swarmtui.commands.deploy.port_choice import with_chosen_ports
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
 from swarmtui.commands.docker_api.networks import all_networks
-from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, runtime_of
+from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, requested_runtime
 from swarmtui.commands.docker_api.reads import check_version, find, read, select
 from swarmtui.commands.docker_api.service_json import counts_json, idle_reason, service_json, spec_json
 from swarmtui.commands.docker_api.spec_patch import patched
@@ -50,7 +50,7 @@ async def inspect(context: Context, request: Request) -> Response:
 async def create(context: Context, request: Request) -> Response:
     body = request.json()
     networks = await all_networks(context, (await read(context, "service")).services)
-    spec, ignored = read_spec(body, runtime_of(body, Runtime.CONTAINER), networks, context.cluster.manifest)
+    spec, ignored = read_spec(body, requested_runtime(body, Runtime.CONTAINER), networks, context.cluster.manifest)
     spec = await _choose_ports(context, attrs.evolve(spec, name=spec.name or random_service_name()))
     check_spec(spec)
     id = await context.cluster.services.create(spec.name, spec=spec)
@@ -98,7 +98,7 @@ async def _updated_spec(
         raise ApiError("renaming services is not supported", HTTPStatus.NOT_IMPLEMENTED)
     if posted.mode.WORD != stored.mode.WORD:
         raise ApiError("service mode change is not allowed", HTTPStatus.NOT_IMPLEMENTED)
-    if runtime_of(body, runtime) is not runtime:
+    if requested_runtime(body, runtime) is not runtime:
         raise ApiError("changing between process and container is not supported", HTTPStatus.NOT_IMPLEMENTED)
     # SDKs post back the default restart delay that they read with insertDefaults. Do not count that as a change.
     has_delay = posted.task_template.restart_policy.delay_ns is not None

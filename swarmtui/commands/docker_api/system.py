@@ -7,7 +7,7 @@ import platform
 
 from swarmtui.client.errors import NoQuorum
 from swarmtui.commands.docker_api.messages import API_VERSION, API_VERSION_MIN, Json, Request, Response
-from swarmtui.commands.docker_api.nodes import host_of
+from swarmtui.commands.docker_api.nodes import node_ip_address
 from swarmtui.commands.docker_api.reads import read, versioned
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.inspect_json import engine_time
@@ -86,7 +86,7 @@ async def _swarm_info(context: Context) -> Json:
     trouble = NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
     return {
         "NodeID": own.id,
-        "NodeAddr": host_of(own),
+        "NodeAddr": node_ip_address(own),
         "LocalNodeState": "active",
         "ControlAvailable": True,
         "Error": str(trouble) if quorum.reachable < quorum.needed else "",

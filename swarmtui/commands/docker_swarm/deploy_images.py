@@ -67,7 +67,7 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], r
         elif is_unchanged:
             service["image"] = in_use  # keep the deployed digest, or Docker replaces every task
             plan.warnings.append(f"{problem}; the service keeps the image it has")
-        elif await _is_on_manager(swarm, image):
+        elif await _manager_has_image(swarm, image):
             plan.warnings.append(f"{problem}; the manager has a copy, and tasks fail on nodes that do not")
         elif key in built:
             plan.errors.append(f"{problem}; name a registry in image and log in to it, then run: swarmtui build --push")
@@ -86,7 +86,7 @@ async def _pull_error(registries: Registries, image: str) -> str:
     return ""
 
 
-async def _is_on_manager(swarm: DockerSwarm, image: str) -> bool:
+async def _manager_has_image(swarm: DockerSwarm, image: str) -> bool:
     try:
         await swarm.get(f"/images/{image}/json")
     except Refused:

@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.project.export.conversions import Conversion
-from swarmtui.project.export.mounts import is_bind, mount_source, volume_of
+from swarmtui.project.export.mounts import is_bind, mount_source, volume_key
 from swarmtui.project.export.stack_file import SwarmFile, is_refused_name
 
 NAME_LENGTH_MAX = 63
@@ -50,14 +50,14 @@ class Plan:
         return prefix_of(self.stack) + key
 
     def in_stack(self, kind: str) -> dict[str, Any]:
-        return {name: one for name, one in self.existing[kind].items() if stack_of(labels_of(one)) == self.stack}
+        return {name: one for name, one in self.existing[kind].items() if stack_of(get_labels(one)) == self.stack}
 
     def remove(self, kind: str, one: Mapping[str, Any]) -> None:
         self.removals.append((kind, one))
         self.changes.append(f"remove {kind} {one['Spec']['Name']}")
 
 
-def labels_of(one: Mapping[str, Any]) -> Mapping[str, str]:
+def get_labels(one: Mapping[str, Any]) -> Mapping[str, str]:
     return one["Spec"].get("Labels") or {}
 
 
@@ -97,7 +97,7 @@ def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[st
     for mount in service.get("volumes", ()):
         if is_bind(mount):
             yield f"bind mount {mount_source(mount)} is not copied; it must exist on every node that runs the service"
-        elif source := volume_of(mount):
+        elif source := volume_key(mount):
             volume = plan.tables["volumes"][source]
             name = external_name(source, volume) or volume.get("name") or plan.name_of(source)
             if name not in mounted:

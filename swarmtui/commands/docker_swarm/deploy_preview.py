@@ -52,7 +52,7 @@ async def preview_deploy(
 ) -> Preview:
     """Run docker against a fake API that records its writes, with `file` on stdin. Raises CommandFailed."""
     recorder = _Recorder(swarm, plan, values, registries)
-    async with _serving(recorder, swarm.api_version) as address:
+    async with _serve_fake_api(recorder, swarm.api_version) as address:
         command = ("docker", "--host", address, *words)
         done = await run_docker(docker_environment(), command, stdin=file, capture_stdout=True, capture_stderr=True)
     if recorder.failure:
@@ -126,7 +126,7 @@ def _to_api_error(error: BaseException) -> ApiError:
 
 
 @asynccontextmanager
-async def _serving(recorder: _Recorder, api_version: str) -> AsyncIterator[str]:
+async def _serve_fake_api(recorder: _Recorder, api_version: str) -> AsyncIterator[str]:
     """Serve the fake API on a private socket and yield its address.
 
     It offers the engine's `api_version`, so that the docker command negotiates the same version as in the real deploy.

@@ -21,7 +21,7 @@ import attrs
 from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
 from swarmtui.commands.deploy.apply_secrets import collect_rejection, read_value
-from swarmtui.commands.docker_swarm.deploy_plan import Plan, external_name, labels_of
+from swarmtui.commands.docker_swarm.deploy_plan import Plan, external_name, get_labels
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import Refused
@@ -83,7 +83,7 @@ class _DeclaredValue:
         return self._digests[salt]
 
     def may_equal(self, stored: Mapping[str, Any]) -> bool:
-        spec, labels = stored["Spec"], labels_of(stored)
+        spec, labels = stored["Spec"], get_labels(stored)
         if spec.get("Driver") or (spec.get("Templating") or {}).get("Name", "") != self.template_driver:
             return False
         if self.kind == CONFIG:
@@ -141,7 +141,7 @@ def _reusable_versions(plan: Plan, wanted: _DeclaredValue) -> list[Mapping[str, 
         if re.fullmatch(rf"{re.escape(wanted.base)}(\.v\d+)?", name) and (name in own or name in used)
     }
     if wanted.kind != CONFIG and len(versions) > 1:  # skip unused secrets without a digest: they rarely match
-        versions = {name: one for name, one in versions.items() if name in used or DIGEST_LABEL in labels_of(one)}
+        versions = {name: one for name, one in versions.items() if name in used or DIGEST_LABEL in get_labels(one)}
     return [versions[name] for name in sorted(versions, key=lambda name: name not in used)]
 
 
@@ -154,7 +154,7 @@ def _plan_new_value(plan: Plan, wanted: _DeclaredValue) -> NewValue:
 
 
 def _plan_reuse(plan: Plan, wanted: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
-    kind, name, old = wanted.kind, stored["Spec"]["Name"], labels_of(stored)
+    kind, name, old = wanted.kind, stored["Spec"]["Name"], get_labels(stored)
     is_compared = kind == CONFIG or DIGEST_LABEL in old
     labels = dict(wanted.labels if name in plan.in_stack(f"{kind}s") else old)  # keep other stacks' labels
     if kind != CONFIG or DIGEST_LABEL in old:
@@ -191,7 +191,7 @@ async def set_labels(swarm: DockerSwarm, changes: Sequence[NewLabels]) -> None:
         except Refused as error:
             if ONLY_LABELS not in str(error):
                 raise
-            await swarm.post(path, version, spec | {"Labels": {**labels_of(change.stored), DIGEST_LABEL: OTHER_VALUE}})
+            await swarm.post(path, version, spec | {"Labels": {**get_labels(change.stored), DIGEST_LABEL: OTHER_VALUE}})
             different.append(spec["Name"])
     if different:
         problem = f"the swarm has another value for secret {', '.join(different)}; no service was changed"
@@ -233,5 +233,5 @@ def _plan_pruning(plan: Plan) -> None:
         needed = _referenced_names(plan.existing["services"], kind, "Spec", "PreviousSpec")
         needed |= {external_name(key, one) for key, one in plan.tables.get(f"{kind}s", {}).items()}
         for name, one in plan.in_stack(f"{kind}s").items():
-            if DIGEST_LABEL in labels_of(one) and name not in needed:
+            if DIGEST_LABEL in get_labels(one) and name not in needed:
                 plan.remove(kind, one)

@@ -66,7 +66,7 @@ class _LogReader:
         self._view, self._node_names = view, node_names(view)
         self._tasks = {task.id: task for task in view.tasks}
         self._printer = LinePrinter(context, request)
-        self._tail = None if request.tails_before_until or request.tail == OUTPUT_TAIL_MAX else request.tail
+        self._tail = None if request.needs_client_side_tail or request.tail == OUTPUT_TAIL_MAX else request.tail
         self._since = request.span.since or 0.0
         self._held: list[tuple[Source, OutputLine]] = []
 
@@ -85,7 +85,7 @@ class _LogReader:
                 async for line in lines:
                     silence.deadline = math.inf  # printing may block, as in a pipe to a pager
                     if found := await self._convert_line(service, line):
-                        (last[found[0].task.id] if self._request.tails_before_until else self._held).append(found)
+                        (last[found[0].task.id] if self._request.needs_client_side_tail else self._held).append(found)
                     if len(self._held) >= SORTED_LINES_MAX:
                         self._print_buffered()
                     silence.deadline = trio.current_time() + SILENCE_S

@@ -53,9 +53,9 @@ class RequestLog:
     @contextmanager
     def track(self, verb: str, key: str, value: bytes | None = None, *, node: str = "") -> Iterator[Request]:
         """Record a request that is pending until the block ends."""
-        text = f"{verb} {_abbreviated(key.encode())}" + ("" if value is None else f"={_abbreviated(value)}")
+        text = f"{verb} {_abbreviate_value(key.encode())}" + ("" if value is None else f"={_abbreviate_value(value)}")
         request = Request(f"{text} at {node}" if node else text, key)
-        request.value_written = "" if value is None else _abbreviated(value)
+        request.value_written = "" if value is None else _abbreviate_value(value)
         self.requests.append(request)
         try:
             yield request
@@ -68,9 +68,9 @@ class RequestLog:
 
 
 def value_text(record: KeyValue | None) -> str:
-    return UNSET if record is None else _abbreviated(record.value)
+    return UNSET if record is None else _abbreviate_value(record.value)
 
 
-def _abbreviated(value: bytes) -> str:
+def _abbreviate_value(value: bytes) -> str:
     text = value.decode(errors="replace") or '""'
     return text if len(text) <= CHARACTERS_MAX else text[: CHARACTERS_MAX - 1] + "…"

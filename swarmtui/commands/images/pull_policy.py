@@ -21,19 +21,19 @@ def interval_s(policy: str) -> int | None:
 
 
 def never_pulled_images(file: ClusterFile) -> set[str]:
-    return {image for image, policy in _policies(file) if policy in ("never", "build")}
+    return {image for image, policy in _image_pull_policies(file) if policy in ("never", "build")}
 
 
 async def images_due_for_pull(context: Context, file: ClusterFile) -> set[str]:
     due = set()
-    for image, policy in _policies(file):
+    for image, policy in _image_pull_policies(file):
         limit_s = interval_s(policy)
         if limit_s == 0 or (limit_s and await _is_image_older_than(context, image, limit_s)):
             due.add(image)
     return due
 
 
-def _policies(file: ClusterFile) -> set[tuple[str, str]]:
+def _image_pull_policies(file: ClusterFile) -> set[tuple[str, str]]:
     return {(image_of(spec), spec.task_template.container_spec.pull_policy) for spec in file.services.values()}
 
 

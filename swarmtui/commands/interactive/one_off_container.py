@@ -81,7 +81,7 @@ async def one_off_container(
                     cluster_runs=running_host(env.state_directory) is not None,
                 )
                 config = networking.add_to(config)
-                async with _removed_afterwards(engine.address, labels, private):
+                async with _remove_container_on_exit(engine.address, labels, private):
                     container = await create_container(engine, name, config, task.spec, env)
                     await networking.connect(engine, container)
                     yield engine, container
@@ -110,7 +110,7 @@ def _apply_request(config: dict[str, Any], request: Request, labels: Mapping[str
 
 
 @contextlib.asynccontextmanager
-async def _removed_afterwards(address: str, labels: Mapping[str, str], scratch: str) -> AsyncIterator[None]:
+async def _remove_container_on_exit(address: str, labels: Mapping[str, str], scratch: str) -> AsyncIterator[None]:
     """Remove the container on exit, even if this process is killed.
 
     A guard shell waits for the end of its input, then deletes the secrets in `scratch` and removes the container.

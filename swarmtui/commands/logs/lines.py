@@ -54,7 +54,7 @@ class LogRequest:
         return cls(span, line_count, follows, arguments.flag("timestamps"), arguments.flag("raw"), split_streams)
 
     @property
-    def tails_before_until(self) -> bool:
+    def needs_client_side_tail(self) -> bool:
         """Whether --tail counts back from --until, so that the client must apply it instead of the node."""
         return not self.follow and self.span.until is not None and self.tail < OUTPUT_TAIL_MAX
 

@@ -98,7 +98,7 @@ async def show_stored_logs(context: Context, arguments: Arguments, stream: Strea
     lines, view = LinePrinter(context, request), await fetch_view(context, "node", "service", "task")
     since = 0.0 if arguments.flag("all") or request.span.since is not None else started_at
     sources = resolve_sources(arguments.texts("targets"), view, arguments, since=since)
-    await _show_once(context, request, sources, lines.show, stream, math.inf)
+    await _show_past_output(context, request, sources, lines.show, stream, math.inf)
     lines.finish()
 
 
@@ -115,18 +115,18 @@ async def _show_from_nodes(context: Context, request: LogRequest, sources: Seque
     paused = await paused_nodes(context.cluster)
     skipped = {source.prefix: source.node_name for source in sources if source.task.node_id in paused}
     sources = [source for source in sources if source.task.node_id not in paused]
-    await _show_once(context, request, sources, show, context.cluster.stream, FIRST_RESPONSE_TIMEOUT_S)
+    await _show_past_output(context, request, sources, show, context.cluster.stream, FIRST_RESPONSE_TIMEOUT_S)
     for prefix, node in skipped.items():
         context.out.show(Note(f"{prefix}: {node} is paused, so its output is not shown"))
 
 
-async def _show_once(
+async def _show_past_output(
     context: Context, request: LogRequest, sources: Sequence[Source], show: Show, stream: Stream, timeout_s: float
 ) -> None:
     past, notes = PastMerger(show, sources), _MissingOutputNotes(context)
 
     async def read(source: Source) -> None:
-        if request.tails_before_until:
+        if request.needs_client_side_tail:
             last: deque[OutputLine] = deque(maxlen=request.tail)
             async for response in _stream_task_output(context, notes, request, source, stream):
                 last.extend(response.lines)
@@ -261,7 +261,7 @@ async def _stream_task_output(
     With -f, reconnect after a lost connection and resume after the last line received.
     """
     position = ReadPosition(source.since if request.span.since is None else request.span.since)
-    tail = OUTPUT_TAIL_MAX if request.tails_before_until else request.tail
+    tail = OUTPUT_TAIL_MAX if request.needs_client_side_tail else request.tail
     trouble = ""
     while True:
         call = TaskOutput(source.task.id, follow=request.follow, tail=tail, since=position.time)

@@ -21,10 +21,10 @@ async def hold_anonymous_volumes(directory: Path) -> list[str]:
     host = running_host(directory)
     if host is not None and rank(host.version) >= rank(FIRST_TO_KEEP_VOLUMES):
         return []
-    return [error for address in node_engines(directory) if (error := await _hold_in_engine(address, directory))]
+    return [error for address in node_engines(directory) if (error := await _protect_volumes(address, directory))]
 
 
-async def _hold_in_engine(address: str, directory: Path) -> str:
+async def _protect_volumes(address: str, directory: Path) -> str:
     # These modules are imported late, because they load an HTTP client.
     from swarmtui.engine.adopted_volumes import adopt_volumes
     from swarmtui.engine.api import CONNECT_LIMIT_S, Engine, EngineAway, EngineRefused

@@ -39,7 +39,7 @@ CREATE_FILES = tuple(_add_option(kind, f"--{kind}") for kind in KINDS)
 UPDATE_FILES = tuple(one for kind in KINDS for one in (_add_option(kind, f"--{kind}-add"), _remove_option(kind)))
 
 
-def with_files(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
+def with_secret_options(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
     """Add and remove secrets and configs. `binding` fills in the IDs later. Raises WrongUsage or CommandFailed."""
     secrets = _edit_references(container.secrets, SECRET, arguments)
     configs = _edit_references(container.configs, CONFIG, arguments)

@@ -18,8 +18,8 @@ from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.options.health import HEALTH, with_health
 from swarmtui.commands.options.mode import JOB, MODE, new_service_mode, with_job_options
 from swarmtui.commands.options.scale import REPLICAS
-from swarmtui.commands.options.secrets import CREATE_FILES, UPDATE_FILES, with_files
-from swarmtui.commands.options.update import POLICIES, with_policies
+from swarmtui.commands.options.secrets import CREATE_FILES, UPDATE_FILES, with_secret_options
+from swarmtui.commands.options.update import POLICIES, with_update_options
 from swarmtui.objects.fixed_ports import why_one_task
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.notations import check_service_name, check_signal, merge_env, parse_port_number, parse_replicas
@@ -306,7 +306,7 @@ def _with_common_options(spec: Spec, arguments: Arguments) -> Spec:
         stop_signal="stop_signal",
         stop_grace_period_ns="stop_grace_period",
     )
-    container = with_files(with_health(container, arguments), arguments)
+    container = with_secret_options(with_health(container, arguments), arguments)
     restart = _with_given_options(
         template.restart_policy,
         arguments,
@@ -328,7 +328,7 @@ def _with_common_options(spec: Spec, arguments: Arguments) -> Spec:
     template = attrs.evolve(
         template, container_spec=container, restart_policy=restart, resources=resources, placement=placement
     )
-    return with_job_options(with_policies(attrs.evolve(spec, task_template=template), arguments), arguments)
+    return with_job_options(with_update_options(attrs.evolve(spec, task_template=template), arguments), arguments)
 
 
 def _with_given_options(instance: Any, arguments: Arguments, **options: str) -> Any:

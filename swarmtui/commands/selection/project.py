@@ -113,7 +113,7 @@ class _Selector:
         return self._cluster_project(directory) if discovery.holds_cluster(directory) else self._found_project(found)
 
     def _named_project(self) -> Selection:
-        base = self._named_base()
+        base = self._explicit_project_directory()
         paths = files.named_files(self._options.paths, self._start, piped_in=base)
         return Selection(
             base / DIRECTORY_NAME, paths, self._read_piped(paths), self._surroundings.defaults(base), is_named=True
@@ -169,7 +169,7 @@ class _Selector:
 
     def _explicit_cluster(self, selector: str) -> Path:
         """Return the cluster named by --cluster, regardless of its owner. Other options must not contradict it."""
-        base = self._named_base() if self._options.paths else None
+        base = self._explicit_project_directory() if self._options.paths else None
         if base and Path(self._start, selector).resolve() not in (base, base / DIRECTORY_NAME):
             raise WrongUsage("--cluster selects an existing cluster and cannot be combined with -f")
         directory = self._machine.find(selector, self._start)
@@ -181,7 +181,7 @@ class _Selector:
             self._context.out.show(Note(error.warning))
         return directory
 
-    def _named_base(self) -> Path:
+    def _explicit_project_directory(self) -> Path:
         """Return the project directory given by -f and --project-directory."""
         bases = set()
         for name in (*self._options.files[:1], self._options.directory):
@@ -200,7 +200,7 @@ class _Selector:
         """Return the cluster named by -f or -p. If several match, prefer one in or above the working directory."""
         name = self._options.name
         if self._options.paths:
-            directory = self._named_base() / DIRECTORY_NAME
+            directory = self._explicit_project_directory() / DIRECTORY_NAME
             discovery.check_trusted(directory)
             if not discovery.holds_cluster(directory) or not self._has_name(directory):
                 named = f"named {name} " if name else ""
@@ -230,16 +230,16 @@ class _Selector:
         except UntrustedCluster:
             raise
         except CopiedCluster as copy:
-            if nearer := self._nearer_cluster(copy.directory, scope):
+            if nearer := self._find_nested_cluster(copy.directory, scope):
                 return nearer
             raise
         except NoCluster as error:
             if (found := self._surroundings.search_leniently(self._surroundings.upward())) is None:
                 raise
             return self._require_cluster(found, _not_started_error(found, str(error)))
-        return self._nearer_cluster(directory, scope) or directory
+        return self._find_nested_cluster(directory, scope) or directory
 
-    def _nearer_cluster(self, directory: Path, scope: Scope) -> Path | None:
+    def _find_nested_cluster(self, directory: Path, scope: Scope) -> Path | None:
         """Return the cluster of a nested project between the working directory and `directory`, if any.
 
         Raises NoCluster if that project has no cluster and the scope forbids using the one above it.

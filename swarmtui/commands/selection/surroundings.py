@@ -65,7 +65,7 @@ class Surroundings:
         except CommandFailed:  # the cluster's directory cannot be read
             own, piped = self._default_files(cluster.parent), {}
         if found is None and own is not None:
-            found = self._other_checkout(cluster, own)
+            found = self._find_files_in_nested_checkout(cluster, own)
         if found is None or found.base == cluster.parent:
             return None
         if own is None or found.paths[0].name == CLUSTER_FILE_NAME:
@@ -76,7 +76,7 @@ class Surroundings:
 
         return None if is_part_of(found.paths[0], own.trusted(cluster.parent), piped, self._env_files) else found
 
-    def _other_checkout(self, cluster: Path, own: FoundFiles) -> FoundFiles | None:
+    def _find_files_in_nested_checkout(self, cluster: Path, own: FoundFiles) -> FoundFiles | None:
         """Find the cluster's project files under the same relative paths in a nested Git worktree or clone."""
         for base in self.upward(cluster):
             paths = [base / os.path.relpath(path, cluster.parent) for path in own.paths]

@@ -35,19 +35,19 @@ def temporary_directory(context: Context, root: Path) -> Iterator[Path]:
         try:
             root.mkdir(mode=0o700, parents=True, exist_ok=True)
             base = Path(tempfile.mkdtemp(dir=root, prefix="")).resolve()
-            stack.enter_context(_locked(base))
+            stack.enter_context(_lock_directory(base))
         except OSError as error:
             raise CommandFailed(f"cannot create a temporary cluster in {root}: {error.strerror}") from None
         stack.callback(trio.run, _delete_cluster, context, base)
         # Delete abandoned clusters. A directory without a cluster is skipped: it may be new and about to be locked.
         for left in list(root.glob(f"*/{CLUSTER_DIRECTORY}")):
-            with suppress(OSError, CommandFailed, ClientError), _locked(left.parent):
+            with suppress(OSError, CommandFailed, ClientError), _lock_directory(left.parent):
                 trio.run(_delete_cluster, context, left.parent)
         yield base
 
 
 @contextmanager
-def _locked(directory: Path) -> Iterator[None]:
+def _lock_directory(directory: Path) -> Iterator[None]:
     descriptor = os.open(directory / LOCK_NAME, os.O_RDWR | os.O_CREAT, 0o600)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)

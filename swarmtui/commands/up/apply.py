@@ -9,7 +9,7 @@ from functools import partial
 import trio
 
 from swarmtui.commands.deploy.apply_file import apply_file, describe_node_differences, describe_setting_differences
-from swarmtui.commands.deploy.orphans import remove_orphans, stop_left_out
+from swarmtui.commands.deploy.orphans import remove_orphans, stop_excluded_services
 from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -106,7 +106,7 @@ async def _apply_project(context: Context, deployment: Deployment, file: Cluster
     for line in settings:
         context.out.show(Failure(line))
     if not deployment.was_running:
-        await stop_left_out(context, tables)
+        await stop_excluded_services(context, tables)
     if options.remove_orphans and plan.paths:
         await remove_orphans(context, file, options)
     existing = (options.names or file.services) if options.force_recreate else file.services

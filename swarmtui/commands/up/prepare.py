@@ -58,7 +58,7 @@ async def prepare_plan(context: Context, options: UpOptions, plan: UpPlan) -> Up
         for note in file.notes:
             context.out.show(Note(note))
         if not running:
-            file = await _with_existing_data(context, plan, file, None if plan.copied else existing)
+            file = await _plan_volume_adoption(context, plan, file, None if plan.copied else existing)
         has_policy = any(spec.task_template.container_spec.pull_policy for spec in file.services.values())
         if file.builds or options.pull or has_policy:
             from swarmtui.commands.images.provide import provide_images  # imported only when needed
@@ -73,7 +73,7 @@ async def prepare_plan(context: Context, options: UpOptions, plan: UpPlan) -> Up
     return plan
 
 
-async def _with_existing_data(
+async def _plan_volume_adoption(
     context: Context, plan: UpPlan, file: ClusterFile, existing: Manifest | None
 ) -> ClusterFile:
     """Decide whether the cluster adopts Docker Compose's volumes, and report the data that already exists.

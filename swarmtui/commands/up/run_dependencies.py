@@ -51,7 +51,7 @@ class _StderrOutput:
 
 
 @asynccontextmanager
-async def dependencies_up(context: Context, options: UpOptions, name: str, plan: UpPlan) -> AsyncIterator[None]:
+async def running_dependencies(context: Context, options: UpOptions, name: str, plan: UpPlan) -> AsyncIterator[None]:
     """Keep the dependencies of the service `name` running. Raises CommandFailed if a required one does not start."""
     directory = plan.directory
     marker = Layout(directory).run_marker

@@ -21,10 +21,10 @@ async def run_docker(context: Context, arguments: Arguments) -> None:
     if bool(words) == arguments.flag("serve"):
         raise WrongUsage("expected either a docker command or --serve, for example: swarmtui docker node ls")
     context.cluster.check_runs()
-    await (_run_client(context, words) if words else _serve(context))
+    await (_run_docker_cli(context, words) if words else _serve(context))
 
 
-async def _run_client(context: Context, words: tuple[str, ...]) -> None:
+async def _run_docker_cli(context: Context, words: tuple[str, ...]) -> None:
     from swarmtui.commands.docker_api.listener import serving
 
     environment = {key: value for key, value in context.place.environment.items() if key not in CONNECTION_VARIABLES}

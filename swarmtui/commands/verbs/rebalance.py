@@ -63,7 +63,7 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
     if not dry_run:
         ordered = Update(attrs.evolve(service, moves=moves), version=service.version)
         await context.cluster.transact(Transaction((ordered,)))
-    context.out.show(Listing(MOVE_COLUMNS, _move_rows(service, moves, tables), quiet="Name"))
+    context.out.show(Listing(MOVE_COLUMNS, _rows_for_moves(service, moves, tables), quiet="Name"))
     if dry_run or arguments.flag("detach"):
         return
 
@@ -78,7 +78,7 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
         raise CommandFailed(f"the rebalance of {name} stopped after {moved}: {_describe_first_blocker(left)}")
 
 
-def _move_rows(service: Service, moves: Sequence[Move], tables: Tables) -> list[Row]:
+def _rows_for_moves(service: Service, moves: Sequence[Move], tables: Tables) -> list[Row]:
     names = tables.node_names
     own = {task.id: task for task in tables.tasks if task.service_id == service.id}
     held = Counter(names.get(task.node_id) for task in own.values() if task.desired_state <= TaskState.RUNNING)

@@ -51,9 +51,9 @@ async def run_run(context: Context, arguments: Arguments) -> None:
     plan = _plan_project(context, options, name)
     services = plan.file.services if plan.file is not None and plan.paths else {}
     if name in services and services[name].depends_on and not arguments.flag("no_deps"):
-        from swarmtui.commands.up.run_dependencies import dependencies_up  # loads all of `up`
+        from swarmtui.commands.up.run_dependencies import running_dependencies  # loads all of `up`
 
-        async with dependencies_up(context, options, name, plan):
+        async with running_dependencies(context, options, name, plan):
             await _run_one_off(context, arguments, plan)
         return
     if name in services and (not plan.cluster_exists or plan.copied) and _has_own_volumes(services[name]):

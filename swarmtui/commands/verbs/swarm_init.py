@@ -66,12 +66,12 @@ def plan_recovery(surveys: Sequence[Survey], requested: str, *, give_up: bool) -
     if chosen not in (*usable, *older):
         raise CommandFailed(f"cannot recover the cluster from {chosen.name}: {chosen.text or chosen.condition}")
     if usable and not give_up:
-        _refuse_if_a_quorum_can_come_back(best, usable)
+        _refuse_if_quorum_recoverable(best, usable)
     others = tuple(one for one in surveys if one is not chosen)
     return RecoveryPlan(chosen, others, best if best.rank > chosen.rank else None)
 
 
-def _refuse_if_a_quorum_can_come_back(best: Survey, usable: Sequence[Survey]) -> None:
+def _refuse_if_quorum_recoverable(best: Survey, usable: Sequence[Survey]) -> None:
     """Raise if the usable managers form a quorum in the most up-to-date configuration, which may be a joint one."""
     here = {one.id for one in usable}
     halves = [half for half in (best.voters, best.outgoing) if half]
@@ -130,7 +130,7 @@ async def run_init(context: Context, arguments: Arguments) -> None:
     directory = select(context, SCOPES["swarm init"]).directory
     if not machine.is_running(directory):
         plan = await _plan_and_confirm(context, arguments, directory)
-        epoch = await _write_new_epoch(context, directory, plan)
+        epoch = await _force_new_cluster(context, directory, plan)
         _report_recovery(context, directory, plan, epoch, "start it with: swarmtui up")
         return
     async with machine.connect(directory) as cluster:
@@ -140,7 +140,7 @@ async def run_init(context: Context, arguments: Arguments) -> None:
         _refuse_if_quorum_exists(await cluster.status())  # a manager may have returned during the prompt
         running = [one.name for one in (*plan.others, plan.survivor) if one.condition is Condition.RUNNING]
         await _stop_nodes(cluster, running)
-        epoch = await _write_new_epoch(context, directory, plan)
+        epoch = await _force_new_cluster(context, directory, plan)
         await cluster.host.power(plan.survivor.name, "start")
         await _wait_until_leader(cluster, plan.survivor.name)
         _report_recovery(context, directory, plan, epoch, f"{plan.survivor.name} is the leader")
@@ -214,7 +214,7 @@ async def _stop_nodes(cluster: Cluster, names: Sequence[str]) -> None:
             nursery.start_soon(partial(cluster.host.power, name, "stop"))
 
 
-async def _write_new_epoch(context: Context, directory: Path, plan: RecoveryPlan) -> Epoch:
+async def _force_new_cluster(context: Context, directory: Path, plan: RecoveryPlan) -> Epoch:
     return await trio.to_thread.run_sync(context.machine.force_new_cluster, directory, plan.survivor.name)
 
 

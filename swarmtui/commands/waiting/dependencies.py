@@ -34,7 +34,7 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
         if not quiet:
             context.out.show(Progress(first, (), 0, 1, text=f"waiting for {first} to complete", word="completed"))
         runs = not tables.stale and is_any_running(names, known)
-        poller.observe(_tasks_not_looping(one_shots, known), one_shot_runs=runs)
+        poller.observe(_tasks_outside_crash_loops(one_shots, known), one_shot_runs=runs)
         if poller.has_stalled(STALL_TIMEOUT_S):
             raise CommandFailed(f"{first} has not completed; see: swarmtui service ps {first}")
 
@@ -44,7 +44,7 @@ def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, 
     needed = _unmet_dependencies(service, known)
     _raise_if_failed(needed, tables, known)
     one_shots = unfinished_one_shots([service, *needed], known) if needed and not tables.stale else set()
-    tasks = [*known.tasks(service.id), *_tasks_not_looping(needed, known)]
+    tasks = [*known.tasks(service.id), *_tasks_outside_crash_loops(needed, known)]
     poller.observe(tasks, tables.stale, service.spec_version, one_shot_runs=is_any_running(one_shots, known))
 
 
@@ -84,7 +84,7 @@ def _raise_if_failed(services: Iterable[Service], tables: Tables, known: RecordL
             raise CommandFailed(str(trouble))
 
 
-def _tasks_not_looping(services: Iterable[Service], known: RecordLookup) -> list[Task]:
+def _tasks_outside_crash_loops(services: Iterable[Service], known: RecordLookup) -> list[Task]:
     """Return the services' live tasks. Tasks in a restart loop are skipped, because restarts are not progress."""
     tasks = (task for service in services for task in known.tasks(service.id))
     return [task for task in tasks if not task.status.state.is_terminal and task.restarts < EXITS_MIN]

@@ -84,10 +84,10 @@ async def watch_files(
             for rule in (rule for rule in rules[name] if rule.initial_sync):
                 await _sync_files(context, name, changed_files_for_rule(name, rule, [base / rule.path]), rule, base)
 
-    await gather(partial(_follow_rules, base, rules, file.builds, on_changes), initial_sync_all)
+    await gather(partial(_watch_rule_paths, base, rules, file.builds, on_changes), initial_sync_all)
 
 
-async def _follow_rules(
+async def _watch_rule_paths(
     base: Path,
     rules: Mapping[str, Sequence[WatchRule]],
     builds: Mapping[str, Build],
@@ -140,7 +140,7 @@ async def _rebuild_and_restart(
     Files that were `copied` need no build unless some were deleted, because only a build can remove a file from a
     container before it starts.
     """
-    with _showing_errors(context, name):
+    with _show_errors_and_continue(context, name):
         is_built = False
         if build is not None:
             synced = await record_synced(context, name, {}) if copied else {}
@@ -156,7 +156,7 @@ async def _rebuild_and_restart(
 async def _sync_files(context: Context, name: str, files: Sequence[Path], rule: WatchRule, base: Path) -> None:
     """Copy the files into the service's containers. Directories are skipped, to preserve their owners and links."""
     if rule.target and files:
-        with _showing_errors(context, name):
+        with _show_errors_and_continue(context, name):
             count = await sync(context, name, container_paths(files, rule, base), rule)
             if not rule.restarts:
                 later = "" if count else f", for its next container; start one with: swarmtui start {name}"
@@ -164,7 +164,7 @@ async def _sync_files(context: Context, name: str, files: Sequence[Path], rule: 
 
 
 @contextmanager
-def _showing_errors(context: Context, name: str) -> Iterator[None]:
+def _show_errors_and_continue(context: Context, name: str) -> Iterator[None]:
     """Show an expected error, such as a failed build or an unavailable cluster, and keep watching."""
     try:
         yield

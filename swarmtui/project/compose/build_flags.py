@@ -24,7 +24,7 @@ def _value_if_true(word: str) -> Callable[[Any], list[str]]:
     return lambda value: [word] if as_flag(value) else []
 
 
-def _one_platform(value: Any) -> list[str]:
+def _platform_if_single(value: Any) -> list[str]:
     """Return the platform if there is exactly one. With several, Compose builds for the engine's platform."""
     platforms = list_of(platform)(value)
     return platforms if len(platforms) == 1 else []
@@ -40,7 +40,7 @@ BUILD_FLAGS: Mapping[str, tuple[Callable[[Any], list[str]], str]] = {
     "network": (texts, "--network"),
     "no_cache": (_value_if_true("true"), "--no-cache"),
     "no_cache_filter": (texts, "--no-cache-filter"),
-    "platforms": (_one_platform, "--platform"),
+    "platforms": (_platform_if_single, "--platform"),
     "privileged": (_value_if_true("security.insecure"), "--allow"),
     "provenance": (lambda value: [as_scalar_text(value)], "--provenance"),
     "pull": (_value_if_true("true"), "--pull"),

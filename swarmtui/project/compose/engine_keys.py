@@ -30,7 +30,7 @@ _cpuset = matching(r"\d+([,-]\d+)*", "CPU numbers such as 0-3 or 0,1")
 _device_rules = list_of(matching(r"[abc] (\d+|\*):(\d+|\*) [rwm]{1,3}", "a rule such as 'c 1:3 mr'"))
 _volume_owners = list_of(matching("(container:|service:)?[^:]+(:r[ow])?", "SERVICE[:ro] or container:NAME[:ro]"))
 _weight = integer(0, 1000)
-_rates = values.per_device("rate", size)
+_rates = values.device_list_reader("rate", size)
 
 ENGINE_KEYS = (
     Row("annotations", as_pairs, "HostConfig.Annotations"),
@@ -39,7 +39,7 @@ ENGINE_KEYS = (
     Row("blkio_config.device_write_bps", _rates, "HostConfig.BlkioDeviceWriteBps"),
     Row("blkio_config.device_write_iops", _rates, "HostConfig.BlkioDeviceWriteIOps"),
     Row("blkio_config.weight", _weight, "HostConfig.BlkioWeight"),
-    Row("blkio_config.weight_device", values.per_device("weight", _weight), "HostConfig.BlkioWeightDevice"),
+    Row("blkio_config.weight_device", values.device_list_reader("weight", _weight), "HostConfig.BlkioWeightDevice"),
     Row("cap_add", _capabilities, "HostConfig.CapAdd"),
     Row("cap_drop", _capabilities, "HostConfig.CapDrop"),
     Row("cgroup", one_of("host", "private"), "HostConfig.CgroupnsMode"),

@@ -190,7 +190,7 @@ def gpus(value: Any) -> list[Json]:
     return device_requests({} if value == "all" else value, ["gpu"])
 
 
-def per_device(key: str, read: Reader) -> Reader:
+def device_list_reader(key: str, read: Reader) -> Reader:
     """Return a reader for a list of `{path, KEY}` tables, as in `blkio_config`."""
 
     def entry(item: Any) -> Json:

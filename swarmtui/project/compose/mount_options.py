@@ -44,7 +44,7 @@ MOUNT_KEYS = (
 OPTION_KEYS = keys_below(MOUNT_KEYS)
 
 
-def long_options(options: str, kind: MountType) -> dict[str, Any]:
+def to_long_options(options: str, kind: MountType) -> dict[str, Any]:
     """Translate options such as `ro,z` to the long syntax. Unsupported ones are listed under `options`."""
     keys: dict[str, Any] = {}
     for word in options.split(","):

@@ -68,7 +68,7 @@ def _with_network_settings(
     services: Mapping[str, ServiceSpec],
     warnings: list[str],
 ) -> ServiceSpec:
-    mode, attachments = _mode_or_attachments(table, declared)
+    mode, attachments = _read_mode_and_networks(table, declared)
     peer = shared_service(mode)
     if peer in services and not services[peer].task_template.is_container:
         warnings.append(f"network_mode is ignored because {peer} is a process; connect to it by name, not at localhost")
@@ -108,7 +108,7 @@ def _why_no_ports(container: ContainerSpec) -> str:
     return ""
 
 
-def _mode_or_attachments(
+def _read_mode_and_networks(
     table: Table, declared: Mapping[str, NetworkSpec]
 ) -> tuple[str, tuple[NetworkAttachment, ...]]:
     if mode := table.text("network_mode", ""):

@@ -94,14 +94,14 @@ def read_references(service: Table, kind: str, sources: Sequence[ValueSource]) -
         long = item if isinstance(item, dict) else {"source": item}
         reference = read_reference(Table(long, service.at(f"{kind}s"), REFERENCE_KEYS, service.problems))
         if reference.name in names:
-            found[reference.name, reference.target] = _renamed(reference, names[reference.name])
+            found[reference.name, reference.target] = _rename_reference(reference, names[reference.name])
         else:
             valid = nearest(reference.name, names) if names else f"declare it under the top-level {kind}s key"
             service.refuse(f"{kind}s", f"undefined {kind} {reference.name!r}", valid)
     return tuple(found.values())
 
 
-def _renamed(reference: FileReference, name: str) -> FileReference:
+def _rename_reference(reference: FileReference, name: str) -> FileReference:
     if name == reference.name:
         return reference
     return attrs.evolve(reference, name=name, key=reference.key or reference.name)
@@ -141,6 +141,6 @@ def in_namespace(
     }
 
     def rename_reference(kind: str, reference: FileReference) -> FileReference:
-        return _renamed(reference, renamed[kind, reference.name].name)
+        return _rename_reference(reference, renamed[kind, reference.name].name)
 
     return {key: with_references(spec, rename_reference) for key, spec in services.items()}, tuple(renamed.values())

@@ -11,7 +11,7 @@ from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, describe_value
 from swarmtui.project.compose.engine_values import texts
-from swarmtui.project.compose.mount_options import OPTION_KEYS, long_options, with_mount_options
+from swarmtui.project.compose.mount_options import OPTION_KEYS, to_long_options, with_mount_options
 
 VOLUME_KEYS = ("name", "external", "driver", "driver_opts")
 """The keys of a top-level volume, which the long syntax of a mount also accepts."""
@@ -58,7 +58,7 @@ def _to_long_syntax(value: Any, path: str) -> dict[str, Any]:
     target, _, options = rest.partition(":")
     kind = MountType.BIND if is_path(source) else MountType.VOLUME
     source = source if is_path(source) else _check_volume_name(source, path)
-    return {"type": kind.value, "source": source, "target": target, **long_options(options, kind)}
+    return {"type": kind.value, "source": source, "target": target, **to_long_options(options, kind)}
 
 
 def _read_long_mount(value: object, path: str, problems: Problems) -> Mount:

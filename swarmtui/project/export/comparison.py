@@ -46,7 +46,7 @@ def with_dockers_merge(tables: dict[str, Any], root: Located, how: Translation) 
     scratch = attrs.evolve(how, problems=problems, reader=ProjectReader(how.reader.environment, None, problems))
     services = dict(tables["services"])
     for name, ours in tables["services"].items():
-        if len(parts := _definitions(documents, "services", name)) > 1:
+        if len(parts := _definitions_per_file(documents, "services", name)) > 1:
             with suppress(InvalidClusterFile):
                 dockers = merge_services(
                     [keep_supported(translate_service(name, one, scratch), SERVICE, "", scratch) for one in parts]
@@ -55,7 +55,7 @@ def with_dockers_merge(tables: dict[str, Any], root: Located, how: Translation) 
                 services[name] = in_dockers_order(dockers, ours)
     for kind, shape in DECLARED.items():
         for name in tables.get(kind, ()):
-            if len(parts := _definitions(documents, kind, name)) > 1:  # Docker uses only the last definition
+            if len(parts := _definitions_per_file(documents, kind, name)) > 1:  # Docker uses only the last definition
                 both = (
                     keep_supported(one, shape, "", scratch) for one in (parts[-1], root.table()[kind].table()[name])
                 )
@@ -71,5 +71,5 @@ def _docker_can_load(document: Located) -> bool:
     return is_yaml(document.source.name) and not document.get("include") and not extends
 
 
-def _definitions(documents: Sequence[Located], kind: str, name: str) -> list[Located]:
+def _definitions_per_file(documents: Sequence[Located], kind: str, name: str) -> list[Located]:
     return [one for document in documents if (section := document.get(kind)) and (one := section.get(name))]

@@ -32,7 +32,7 @@ def is_bind(mount: Any) -> bool:
     return mount.get("type") == "bind" if isinstance(mount, dict) else is_host_path(mount_source(mount))
 
 
-def volume_of(mount: Any) -> str:
+def volume_key(mount: Any) -> str:
     """Return the mount's key in the top-level `volumes`, or ""."""
     source = mount_source(mount)
     is_volume = mount.get("type") in ("volume", "cluster") if isinstance(mount, dict) else True

@@ -26,7 +26,7 @@ from swarmtui.project.export.comparison import variable_conversions, with_docker
 from swarmtui.project.export.conversions import Conversion, Reason
 from swarmtui.project.export.docker_readings import Unquoted
 from swarmtui.project.export.earlier_readings import EarlierReading, Path
-from swarmtui.project.export.mounts import volume_of
+from swarmtui.project.export.mounts import volume_key
 from swarmtui.project.export.stack_schema import DECLARED, LATER_VERSIONS, SERVICE, TEXT_TABLES, VERSION
 from swarmtui.project.export.stack_service import translate_service
 from swarmtui.project.export.supported_keys import keep_supported
@@ -195,7 +195,7 @@ def _used_names(kind: str, services: Mapping[str, Any], declared: Collection[str
         yield "default"
     for service in services.values():
         for item in service.get(kind, ()):
-            name = volume_of(item) if kind == "volumes" else item.get("source") if isinstance(item, dict) else item
+            name = volume_key(item) if kind == "volumes" else item.get("source") if isinstance(item, dict) else item
             if name:
                 yield name
         credentials = service.get("credential_spec")

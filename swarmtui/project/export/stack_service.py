@@ -22,7 +22,7 @@ from swarmtui.project.export.translation import Translation
 from swarmtui.project.export.wider_access import ignored_restrictions, service_errors
 from swarmtui.project.loader import is_yaml
 from swarmtui.project.normalize.containers import as_items
-from swarmtui.project.normalize.services import with_variables
+from swarmtui.project.normalize.services import interpolate_service
 
 _RESOURCES = {
     "mem_limit": ("limits", "memory"),
@@ -38,14 +38,14 @@ _COMMAND_ADVICE = "Docker drops comments and backslashes from a command; write i
 def translate_service(name: str, service: Located, how: Translation) -> Located:
     """Translate a service. `keep_supported` removes unsupported keys later. Raises InvalidClusterFile."""
     key, notes = f"services.{name}", list[str]()
-    service = with_variables(service, key, how.reader, has_port=False)
+    service = interpolate_service(service, key, how.reader, has_port=False)
     table = Table(service.plain(), key, _KEYS, how.problems, MISPLACED_KEYS, IGNORED_KEYS)
     how.problems.found += service_errors(service, key)
     how.ignored_restrictions.extend((name, restriction) for restriction in ignored_restrictions(service))
     service = _with_commands(name, with_environment(name, service, table, how), how)
     if table.raw("restart", None) == "no" and not (service.get("deploy") or service).get("restart_policy"):
         how.conversions.append(Conversion(name, "restart", Reason.RESTART, "any", "none"))
-    service = _with_deploy(service, table, name in how.awaited, notes)
+    service = _move_keys_under_deploy(service, table, name in how.awaited, notes)
     service = _with_ports(name, _with_mounts(name, service, how), how)
     if networks := service.get("networks"):
         service = service.with_keys(networks=as_table(networks, "networks"))
@@ -77,7 +77,7 @@ def _with_commands(name: str, service: Located, how: Translation) -> Located:
     return service
 
 
-def _with_deploy(service: Located, table: Table, is_awaited: bool, notes: list[str]) -> Located:
+def _move_keys_under_deploy(service: Located, table: Table, is_awaited: bool, notes: list[str]) -> Located:
     """Move short keys such as `scale` and `mem_limit` under `deploy`, whose own values take precedence."""
     deploy = service.get("deploy") or service.with_value({})
     short: dict[str, Any] = {"replicas": table.raw("scale", None)}
@@ -136,7 +136,7 @@ def _with_ports(name: str, service: Located, how: Translation) -> Located:
     ports: list[Located] = []
     for item in as_items(service.get("ports")):
         address, port, numbered = _split_port(item)
-        if address and not _is_every_address(address):
+        if address and not _is_wildcard_address(address):
             shown = published_number(numbered)
             why = f"it is bound to {address}, but Docker would publish it on every address"
             how.notes.append(f"{name}: port {shown} is left out: {why}")
@@ -162,7 +162,7 @@ def _split_port(item: Located) -> tuple[str, Located, Any]:
     return "".join(address).strip("[]"), item.with_value(both if completed == text else inner), both
 
 
-def _is_every_address(address: str) -> bool:
+def _is_wildcard_address(address: str) -> bool:
     try:
         return ipaddress.ip_address(address).is_unspecified
     except ValueError:

@@ -32,7 +32,7 @@ def _fit_to_shape(one: Located, shape: Shape, key: str, left_out: list[str]) -> 
         ]
     if not isinstance(shape, dict):
         try:
-            return shape(_with_empty_values(one) if key.endswith(TEXT_TABLES) else one.plain())
+            return shape(_plain_keeping_empty_values(one) if key.endswith(TEXT_TABLES) else one.plain())
         except (ValueError, TypeError) as error:
             raise error_at(one, key, str(error)) from None
     if one.value is not None and not isinstance(one.value, dict):
@@ -52,5 +52,5 @@ def _fit_to_shape(one: Located, shape: Shape, key: str, left_out: list[str]) -> 
     return fitted
 
 
-def _with_empty_values(one: Located) -> Any:
+def _plain_keeping_empty_values(one: Located) -> Any:
     return {name: item.plain() for name, item in one.value.items()} if isinstance(one.value, dict) else one.plain()

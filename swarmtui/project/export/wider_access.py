@@ -43,7 +43,7 @@ _BRIDGE_RULES: Rules = {
 
 def ignored_restrictions(service: Located) -> list[str]:
     """Return the service's restrictions that earlier deploys ignored, and that a running service may lack."""
-    keys = (key for key, _ in _restrictions(service, _IGNORED))
+    keys = (key for key, _ in _find_restrictions(service, _IGNORED))
     return list(dict.fromkeys("the mode of a tmpfs" if key in ("tmpfs", "volumes") else key for key in keys))
 
 
@@ -67,11 +67,11 @@ def bridge_errors(network: Located, path: str) -> Iterator[InvalidClusterFile]:
 
 
 def _restriction_errors(table: Located, rules: Rules, path: str) -> Iterator[InvalidClusterFile]:
-    for key, item in _restrictions(table, rules):
+    for key, item in _find_restrictions(table, rules):
         yield error_at(item, f"{path}.{key}", UNSUPPORTED, "remove it to deploy without it")
 
 
-def _restrictions(table: Located, rules: Rules) -> Iterator[tuple[str, Located]]:
+def _find_restrictions(table: Located, rules: Rules) -> Iterator[tuple[str, Located]]:
     for key, restricts in rules.items():
         first, _, rest = key.partition(".")
         found = table.get(first)

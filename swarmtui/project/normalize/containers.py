@@ -9,7 +9,7 @@ from swarmtui.objects.specs import ALIASES_LABEL, HOSTNAME_LABEL
 from swarmtui.objects.states import MountType
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import as_table
-from swarmtui.project.compose.mount_options import long_options
+from swarmtui.project.compose.mount_options import to_long_options
 from swarmtui.project.compose.volumes import VOLUME_KEYS, is_path
 
 
@@ -47,7 +47,7 @@ def _normalize_mount(item: Located, top: dict[str, Located]) -> Located:
         return item
     target, _, options = rest.partition(":")
     long: dict[str, Any] = {"type": "volume", "source": source_text, "target": target, **declared}
-    return item.with_value({}).with_keys(**long, **long_options(options, MountType.VOLUME))
+    return item.with_value({}).with_keys(**long, **to_long_options(options, MountType.VOLUME))
 
 
 def _volume_settings(volume: Located | None) -> dict[str, Located]:

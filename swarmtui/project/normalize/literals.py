@@ -10,7 +10,7 @@ from swarmtui.parsing.command_text import read_argv, read_container_argv
 from swarmtui.parsing.located import Located
 
 
-def with_literals(service: Located, *, is_container: bool) -> Located:
+def preserve_literals(service: Located, *, is_container: bool) -> Located:
     """Escape literal braces and fill empty labels. Call this after interpolation, which may add braces."""
     split = read_container_argv if is_container else read_argv
     for path, rewrite in (

@@ -27,7 +27,7 @@ from swarmtui.project.normalize.containers import (
     project_networks,
     with_name_aliases,
 )
-from swarmtui.project.normalize.literals import with_literals
+from swarmtui.project.normalize.literals import preserve_literals
 from swarmtui.project.procfile import is_procfile
 
 ALL_PROFILES = "*"
@@ -97,7 +97,7 @@ def normalize_services(
     return ProjectServices(services.with_value(table), tuple(inactive), builds, known)
 
 
-def with_source_paths(root: Located) -> Located:
+def with_relative_source_paths(root: Located) -> Located:
     """Make the file paths of secrets and configs relative to the project's directory."""
     for key in ("secrets", "configs"):
         if (sources := root.get(key)) and sources.table():
@@ -157,7 +157,7 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
     runtime = service.get("runtime")
     is_container = runtime is not None and runtime.value == Runtime.CONTAINER
     has_port = bool(service.get("ports")) and not is_container
-    service = with_variables(service, key, reader, has_port=has_port)
+    service = interpolate_service(service, key, reader, has_port=has_port)
     if environment := service.get("environment"):
         if (port := environment.get("PORT")) and is_procfile(port.source.name) and _has_auto_port(service):
             environment = environment.without("PORT")  # a fixed PORT would override the task's own port
@@ -180,7 +180,7 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
             changed["ports"] = ports.with_value(normalize_ports(ports, f"{key}.ports", is_container, reader))
         if "restart" not in service.table() and not (service.get("deploy") or service).get("restart_policy"):
             changed["restart"] = "no"
-        return with_literals(service.with_keys(**changed), is_container=is_container)
+        return preserve_literals(service.with_keys(**changed), is_container=is_container)
     return service.with_keys(**changed)
 
 
@@ -192,7 +192,7 @@ def _has_auto_port(service: Located) -> bool:
     )
 
 
-def with_variables(service: Located, key: str, reader: ProjectReader, *, has_port: bool) -> Located:
+def interpolate_service(service: Located, key: str, reader: ProjectReader, *, has_port: bool) -> Located:
     """Interpolate the service's commands, and make its env and label files relative to the project's directory."""
     changed: dict[str, Any] = {}
     for name in _COMMANDS:
@@ -221,7 +221,7 @@ def _interpolate_command(command: Located, key: str, has_port: bool, reader: Pro
 def _fill_bare_names(environment: Located, shell: Mapping[str, str], *, has_file: bool) -> Located:
     """Fill in variables that have no value from the environment of the file that declares them."""
     if isinstance(environment.value, list):
-        return environment.with_value([_with_included_value(entry, shell) for entry in environment.value])
+        return environment.with_value([_fill_from_include_env(entry, shell) for entry in environment.value])
     if not isinstance(environment.value, dict):
         return environment
     table = {
@@ -235,7 +235,7 @@ def _fill_bare_names(environment: Located, shell: Mapping[str, str], *, has_file
     return environment.with_value(table)
 
 
-def _with_included_value(entry: Located, shell: Mapping[str, str]) -> Located:
+def _fill_from_include_env(entry: Located, shell: Mapping[str, str]) -> Located:
     name, known = str(entry.value), entry.source.environment
     return entry.with_value(f"{name}={known[name]}") if name in known and name not in shell else entry
 
