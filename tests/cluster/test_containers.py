@@ -62,10 +62,12 @@ services:
         == "hello1\n"
     )
 
+    killed = {task.id for task in project.running("web").values()}
     project.run("kill", "n1")  # only the launcher is left to clean up
     wait_for("the containers to be removed", lambda: engine.names() == [])
     project.run("start", "n1")
-    project.wait_running("web", 2)
+    # The store lists the old tasks as running until the restarted agent has reported them.
+    wait_for("two new tasks", lambda: len({task.id for task in project.running("web").values()} - killed) == 2)
     assert page(port) == "hello"
     project.run("down")
     assert engine.names() == []

@@ -15,7 +15,7 @@ import pytest
 from swarmtui.agent.launcher import bundle as launcher_program
 from swarmtui.agent.launcher.bundle import launcher_program as program
 from swarmtui.agent.launcher.frames import FrameReader, pack
-from swarmtui.manager.orchestrator.timetable import planned
+from swarmtui.manager.orchestrator.timetable import with_next_run
 from swarmtui.objects.records import JobStatus
 from swarmtui.objects.specs import ReplicatedJobMode
 from tests.tiers import linux_only
@@ -103,9 +103,9 @@ def test_a_leader_that_cannot_load_a_module_plans_a_job_later(monkeypatch, modul
     mode = ReplicatedJobMode(schedule="@daily", timezone=zone)
     with monkeypatch.context() as patch:
         patch.setitem(sys.modules, module, None)
-        status = planned(JobStatus(), mode, 1.0)
+        status = with_next_run(JobStatus(), mode, 1.0)
     assert not status.next_at
-    assert planned(status, mode, 1.0).next_at
+    assert with_next_run(status, mode, 1.0).next_at
 
 
 def test_the_removal_program_of_a_running_0_5_0_cluster_still_starts(tmp_path: Path) -> None:
