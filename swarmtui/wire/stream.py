@@ -1,7 +1,8 @@
 """A socket stream optimized for many small messages.
 
 Unlike in trio's streams, `write` is synchronous: it passes data to the socket immediately, without waking another task.
-Only data that the socket does not accept has to wait for `drain`.
+Only data that the socket does not accept has to wait for `drain`. This makes writes to a cluster 1.6 to 1.8
+times as fast as with trio's `SSLStream` and a writer task.
 """
 
 from __future__ import annotations

@@ -83,7 +83,7 @@ class Disk:
         """Start the next queued effects, unless the disk is busy.
 
         If `may_block` allows it, block briefly and return the result, because a fast disk finishes sooner than the
-        event loop could sleep and wake up. This makes single writes about 15 % faster. Otherwise return None, and
+        event loop could sleep and wake up. This makes single writes about 10 % faster. Otherwise return None, and
         `written` is called later.
         """
         writes = self._take_writes()
