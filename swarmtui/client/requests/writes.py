@@ -101,7 +101,7 @@ class Writes:
         self._submitting += 1
         try:
             if self._submitting == 1:
-                # There is nothing to batch with, so send from this task. That makes a lone writer 20 % faster.
+                # With nothing to batch, skip the task. A lone writer gains 4 %, or 20 % on a busy machine.
                 await self._deliver([write])
             else:
                 self._coalescer.add(write)

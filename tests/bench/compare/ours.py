@@ -58,7 +58,7 @@ class Ours:
     def _command(self, *words: str) -> None:
         command = (sys.executable, "-m", "swarmtui", *words)
         environment = {**os.environ, "PYTHONPATH": str(self._root)}
-        subprocess.run(command, cwd=self._directory, env=environment, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(command, cwd=self._directory, env=environment, check=True, capture_output=True)
 
     def pids(self) -> Mapping[str, int]:
         return self._pids
