@@ -31,7 +31,7 @@ RunCommand = Callable[[Command, Context, Arguments], int]
 
 
 def run_follow_up(command: Command, context: Context, arguments: Arguments, terminal: Terminal, run: RunCommand) -> int:
-    """Run `context.follow_up` and return the exit code. `run` executes the rest of `up` once the console closes."""
+    """Open the console, lesson, lab or recording that the command requested, and return the exit code."""
     from swarmtui.cli.share import share_if_asked
 
     request = context.follow_up

@@ -38,7 +38,7 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
     from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
     from swarmtui.lab.screen.app import LabApp
 
-    if run.page_starts:  # a scene opens at its start, and a saved run where it was saved
+    if run.page_starts:  # only scenes have pages; a saved run stays at its saved position
         run.go_to(0)
     app = LabApp(run)
     app.share = share

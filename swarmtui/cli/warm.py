@@ -43,7 +43,7 @@ def prepare(directory: Path) -> None:
     for name in LAZY_IMPORTS:
         import_module(name)
     for _ in REGISTRY.values():
-        pass  # iterating imports every command's module
+        pass  # the registry imports each command's module on first access
     converter.get_structure_hook(Manifest)
     codec.prepare()  # Repeat this, because the imports above registered more classes.
     parse(["status"])

@@ -28,7 +28,7 @@ from swarmtui.objects.manifest import Manifest
 def original_of(directory: Path, manifest: Manifest, noted: Path | None = None) -> Path | None:
     """Return the `.swarmtui/` that this one was copied from, if any. `noted` is the path that `up` last recorded."""
     if not Layout(directory).nodes.is_dir():
-        return None  # a task's connection directory has no nodes
+        return None  # not a cluster's directory, only the connection files that a task is given
     is_at_home = bool(manifest.home) and is_same_directory(Path(manifest.home), directory)
     for other in _previous_cluster_directories(manifest, noted):
         if not is_same_directory(directory, other) and _holds_original_cluster(other, manifest.id, is_at_home):

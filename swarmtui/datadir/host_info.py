@@ -1,10 +1,9 @@
 """Reads and writes `host.json`, which records the process and address of the directory's host.
 
-The file is trusted only while that process lives and serves this directory; in a copy, it describes the original's
-host. A host serves a directory if it holds its `host.lock` or, since users delete locks, if its command line names it.
+The file may be stale, or copied from another directory. It is therefore trusted only if its process is alive and either
+holds this directory's `host.lock` or has the directory on its command line (a user may have deleted the lock).
 
-The host holds the lock from start to exit. Check `is_held` before changing the directory, because it also detects a
-host that is still starting.
+Before changing the directory, check `is_held`. A host takes the lock first, so this also detects one that is starting.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """Records which services must not start when a stopped cluster comes back up.
 
-These are the services that `up` was not asked for, and those removed from the project's files. The host stops them
-before the managers start any task. `up` cannot read a stopped cluster's state, so it lists the services in the files,
-and the host works out which are missing. A changed service is held until `up` has applied the files, so that its old
-version does not start.
+A service must not start if `up` did not select it, or if it was deleted from the project's files. `up` cannot read a
+stopped cluster's state, so it writes down which services the files define. The host compares that list with the store
+and stops the unwanted services before any task starts. It also holds back each service whose definition has changed
+until `up` has applied the change, so that the old version does not start.
 """
 
 from __future__ import annotations

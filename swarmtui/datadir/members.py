@@ -1,8 +1,8 @@
 """Checks, before a manager starts, whether it was removed from the cluster.
 
-After a recovery, a majority of the old voters could form a second cluster if they were started together. Removals are
-read from the other managers' snapshots, because a separate file could disagree with them after a crash. A removal that
-is in no snapshot yet is reported by the running members instead.
+Without this check, managers that a recovery removed could start together and form a second cluster. The check reads the
+other managers' snapshots; a separate list of removals could be out of date after a crash. If the removal is too recent
+to be in a snapshot, the manager starts and learns of it from the running members.
 """
 
 from __future__ import annotations

@@ -21,7 +21,7 @@ def find_key(layout: Layout, manifest: Manifest) -> SecretsKey | None:
 
 
 def share_key(layout: Layout, manifest: Manifest) -> None:
-    """Give the authority and every manager the key. Only the host may call this. Raises OSError."""
+    """Write the secrets key to the authority's and each manager's directory. For the host only. Raises OSError."""
     key = find_key(layout, manifest) or SecretsKey()
     if SecretsKey.read(layout.authority) is None:
         replace_file(layout.authority / KEY_FILE, key.encode())

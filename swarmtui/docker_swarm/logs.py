@@ -239,7 +239,7 @@ class _Follower:
             except SwarmError as error:
                 if isinstance(error, Refused) and error.status == 404:
                     return
-                known_leader = []  # the stream's connection may be dead too, so it is replaced after the outage
+                known_leader = []  # counts as a leader change, so the next successful poll reopens the stream
             await trio.sleep(CHECK_INTERVAL_S)
 
     async def _fetch_task_node_ids(self) -> set[str]:

@@ -78,9 +78,9 @@ def credentials_in(value: Any) -> set[str]:
 
 
 def replaced_credentials(old: Any, new: Any) -> Iterator[str]:
-    """Yield the credentials in `old` at the positions that are hidden in `new`. Both are redacted texts or commands.
+    """Yield each value in `old` that stands where `new` has a hidden credential. Both are redacted texts or commands.
 
-    This finds an old password in a bare argument, which nothing else identifies once its variable has changed.
+    For example, if `login abc` became `login <hidden>`, then `abc` is the old password, which must be hidden too.
     """
     before, after = _words(old), _words(new)
     for _, start, end, new_start, new_end in SequenceMatcher(None, before, after, autojunk=False).get_opcodes():
@@ -144,7 +144,7 @@ def _redact_command(words: list[str], known: Collection[str]) -> list[str]:
 
 
 def _hide_suffix(word: str, values: Collection[str]) -> str:
-    """Hide a value of any length that is a whole argument, or follows its name as in `-pVALUE` or `user:VALUE`."""
+    """Hide a credential, however short, if `word` has the form `VALUE`, `-pVALUE` or `user:VALUE`."""
     for value in sorted(values, key=len, reverse=True):
         if word.endswith(value) and _BEFORE_VALUE.fullmatch(before := word.removesuffix(value)):
             return before + _placeholder(value)

@@ -63,9 +63,9 @@ def read_bridges(directory: Path, stack: str) -> list[ipaddress.IPv4Interface]:
 
 
 async def wait_until_forwarded(directory: Path, gateway: str, stack: str) -> None:
-    """Wait until the host forwards from this gateway, since a container may call a process as soon as it starts.
+    """Wait until the host forwards connections from `gateway` to process tasks. Return at once if no host is running.
 
-    Without a running host the names file is missing, and this returns at once.
+    A container may connect to a process as soon as it starts, so the forwarding must be ready first.
     """
     with trio.move_on_after(HOST_TIMEOUT_S), contextlib.suppress(OSError):
         while not _is_ready(_read_names_file(directory, stack), gateway):  # noqa: ASYNC110  (another process's)

@@ -14,7 +14,7 @@ DIRECTORY_NAME = "kept-volumes"
 
 
 def keep_volume(directory: Path, name: str) -> None:
-    """Record that a volume must be spared. Raises OSError."""
+    """Record that `down --volumes` must not remove this volume. Raises OSError."""
     if name not in kept_volumes(directory):
         (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
         replace_file(directory / DIRECTORY_NAME / name, b"")

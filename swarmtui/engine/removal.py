@@ -30,7 +30,7 @@ async def remove_containers(
             errors.append(error)
 
     try:
-        # Only containers of `swarmtui run` are selected by task label; remove their anonymous volumes too.
+        # A TASK label means that the container is from `swarmtui run`, so its anonymous volumes are removed too.
         remove_container = partial(engine.remove, with_volumes=TASK in labels)
         listed = await engine.list_containers(labels)
         found = [one["Id"] for one in listed if not (keep_stopped and one["State"] == "exited")]

@@ -57,12 +57,12 @@ def describe_reason(event: Event, other: str = "") -> str:
             name += "/missing"
         spans = {key[:-3]: format_duration(_operand_seconds(event, key)) for key in operands if key.endswith("_ms")}
         return REASON_TEXTS[name].format_map({**operands, **spans, "other": other})
-    except (KeyError, TypeError):  # another version may send different operands
+    except (KeyError, TypeError):  # an event from another swarmtui version may lack the fields that the text needs
         return reason_text(event)
 
 
 def _operand_seconds(event: Event, operand: str) -> float:
-    """Convert a duration operand to wall-clock seconds, allowing for slow motion."""
+    """Return one of the event's durations in real seconds. It is recorded in milliseconds of slow-motion time."""
     return float(event.data["operands"][operand] / 1000 * event.data.get("pace", 1))
 
 

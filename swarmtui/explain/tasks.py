@@ -59,8 +59,8 @@ def _describe_node_timeout(name: str, facts: Facts) -> str:
     fault = fault_between(name, facts.leader, facts.now, facts.events)
     if fault is not None and fault.data["kind"] in ("kill", "stop") and facts.settings.death_is_down:
         return f"{name} is marked down once the leader finds its port closed"
-    # A new leader waits longer for a node that has not reported yet. If no fault is known, assume the longer timeout
-    # only after a recent election.
+    # A node that was already missing when the leader was elected gets a longer timeout. If no fault shows when the node
+    # went missing, assume that it was one such timeout ago.
     missing_since = facts.now - NEW_LEADER_PATIENCE * timeout_s if fault is None else fault.time
     if win is not None and missing_since < win.time:
         return f"a new leader gives {name} {NEW_LEADER_PATIENCE * timeout_s:g} s to report"

@@ -13,9 +13,9 @@ STEP_TIMEOUT_S = 0.4  # the timeout per step, so that one unresponsive node does
 
 
 class Pacing:
-    """Moves `stretch`, the nodes' current slow-motion factors, step by step towards the requested pace.
+    """Changes the nodes' speed in steps until it reaches the requested pace. `stretch` is the current step.
 
-    `push` sends the current step to the nodes and waits for them. `on_expired` ends slow motion.
+    The callback `push` sends a step to the nodes and waits for their replies. `on_expired` ends slow motion.
     """
 
     def __init__(self, push: Callable[[], Awaitable[None]], on_expired: Callable[[], None]) -> None:

@@ -17,9 +17,10 @@ class Outcome(enum.StrEnum):
 
 @attrs.define
 class Request:
-    """A write or a read. `index` and `term` identify a write's entry; a read must see the write at index `floor`.
+    """A client's write or read, and its outcome.
 
-    `harm` names the violation, if any, that the judge found in the outcome.
+    For a write, `index` and `term` identify its log entry. For a read, `floor` is the index of the oldest write that it
+    may return. `harm` is set by the judge if the outcome violates a guarantee.
     """
 
     node: str

@@ -89,7 +89,7 @@ class Judge:
         return Violation(Harm.OTHER, f"{node.id} failed the check '{error.rule}'.")
 
     def _describe_loss(self, node: Node, index: int) -> tuple[Harm, str]:
-        """Describe what the node lacks up to `index`: an acknowledged write, or else the entry at that index."""
+        """Describe the node's data loss: a missing acknowledged write if there is one, or else the entry at `index`."""
         for write in self._client.with_outcome(Outcome.ACKNOWLEDGED):
             held = [(entry.term, entry.data) for entry in node.running.entries(write.index, write.index)]
             if write.index <= index and held != [(write.term, write.value.encode())]:

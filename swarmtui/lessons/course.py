@@ -15,8 +15,8 @@ from swarmtui.lessons.lesson import Lesson, Step
 class Page:
     """One page of a lesson.
 
-    `asks` is the input prompt, and `verdict` is shown above the text. `plays` runs when the page is turned. `leads_to`
-    is the next step, whose requirements must hold first.
+    `asks` is the input prompt, and `verdict` is feedback such as "Right: 3.". Turning the page runs the step `plays`,
+    and then checks the requirements of the next step, `leads_to`.
     """
 
     place: str
@@ -79,7 +79,7 @@ class Course:
         self._at = max(0, min(len(self._seen) - 1, self._at + pages))
 
     def turn(self, turn: Turn) -> None:
-        """Advance past the newest page. A failure ends the lesson, since later pages would not match the cluster."""
+        """Add the next page and show it. If a step failed, add a final error page instead."""
         self._figures = turn.figures
         if turn.failure:
             self._seen.append(_failure_page(self._seen[-1].place, turn.failure))

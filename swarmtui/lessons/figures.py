@@ -1,4 +1,4 @@
-"""The variables that a lesson can use (`leader`, `n2.term`, `web.running`), called figures, and conditions on them."""
+"""Figures are the cluster values that a lesson can show or test, such as `leader`, `n2.term` and `web.running`."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ class Condition:
         return cls(*words)
 
     def holds(self, figures: Figures) -> bool:
-        """Evaluate the condition. A missing value matches only `none`, so `leader != n1` requires a leader."""
+        """Whether the condition is true. With no leader, `leader == none` is true, but `leader != n1` is false."""
         found, wanted = figures.get(self.figure, NONE), fill_placeholders(self.value, figures)
         if NONE in (found, wanted) and self.value != NONE:
             return False

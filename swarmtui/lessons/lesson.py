@@ -13,9 +13,10 @@ WITHIN_S = 30.0
 
 @attrs.frozen(kw_only=True)
 class Step:
-    """One step: show `text`, save `remember`, execute `run`, wait for `until`, then show `then`.
+    """One step of a lesson. The lesson ends early if the conditions in `requires` do not hold.
 
-    With `read`, the student is asked to enter that value instead. The lesson ends if `requires` does not hold.
+    A step shows `text`, saves the variables in `remember`, runs the commands in `run`, waits for the conditions in
+    `until`, and shows the text `then`. If `read` names a variable, the student is asked to type its value.
     """
 
     text: str = ""

@@ -233,7 +233,7 @@ class Answers:
         limit_s = min(timeout_s, 2 * self.election_timeout_s)
         if (
             consistency is node_calls.Consistency.VIEW
-        ):  # in slow motion, limit the wait to two round trips, not a whole election
+        ):  # Wait one real-time election timeout plus two round trips, even in slow motion.
             limit_s = self.election_timeout_s / NODE_CLOCK.factor + 4 * NODE_CLOCK.transit_s
         return await manager.consensus.reads.confirm(limit_s)
 

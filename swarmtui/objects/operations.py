@@ -100,11 +100,12 @@ Operation = Create | Update | Remove | Require | Advance | Put
 
 @attrs.define
 class Transaction:
-    """An atomic list of operations, with optional session fields that make retries idempotent (`store.sessions`).
+    """An atomic list of operations. The other fields are optional and make retries idempotent (see `store.sessions`).
 
-    `session` is a random number chosen by the client (0: none), and `serial` counts its requests from 1. The client has
-    the results of all serials below `lowest`, so those can be discarded. `since` is a log index that the client had
-    seen when it chose `session`; it is needed to open an unknown session, and 0 opens none.
+    - `session`: a random ID chosen by the client, or 0 for no session.
+    - `serial`: the number of this request within the session, from 1.
+    - `lowest`: the lowest serial whose result the client still needs; the store may discard earlier results.
+    - `since`: a log index that the client saw before it began the session. If 0, the store opens no new session.
     """
 
     operations: tuple[Operation, ...]

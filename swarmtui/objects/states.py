@@ -93,7 +93,7 @@ class DataOwner(enum.StrEnum):
 
     ANYONE = "anyone"  # no task has to end first; the new one may overlap with the old one
     SLOT = "slot"  # the earlier tasks of the same slot, for per-slot data
-    SERVICE = "service"  # all earlier tasks of the service, which has only one replica
+    SERVICE = "service"  # the earlier tasks of any slot; used for a service with a single replica
 
 
 class UpdateState(enum.StrEnum):

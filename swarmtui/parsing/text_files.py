@@ -17,7 +17,7 @@ _BYTE_ORDER_MARKS = (  # UTF-32 comes first, because its little-endian mark star
     (codecs.BOM_UTF16_BE, "utf-16"),
 )
 _SURROGATE = re.compile("[\ud800-\udfff]")
-_PROBE_BYTES = 64  # bytes examined to detect UTF-16 without a mark, assuming some ASCII
+_PROBE_BYTES = 64  # how many leading bytes are checked for the NULs that reveal UTF-16 without a byte order mark
 
 
 def decode_text(data: bytes) -> str:

@@ -86,9 +86,9 @@ def place(
 ) -> int:
     """Place up to `count` identical tasks and return how many found a node.
 
-    `put(node)` places one task, which `fits` and `rank` must then reflect. `load` returns a node's number of tasks of
-    the service; it balances the branches and includes nodes that do not fit. Each of `levels` returns a node's value
-    for one preference.
+    Each function in `levels` groups the nodes by one placement preference, such as their zone. Tasks are balanced
+    across the groups by `load(node)`, the service's task count on a node; nodes that do not fit count too. `put(node)`
+    assigns one task, and later calls of `fits` and `rank` must take that task into account.
     """
     root = _build_tree(list(enumerate(nodes)), levels, rank, load)
     for placed in range(count):

@@ -35,9 +35,9 @@ class Ends(NamedTuple):
 
 
 def find_owners(sockets: Collection[Ends], likely: Sequence[int] = ()) -> dict[Ends, int]:
-    """Return the owning pid, or HIDDEN, for each connected socket. `likely` pids are searched first, then the newest.
+    """Map each open socket to its owner's pid, or to HIDDEN if this user cannot inspect the owner.
 
-    Closed sockets are omitted, and so are hidden ones if `sock_diag` is unavailable.
+    The `likely` pids are searched first, then the newest. Without `sock_diag`, HIDDEN sockets are omitted.
     """
     if not _has_sock_diag():
         return _search_connections(set(sockets), likely)

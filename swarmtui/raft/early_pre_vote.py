@@ -49,7 +49,7 @@ def _rank(core: RaftState, leader: str) -> int:
 
 
 def pre_vote_early(core: RaftState) -> None:
-    """Start an early pre-vote if the next attempt is due."""
+    """Start a pre-vote without waiting for the election timeout, if one is scheduled and due."""
     early, role = core.early_pre_vote, core.role
     if early is None or core.now < early.due_at:
         return

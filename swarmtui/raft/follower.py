@@ -267,7 +267,7 @@ class Follower:
     # ---- before each drain ----
 
     def _has_unacknowledged(self) -> bool:
-        """Return whether more verified entries have become durable since the last reply."""
+        """Whether entries that match the leader's log have reached the disk since the last reply."""
         return self.acknowledged != NOTHING_YET and min(self.verified, self.core.log.durable) > self.acknowledged
 
     def flush(self) -> None:

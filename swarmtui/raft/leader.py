@@ -277,10 +277,10 @@ class Leader:
         self._add_read(Read(ticket))
 
     def _add_read(self, read: Read) -> None:
-        """Queue a read for the next confirmation round, or answer it immediately if possible.
+        """Queue a read until a quorum confirms this leader, or answer it at once if a quorum already has.
 
-        A follower's request was sent in this term after its read began, so it counts as that follower's confirmation,
-        for this read only. If the follower and the leader form a quorum, as with three voters, no round is needed.
+        By forwarding a read in this term, a follower confirms the leader for that one read. With three voters, that
+        follower and the leader are already a quorum.
         """
         core = self.core
         waiting = self.reads.size + len(core.reads)

@@ -171,9 +171,9 @@ class StoredDisk(SimulatedDisk):
         self.working, self.waiting = [], []
 
     def _model_state(self) -> object:
-        """Return what a restart would find in the model, without changing the model.
+        """Return the state that the model would have after a restart.
 
-        `restore` may replace the log with a snapshot, but the rest of the batch must still apply to the old log.
+        `restore` may discard the model's log, so the log is put back afterwards: the rest of the batch still needs it.
         """
         base, entries = self.base, self.entries
         found = _comparable_state(super().restore())

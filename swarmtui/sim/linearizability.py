@@ -121,7 +121,7 @@ class _Frame:
 
 
 class _Search:
-    """A depth-first search that must place every `closed` operation and may place `open` ones."""
+    """A depth-first search for a valid order. Operations with an unknown outcome (`open`) may be left out of it."""
 
     def __init__(self, operations: Sequence[Operation], steps_max: int) -> None:
         ordered = sorted(operations, key=lambda one: (one.began, one.ended))
@@ -219,7 +219,7 @@ class _Search:
     def _useful_open_writes(
         self, candidates: list[int], limit: float, placed_open: int, register: Register
     ) -> Iterator[int]:
-        """Yield the open writes that a next operation needs, or that could have produced an unexplained version."""
+        """Yield the index of each write with an unknown outcome that could explain another operation's result."""
         began = [(at, one) for at, one in enumerate(self.open) if not placed_open >> at & 1 and one.began <= limit]
         tells = register.version is None
         blocked = [self.closed[at] for at in candidates if tells or step(register, self.closed[at]) is None]

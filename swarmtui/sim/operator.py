@@ -153,9 +153,9 @@ class Operator:
         return Create(Service(id=id, spec=ServiceSpec(id, task_template=template, mode=self.rng.choice(MODES))))
 
     def _recovery_operations(self, store: Store) -> tuple[Operation, ...]:
-        """Return the operations that let the cluster settle.
+        """Return the operations that undo the operator's disruptions, so that the cluster can settle.
 
-        Paused updates resume unless `Parameters.updates` is set. With `updates` or `varied`, nodes are reactivated.
+        They cancel a shutdown and, depending on the run's `Parameters`, resume paused updates and reactivate nodes.
         """
         services = [
             (service, self.jobs.prepare_for_recovery(resumed(service)))

@@ -17,7 +17,7 @@ from swarmtui.sim.scenarios import ATTESTED_FROM
 
 REPORT_EVERY_S = 10.0
 POLL_INTERVAL_S = 0.5
-FRESH_SEEDS = 10**9  # size of the range of new seeds, which starts at `ATTESTED_FROM`
+FRESH_SEEDS = 10**9  # a new seed is ATTESTED_FROM plus a random number below this
 
 Log = Callable[[str], None]
 

@@ -1,10 +1,11 @@
-"""The invariants of an update run.
+"""Checks that each rolling update ends in the right state, called its verdict.
 
 Each verdict is compared with what the programs actually did (`programs.Execution`), not with what agents reported.
-- Completed: every slot has run the new version healthily for the monitor period.
-- Paused or rolled back: the version is bad, or its restart policy does not replace lost tasks.
-- A restart or a start begins no update, and a completed version is never rolled back automatically.
-- After recovery every update has a verdict, and a service whose spec is still a bad version is paused.
+
+- An update completes only if every slot has run the new version healthily for the monitor period.
+- It pauses or rolls back only if the version is bad, or its restart policy does not replace lost tasks.
+- Starting or restarting a service begins no update. A completed update is never rolled back automatically.
+- Once the faults are healed, every update has a verdict, and any service still set to a bad version is paused.
 """
 
 from __future__ import annotations

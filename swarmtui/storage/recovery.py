@@ -39,7 +39,7 @@ INDEXES_PER_SECOND = 100_000  # faster than any log grows on average
 TERMS_PER_SECOND = 1  # more than any cluster's average rate of elections
 
 State = Callable[[int, int], Iterable[bytes]]
-"""Serializes the state at the log's end as a snapshot with the given index and term."""
+"""A function that takes an index and a term, and returns the final state of the log as a snapshot at that position."""
 
 
 class NoSurvivor(StorageError):

@@ -111,7 +111,7 @@ def _describe_mode(service: Service) -> str:
 def _describe_progress(service: Service) -> str:
     """Describe the service's update if it is unfinished or finishes with this write."""
     status = service.update_status
-    # A finished status stays in the record, so compare its time with the previous write (`updated_at`).
+    # Skip an update that had already finished before this write; its status stays in the record.
     if status is None or (current_update(service) is None and status.completed_at <= service.updated_at):
         return ""
     return f"{_UPDATE_WORDS[status.state]}, "

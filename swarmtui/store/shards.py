@@ -19,7 +19,7 @@ from swarmtui.objects.records import KeyValue
 from swarmtui.store.ordered import FrozenKeys, SortedKeys
 
 PARTS = 256  # a power of two; with a million keys, each dictionary holds 4000 and is freed in a millisecond
-ROWS_PER_STEP = 2_048  # the minimum to release per step
+ROWS_PER_STEP = 2_048  # `release_incrementally` yields after freeing at least this many rows
 BLOCKS_PER_STEP = 32  # blocks of keys to release per step
 
 _MASK = PARTS - 1

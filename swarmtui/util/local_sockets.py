@@ -1,11 +1,10 @@
-"""The Unix sockets of this user's clusters, in one private directory:
+"""Names the Unix sockets of this user's clusters, which share one private directory:
 
-    CLUSTER-HASH-PID    a warm process, which runs commands without starting Python again; PID is its host's
     CLUSTER-HASH        the admin socket of a node or a host
+    CLUSTER-HASH-PID    the socket of a warm process; PID is the host's pid
 
-A warm process can run a command only if it has the same interpreter, package, user and namespaces. Its socket's name
-contains a hash of these, so other commands do not find it. `fingerprint` detects that its code has since changed on
-disk.
+A warm process has swarmtui already imported, so it runs commands quickly. It may serve only commands with the same
+interpreter, package, user and namespaces, so its HASH is computed from these. `fingerprint` detects outdated code.
 
 Every command imports this module first, so it imports almost nothing.
 """
@@ -24,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from typing import Any
 
-PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))  # `swarmtui.paths` would import pathlib
+PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))  # computed here because pathlib is slow to import
 NAMESPACES = ("mnt", "net", "pid", "user")
 LOADED = ("PYTHONPATH", "LD_PRELOAD")  # variables that change which code is loaded
 PRIVATE_DIRECTORY = 0o700

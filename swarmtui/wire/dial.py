@@ -37,7 +37,7 @@ class Refused(DialFailed):
 class HungUp(DialFailed):
     """The peer closed the connection during the handshake.
 
-    A dying process does this, because its listener may be closed last, so an immediate redial may be refused.
+    The peer may be exiting with its listener still open. If so, the next dial raises `Refused`.
     """
 
 

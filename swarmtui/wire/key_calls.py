@@ -41,8 +41,8 @@ class Attest:
 class KeyRows:
     """The answer to GetKeys: one row per key as of `index`, with None for a missing key.
 
-    If the values exceed KEYS_BYTES_MAX, only the first keys have rows. `refused` explains a failed read. `attestation`
-    is set for a quorum read, and was taken atomically with the rows.
+    `rows` is cut short if the values exceed KEYS_BYTES_MAX. If the read failed, `refused` is the reason. For a quorum
+    read, `attestation` is the node's view of the term and leader at the moment when it read the rows.
     """
 
     index: int

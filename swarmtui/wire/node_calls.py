@@ -113,11 +113,11 @@ class Propose:
 
 @attrs.define
 class Outcome:
-    """What a client learns about one transaction: its `Fate`, and the store's `Result` if it got that far.
+    """The reply to one proposed transaction. `fate` says whether it took effect.
 
-    `result` is set if the store applied or rejected the transaction. For a failure, `reason` is a sentence and `rule` a
-    short name: one of `rules`, a store verdict, or a purely informative one such as overload, disk or invalid.
-    `reachable`, `needed` and `voters` are set if the quorum was the problem.
+    `result` is set only if the transaction reached the store, which applied or rejected it. On failure, `reason` is a
+    message for the user, and `rule` is an error code: a constant of `wire.rules`, a `Verdict`, or a label such as
+    "disk". `reachable`, `needed` and `voters` are set if the failure was a lack of quorum.
     """
 
     fate: Fate

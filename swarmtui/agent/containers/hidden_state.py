@@ -1,8 +1,8 @@
-"""Hides `.swarmtui/` from containers that mount a directory above it.
+"""Hides `.swarmtui/` from containers that mount one of its parent directories.
 
-That directory holds the cluster's keys, and a `chown -R` on the mount would lock the user out of the cluster. It is
-covered with an empty, writable tmpfs, so that such a command still succeeds. An explicit mount of `.swarmtui/` or of a
-path inside it is not covered.
+`.swarmtui/` holds the cluster's keys, so a container that ran `chown -R` on its mount would lock the user out. An empty
+tmpfs is therefore mounted over it. The tmpfs is writable, so that `chown` still succeeds. A container that explicitly
+mounts `.swarmtui/`, or a path inside it, sees the real files.
 """
 
 from __future__ import annotations

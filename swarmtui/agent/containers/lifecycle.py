@@ -373,7 +373,7 @@ class ContainerWorkload:
                 await self.stop()
 
     async def _kill_if_lost(self) -> None:
-        """Kill the container if the launcher dies: nothing would store its output or remove it when the node dies."""
+        """Kill the container if the launcher dies. Only the launcher stores its output and cleans up after a crash."""
         assert self._recording is not None
         self._lost = (await self._recording.wait()).lost
         if self._lost:

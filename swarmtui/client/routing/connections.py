@@ -32,7 +32,7 @@ from swarmtui.wire.rpc import Broken, CallRefused, NotSent
 CALL_TIMEOUT_S = 5.0
 REPORT_TIMEOUT_S = 1.0  # for a status report, which a node serves from memory
 QUICK_REPORT_S = 0.3  # for a status report when many nodes are queried at once
-LEADER_GRACE_S = 0.03  # how long to wait for the leader's report after another usable one arrives
+LEADER_GRACE_S = 0.03  # extra wait for the leader's report once a manager that can forward writes has replied
 QUIET_S = 1.0  # how long a stream may be idle before `when_quiet` is called
 
 

@@ -47,8 +47,8 @@ class Change:
     """A planned write of one service.
 
     `wanted` is the spec to write, `file` the spec in the file, and `before` the stored service, if any. `reverted_keys`
-    names the manually changed keys that the write resets to the file's values. `reviving` holds all tasks of the
-    service if only its exited ones are to be started again.
+    lists the manual changes that this write undoes. `reviving` is empty unless the write restarts exited tasks without
+    a rolling update; it then holds all of the service's tasks.
     """
 
     wanted: ServiceSpec

@@ -20,7 +20,7 @@ from swarmtui.project.compose.secrets import ValueSource
 
 
 async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec:
-    """Store the changed files and return the spec with their new values. Raises CommandFailed on a read error."""
+    """Upload changed secret and config files, and return a spec that refers to them. Raises CommandFailed."""
     used = {(kind, reference.name) for kind, reference in references_of(spec)}
     sources = {
         (one.kind, one.name): one

@@ -162,7 +162,7 @@ class LiveMerger:
             self._show_received_by(math.inf)
 
     def _show_received_by(self, moment: float) -> None:
-        """Print the lines received by `moment`, and all lines that were written before any of them."""
+        """Print held lines in timestamp order, up to the newest line that had arrived by `moment`."""
         newest = max((held.time for held in self._held if held.received_at <= moment), default=-math.inf)
         due = [held for held in self._held if held.time <= newest]
         self._held = [held for held in self._held if held.time > newest]

@@ -87,7 +87,7 @@ class ClusterLink:
         self._log_requests: LogRequests | None = None
         self._outputs: OutputStreams | None = None
         self._host_changed = trio.Event()
-        self._mark_received = trio.Event()  # set by each node status update, to wake the search for a source of records
+        self._mark_received = trio.Event()  # wakes `_follow_records` when a node's status arrives
 
     # ---------------------------------------------------------------------------------------------- from the screen
 

@@ -49,7 +49,7 @@ class Lane:
         self._first_seen_at = 0.0  # when the console first observed the node
 
     def backfill(self, moment: float, condition: NodeCondition, term: int) -> None:
-        """Insert a change from before the console first observed the node. Later moments are ignored."""
+        """Insert a past change. Do nothing unless it happened before the console first saw the node."""
         if not self.changes or moment >= self._first_seen_at:
             return
         if (moment, condition, term) in self.changes:

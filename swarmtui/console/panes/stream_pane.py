@@ -15,7 +15,7 @@ class StreamPane(ListPane):
     While it follows, nothing is selected and `load` only needs the visible rows.
     """
 
-    CHOOSES: ClassVar[bool] = True  # if False, the arrow keys scroll unless a filter, search or selection is active
+    CHOOSES: ClassVar[bool] = True  # whether the pane always has a cursor; without one, the arrow keys scroll
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)

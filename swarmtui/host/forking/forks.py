@@ -51,5 +51,5 @@ def set_title(title: str) -> None:
     text = title.encode()
     if not start or len(text) + 2 > end - start:
         return
-    # A non-zero last byte makes the kernel treat the area as a single string that ends at the first zero.
+    # Write the title, NUL padding and a final space. If the last byte is not NUL, Linux shows only the title.
     ctypes.memmove(start, text + bytes(end - start - len(text) - 1) + b" ", end - start)

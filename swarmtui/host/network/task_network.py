@@ -79,7 +79,7 @@ class TaskNetwork:
         return {service.name for service in self._view().services.values()}
 
     async def prepare(self, rule: TrafficRule) -> None:
-        """Check a fault between services and apply its container cuts. Raises InvalidFault if it cannot be applied."""
+        """Validate a traffic fault, and block the container traffic that it cuts. Raises InvalidFault on failure."""
         await trio.lowlevel.checkpoint()
         coverage = self._build_coverage(self._build_task_index())
         if refusal := coverage.refusal(rule):

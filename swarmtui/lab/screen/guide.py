@@ -87,7 +87,7 @@ def _challenge_text(view: View, challenge: Challenge) -> str:
 
 
 def _latest_result(view: View, width: int) -> list[Line]:
-    """Return a notice, a new violation, or the last move's description unless a scene's caption replaces it."""
+    """Return the first that applies: a notice, a new violation, or (outside a scene's pages) the last move."""
     run = view.run
     if view.notice:
         return paragraph(view.notice, width, "warn")

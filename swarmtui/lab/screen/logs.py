@@ -16,7 +16,7 @@ from swarmtui.lab.screen.state import Change, Changes, NodeState, partition_side
 from swarmtui.lab.screen.view import Block
 
 LABEL_WIDTH = len("index")
-TEXT_ROWS_MIN = 3  # rows that must remain for text before the boxes get spacing
+TEXT_ROWS_MIN = 3  # boxes are spaced apart only if this many rows remain for the text below them
 SHORT_LEGEND = ((" [term] committed  (term) not yet ", "quiet"),)
 VARIABLES = {
     "currentTerm": "term",

@@ -15,9 +15,10 @@ from swarmtui.lab.screen.view import View
 
 @attrs.frozen
 class NodeState:
-    """A node as the screen shows it. `terms` has each entry's term; `next` and `match` are the leader's indexes for it.
+    """A node as the screen shows it. `terms` lists the term of each log entry.
 
-    A node that is down is shown with the state on its disk, and `commit` is then the last index that it had applied.
+    `next` and `match` are the leader's nextIndex and matchIndex for this node. For a node that is down, the values come
+    from its disk, and `commit` is the last index that it applied.
     """
 
     condition: NodeCondition

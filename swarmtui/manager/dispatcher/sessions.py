@@ -23,7 +23,7 @@ from swarmtui.store import Store
 
 REGISTRATIONS_MAX = 16
 REGISTRATIONS_WITHIN_S = 8.0
-"""The limit on one node's registrations. swarmkit allows 3, but our agents reconnect four times a second."""
+"""A node may register 16 times in 8 s. swarmkit allows only 3, but our agents reconnect four times a second."""
 
 
 @attrs.define(eq=False)

@@ -72,7 +72,7 @@ class Orchestrator(Reconciler):
                     self.rescan(moment)
 
     def _is_replacing_tasks(self, service_id: str) -> bool:
-        """Whether an update, a restart or a returning node may be causing outdated tasks to be replaced."""
+        """Whether the service may still have outdated tasks to replace, after an update or a restart."""
         service = self.store.get(Service, service_id)
         if service is None:
             return False
@@ -181,7 +181,7 @@ class ReplicatedOrchestrator(Orchestrator):
         vacant = (slot for slot in grouped.values() if slot.tasks and not slot.occupied)
         steps += [slots.remove(slot) for slot in vacant if slot.number not in filled]
         moves = rebalance(slots, kept)
-        present: list[Slot] = []  # slots that this decision has not changed, which the rolling update may replace
+        present: list[Slot] = []  # slots left unchanged so far; only these are offered to the rolling update
         restarting = list(filled.values())  # slots that are being filled, restarted or moved
         operation_count = sum(len(step.operations) for step in steps)
         for number, slot in enumerate(kept, start=1):

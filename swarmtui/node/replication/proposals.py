@@ -116,7 +116,7 @@ class Proposals:
 
     @property
     def count(self) -> int:
-        """The number of transactions in undecided calls."""
+        """The total number of transactions in the calls that still await an outcome."""
         return self._count
 
     @property
@@ -232,7 +232,7 @@ class Proposals:
             self._appended[index] = (effect.term, entry.slices)
 
     def on_refused(self, effect: Refused) -> None:
-        """Refuse the calls of a proposal that the core did not append."""
+        """Fail every call in a proposal that Raft refused to append to its log."""
         outcome = Outcome(Fate.REFUSED, rule=effect.rule, reason=effect.reason)
         for entry in self._flushed.pop(effect.ticket, []):
             self._fail_slices(entry.slices, outcome)

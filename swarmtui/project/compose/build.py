@@ -35,7 +35,7 @@ class Build:
 
     @property
     def file_argument(self) -> str:
-        """The value of `--file`, or "". It is relative to a remote context, but includes the path of a local one."""
+        """The value of `--file`: the Dockerfile's path, prefixed with the context if that is local. "" if unset."""
         return self.dockerfile and posixpath.join("" if self.is_remote else self.context, self.dockerfile)
 
     @property

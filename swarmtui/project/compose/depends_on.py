@@ -51,7 +51,7 @@ def _parse_condition(value: Any) -> DependencyCondition:
 
 
 def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) -> None:
-    """Report dependencies on unknown services, namespaces shared with a process, and cycles."""
+    """Report unknown dependencies, dependency cycles, and containers that try to join a process's namespace."""
     depends_on = dependency_graph(services.values())
     reported: set[str] = set()
     for name, spec in services.items():

@@ -103,7 +103,7 @@ def published_number(port: Any) -> str:
 
 
 def _has_port(spec: Spec, port: Any) -> bool:
-    """Whether the spec publishes the port under its target number, and not also on a port that Docker picks."""
+    """Whether the spec publishes the port as 0.6 did: `5432` as 5432:5432, with no randomly assigned port."""
     protocol = (port.get("protocol") if isinstance(port, dict) else port.partition("/")[2]) or "tcp"
     first = published_number(port).partition("-")[0]
     ports = spec.get("EndpointSpec", {}).get("Ports", ())
