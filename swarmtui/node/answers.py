@@ -233,7 +233,7 @@ class Answers:
         limit_s = min(timeout_s, 2 * self.election_timeout_s)
         if (
             consistency is node_calls.Consistency.VIEW
-        ):  # Wait one real-time election timeout plus two round trips, even in slow motion.
+        ):  # in slow motion, wait only a normal-speed election timeout plus two round trips
             limit_s = self.election_timeout_s / NODE_CLOCK.factor + 4 * NODE_CLOCK.transit_s
         return await manager.consensus.reads.confirm(limit_s)
 
