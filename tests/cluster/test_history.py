@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gzip
+import re
 import signal
 import subprocess
 import sys
@@ -86,7 +87,7 @@ def test_a_recording_is_replayed_without_its_cluster(cluster: RealCluster, endin
             recorder.send_signal(ending)
     cluster.run("down", "--volumes")
     frame = cluster.run("replay", "a.rec", "--at", "fault kill n3")
-    assert "n3 KILLED" in frame.stdout
+    assert re.search(r"✗ n3 .* killed", frame.stdout)
     assert ("truncated" in frame.stderr) == (ending == signal.SIGKILL)
     if ending == signal.SIGINT:
         assert recorder.returncode == 0

@@ -46,7 +46,8 @@ def holders(real: RealCluster, value: str) -> set[Path]:
     """Return the cluster's files that contain the value, as plain text, base64 or hex."""
     forms = (value.encode(), base64.b64encode(value.encode())[:-4], value.encode().hex().encode())
     found = set()
-    for directory, _, names in (*os.walk(real.data), *os.walk(find_output(real.data))):
+    output = find_output(real.data)  # None until the cluster has started
+    for directory, _, names in (*os.walk(real.data), *(os.walk(output) if output else ())):
         for path in (Path(directory, name) for name in names):
             try:
                 data = path.read_bytes() if path.is_file() else b""
