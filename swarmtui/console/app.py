@@ -55,7 +55,7 @@ PAINT_INTERVAL_S = 0.1
 FIRST_FRAME_S = 0.5  # the first frame is assumed to be on screen this long after mounting
 MODAL_TICKS = 10  # ticks between repaints while a dialog is open
 OUTPUT_UPDATE_TICKS = 5  # ticks between checks for new tasks whose output should be followed
-FLOOD = 50  # observations per tick; above this, only one tick in FLOOD_TICKS is painted
+FLOOD = 50  # with more observations than this in a tick, paint only one tick in FLOOD_TICKS
 FLOOD_TICKS = 5
 LOG_END_TICKS = 3
 TOAST_TITLE_LETTERS_MAX, TOAST_LETTERS_MAX = 70, 400
@@ -192,7 +192,7 @@ class ConsoleApp(ShareableApp):
     def _paint_unless_flooded(self) -> None:
         if len(self.state.buffer) > FLOOD:
             self._flooded_ticks += 1
-        else:  # paint a quiet tick, but keep throttling if the flood continues
+        else:  # paint now, but throttle again at once if the next tick is flooded
             self._flooded_ticks = FLOOD_TICKS if self._flooded_ticks > FLOOD_TICKS else 0
         if self._flooded_ticks > FLOOD_TICKS and self._flooded_ticks % FLOOD_TICKS:  # a short burst is not throttled
             self.state.drain()
@@ -211,7 +211,7 @@ class ConsoleApp(ShareableApp):
         except RecordingError as error:
             self.notify(str(error), severity="error", title="Recording stopped")
         if self._tick % LOG_END_TICKS == 0:
-            # Defer this fetch. Only a node's latest request is sent, so the log pane's request would replace it.
+            # Send this after the log pane's request, because only the latest request to each node is kept.
             self.call_later(self._fetch_log_tails)
         self.choose_default_output()
         if self._tick % OUTPUT_UPDATE_TICKS == 0 and self.state.output_follower.target is not None:
@@ -246,7 +246,7 @@ class ConsoleApp(ShareableApp):
         super().notify(text, **{**options, "title": title, "markup": False})
 
     def echo(self, line: str, ink: str = "echo") -> None:
-        """Show a command line in the frame of the bottom pane."""
+        """Show the text of a command in the frame of the bottom pane."""
         self.state.set_echo(line, ink)
         self.paint()
 
@@ -258,7 +258,7 @@ class ConsoleApp(ShareableApp):
         return super().check_action(action, parameters)
 
     async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
-        """Run a key's action unless this kind of cluster lacks it. Aliases and custom keys pass through here too."""
+        """Run a key's action, unless this kind of cluster does not support it. This covers aliases and custom keys."""
         await wait_until_mounted(self.main_screen)  # mounting sets the focus
         if action in unavailable_actions(self.state.model.can) and self.check_action("order", ()):
             self.notify("this key is not available on a Docker swarm; ? lists the keys")
@@ -409,7 +409,7 @@ class ConsoleApp(ShareableApp):
         self.notify("press q to quit; the cluster keeps running")
 
     def action_step_back(self) -> None:
-        """Handle Esc: clear the notification, and one of the selection, search, filter, full screen or banner."""
+        """Handle Esc: clear the notification. Also end the first of: selection, search, filter, full screen, banner."""
         pane = self.main_screen.active_pane
         if pane.selection_start is not None:
             pane.selection_start = None

@@ -68,7 +68,7 @@ def stacked(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regions, 
 
 
 def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
-    """Place the nodes, one pane and the story. If space is short, drop the graph, then tasks on cards, then cards."""
+    """Place the nodes, a list pane and the story. To fit, drop the write graph, the cards' tasks, then the cards."""
     is_figure = needs.active == RAFT and not needs.lists_entries
     pane = needs.managers + TABLE_EDGES if is_figure else LIST_ROWS_MIN
     nodes = min(needs.nodes[-1], area.height - pane - STORY_ROWS_MIN)
@@ -80,7 +80,7 @@ def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
         return stacked(area, [(NODES, nodes), (STORY, story), (needs.active, area.height)])[0]
     writes = 5 if spare >= 2 * STORY_ROWS + 1 else int(spare > STORY_ROWS)
     if needs.height + 2 < TALL and nodes == needs.nodes[-1] and spare - writes > max(STORY_ROWS - 1, needs.notice):
-        nodes, spare = nodes + 1, spare - 1  # add the margin below the header that tall screens always have
+        nodes, spare = nodes + 1, spare - 1  # on a short screen, use a spare row as the margin below the header
     if spare - writes >= 2 * STORY_ROWS + needs.managers:
         pane += needs.managers - 1
     return stacked(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]

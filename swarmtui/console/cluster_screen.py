@@ -199,7 +199,7 @@ class ClusterScreen(Screen[None]):
         self.show_pane(0 if layout is Layout.RAFT else SERVICES)
 
     def use_arrangement(self, place_panes: Callable[[Needs], Regions], *, offers_panes: bool) -> None:
-        """Replace `arrange` with another placement function. `offers_panes` shows tabs for the hidden panes."""
+        """Place the panes with `place_panes` instead of `arrange`. With `offers_panes`, hidden panes get tabs."""
         self._place_panes, self._offers_panes, self._arranged = place_panes, offers_panes, None
 
     def on_resize(self, event: events.Resize) -> None:
@@ -291,7 +291,7 @@ class ClusterScreen(Screen[None]):
     def why_no_target(self) -> str:
         """The message for a key press that found no target.
 
-        It describes the key press and not the selection, which may change while the message is still shown.
+        It does not mention what is selected now, because that may change while the message is shown.
         """
         if self._has_rows:
             return "key ignored: the selection no longer exists; select with ↑ ↓"

@@ -24,8 +24,8 @@ Subject = Target | Event | int | None
 def subjects(screen: ClusterScreen, view: View) -> list[Subject]:
     """Return the subjects that `e` steps through, the most likely first.
 
-    A node is always selected, even by default, so it ranks below the event that the user stepped to and below a banner
-    about that node.
+    The selected node may be only the default selection. It therefore comes after an event that the user stepped to, and
+    after a banner that mentions the node.
     """
     current_pane, banner = screen.current_pane, view.picture.banner
     rows: dict[object, Subject] = {

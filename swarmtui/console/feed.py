@@ -1,6 +1,6 @@
 """Buffers observations from the network until the next repaint.
 
-A full buffer first drops superseded marks (node status updates), then the oldest observations. The header shows how
+A full buffer first drops node status updates that have a newer one, then the oldest observations. The header shows how
 many were dropped.
 """
 

@@ -21,7 +21,7 @@ class Layout(enum.StrEnum):
 
 
 def first_layout(manifest: Manifest, directory: Path | None) -> Layout:
-    """Return the saved layout. The default is SERVICES for one manager, a Compose file or a Procfile, else RAFT."""
+    """Return the saved layout, or a default: SERVICES for one manager, a Compose file or a Procfile; otherwise RAFT."""
     if directory is not None:
         with suppress(OSError, ValueError):
             return Layout(read_user_file(directory / FILE_NAME).decode().strip())

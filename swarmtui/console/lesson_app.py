@@ -146,7 +146,7 @@ class LessonApp(ConsoleApp):
 
     def action_leaf(self, pages: int) -> None:
         course, panel = self.course, self.panel
-        if self.state.held is not None:  # a held view hides the lesson, so return to live first
+        if self.state.held is not None:  # the lesson is hidden while the view is held, so go live first
             self.action_hold()
         elif pages < 0 or not course.is_at_newest:
             course.browse(pages)

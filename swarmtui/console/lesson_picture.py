@@ -1,4 +1,4 @@
-"""Reduces the console's picture to what a lesson is about."""
+"""Hides the panes and warnings that a lesson does not need."""
 
 from __future__ import annotations
 

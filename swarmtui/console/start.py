@@ -1,8 +1,8 @@
 """Starts the console, showing the first frame as early as possible.
 
 Garbage collection is off until the first frame. The imports create hundreds of thousands of permanent objects, and
-scanning them repeatedly costs a seventh of the start-up time. They are then frozen, which also keeps later collections
-short.
+scanning them repeatedly costs a seventh of the start-up time. The objects are then frozen with `gc.freeze`, which also
+keeps later collections short.
 
 The client, with trio and TLS, is imported after the first frame, which saves a third of the time. The frame needs only
 the node names from `cluster.json`.

@@ -72,7 +72,7 @@ class ConsoleState:
         now = self.now()
         held = self.held
         echo, ink, since = self._echo
-        if now - since > ECHO_SECONDS:  # keep the echo while a command is still running
+        if now - since > ECHO_SECONDS:  # after that, a command stays visible only while one is running
             echo = f"{echo} …" if echo and self.pending_commands else ""
         if held is not None:
             picture, log, events, output = held.picture, held.log, held.model.events.events, self.travel.output

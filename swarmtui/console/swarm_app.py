@@ -56,7 +56,7 @@ class SwarmDispatcher(CommandDispatcher):
 
 
 class SwarmApp(ConsoleApp):
-    """The console on a live swarm. The model decides how a swarm is displayed, so that its replay looks the same."""
+    """The console on a live swarm. Display differences belong in the model, so that they also apply to a replay."""
 
     def __init__(self, link: SwarmLink, **options: Any) -> None:
         self._link, swarm = link, link.swarm

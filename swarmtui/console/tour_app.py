@@ -43,5 +43,5 @@ class TourApp(LessonApp):
             self.panel.is_automatic = False
             passed_on = ("q", "ctrl+c", HIDE_KEY) if self.share else ("q", "ctrl+c")
             if was_playing and isinstance(event, events.Key) and event.key not in passed_on:
-                return  # swallow the key that stops the tour, or K would also kill a node
+                return  # this key only stops the tour; otherwise K would also kill a node
         await super().on_event(event)

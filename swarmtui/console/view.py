@@ -1,4 +1,4 @@
-"""Defines the view: the live or held moment that is passed to the panes."""
+"""Defines the view, which is what the panes draw. It is either live or held (frozen at one moment)."""
 
 from __future__ import annotations
 
@@ -38,9 +38,9 @@ class TimeView:
 class View:
     """Everything that the panes need for one frame.
 
-    `held_at` is the time that a held view shows, or None while live, and `behind` counts the events since it was held.
-    `dropped` counts the observations dropped in a flood. `answers` is whether any node responds now, even in a held
-    view. `echo` is the last command that was run, and `echo_ink` shows its outcome.
+    `held_at` is the time that a held view shows, or None while live. `behind` counts the events since it was held.
+    `dropped` counts the observations lost to a full buffer. `answers` is whether any node responds now, even in a held
+    view. `echo` is the last command that was run, and the style `echo_ink` shows its outcome.
     """
 
     picture: Picture
@@ -64,7 +64,7 @@ class View:
 class HeldView:
     """One moment of the timeline, which stays on screen while the cluster keeps running.
 
-    `is_past` means that the user has moved away from the moment of holding. `event` is then the last event up to it.
+    `is_past` means that the user has since moved to another moment. `event` is then the last event up to that moment.
     """
 
     def __init__(self, model: Model, moment: float, now: float, event: Event | None, *, is_past: bool) -> None:
@@ -76,9 +76,7 @@ class HeldView:
         self.log: LogBook = model.log.copy()
 
     def add_log_entries(self, node: str, answer: LogLines) -> None:
-        """Add log entries that arrived after the view was held. A view of the past accepts only those committed by
-        then.
-        """
+        """Add log entries that arrived after the view was held. A past view takes only those committed in its time."""
         if (log := self.log.nodes.get(node)) is not None:
             certain = tuple(line for line in answer.lines if line.index <= log.commit or not self.is_past)
             self.log.add_entries(node, attrs.evolve(answer, lines=certain))

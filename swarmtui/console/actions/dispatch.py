@@ -15,11 +15,11 @@ from swarmtui.interpreter.answer import Answer
 from swarmtui.util.durations import clock_text
 
 ON_TERMINAL = ("exec", "run", "attach")
-# These commands take seconds. Their output opens no page, because a late page would steal the focus.
+# Deployments take seconds. Their output is not shown on a page, which would open late and steal the focus.
 DEPLOYMENTS = tuple(("service", verb) for verb in ("create", "update", "rollback", "scale"))
 # Commands that start with one of these words need a leader, unless they are read-only.
 THROUGH_LEADER = ("kv", "service", "secret", "config", "stack", "node", "swarm", "drain", "activate")
-WAITING_SECONDS = 3600.0  # long enough for a "waiting" notification to stay until the result replaces it
+WAITING_SECONDS = 3600.0  # a "waiting" notification must stay until the result replaces it
 ERROR_SECONDS = 10.0
 NOTIFICATION_PADDING = 3  # cells of border and padding around a notification
 LAST_LINES = 3  # output lines shown for a command that failed without an error message
@@ -116,8 +116,8 @@ class CommandDispatcher:
     async def _confirm(self, invocation: Invocation) -> bool:
         """Return whether the command may run, asking for confirmation if it is risky.
 
-        If the question has changed by the time the user answers, the new one is asked. A held view returns to live, so
-        that it shows the command's effect.
+        If the risk has changed by the time the user answers, ask again. If the view is held (frozen), return to the
+        live view, so that the user sees the command's effect.
         """
         from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
@@ -160,15 +160,15 @@ class CommandDispatcher:
             self._app.push_screen(
                 TextPage(invocation.line, [*lines, *answer.error.splitlines()], ascii_only=self._state.ascii_only)
             )
-        elif answer.error and (typed or invocation.words[0] != "partition"):  # the story pane shows those warnings
+        elif answer.error and (typed or invocation.words[0] != "partition"):  # the story pane shows its warnings
             self._notify(invocation, " · ".join([*lines, *answer.error.splitlines()]), "warning")
         elif lines and (typed or is_deployment):
             banner = self._state.live_picture().banner
-            if is_deployment or banner is None or banner.since < began:  # a newer banner already shows the result
+            if is_deployment or banner is None or banner.since < began:  # else the banner shows the result
                 self._notify(invocation, " · ".join(lines), "information")
 
     def _notify(self, invocation: Invocation, text: str, severity: SeverityLevel) -> None:
-        """Show a result in a two-row notification. A long text replaces the title."""
+        """Show a result in a two-row notification. If the text needs more than one row, the title is left out."""
         title = invocation.line if len(text) + NOTIFICATION_PADDING <= self._app.size.width else ""
         timeout = None if severity == "information" else ERROR_SECONDS
         self._app.notify(text, severity=severity, title=title, timeout=timeout)

@@ -1,4 +1,4 @@
-"""Handles the history keys: hold, step, go to, mark and record."""
+"""Handles the history keys: hold (freeze) the view, step through events, go to a time, set a marker and record."""
 
 from __future__ import annotations
 

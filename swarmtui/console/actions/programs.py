@@ -22,7 +22,7 @@ POLL_S = 0.05
 OUTPUT_BYTES_MAX = 64 * 1024  # only the end of a background program's output is kept
 BROWSER_TIMEOUT_S = 3.0  # a browser that has not failed by then is assumed to have opened
 _WAIT = 'printf "\\nenter returns to the console "; read -r _'
-# Matches the routine progress lines of `PlainProgress`, which are outdated once the command has ended.
+# Matches the progress lines that `PlainProgress` prints. They are of no use once the command has ended.
 _PROGRESS = re.compile(
     r"(cluster )?\S+: (\d+ of \d+ |(starting|ready|waiting|pulling|updating|running|healthy|completed|no tasks)( \(|$))"
 )

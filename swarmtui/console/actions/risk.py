@@ -74,7 +74,7 @@ def command_view(model: Model, picture: Picture) -> View:
     def row(node: NodeRow) -> NodeStatus:
         state = _STATES.get(node.condition, "down" if node.condition.is_dead else "unknown")
         if node.name in picture.voters and node.name not in picture.reachable:
-            # The node is partitioned off, so losing it does not affect the quorum.
+            # A partitioned node already does not count towards the quorum.
             state = state if not node.condition.answers else "unknown"
         role = "manager" if node.is_manager else "worker"
         return NodeStatus(

@@ -39,7 +39,7 @@ class TextKeys:
     def handle_input(self, text: str) -> None:
         pane = self._screen.panes[self._screen.active]
         pane.search = text or pane.search
-        # Search a stream backwards, starting at its newest row.
+        # In a pane that grows at the end, search backwards from the newest row.
         self._jump_to_hit(pane, -1 if isinstance(pane, StreamPane) else 1, may_stay=True)
 
     def go_to_next_hit(self) -> None:

@@ -51,7 +51,7 @@ def key_row(hints: Sequence[KeyHint], last: Sequence[KeyHint], width: int, advis
 
 
 def clicked_key(line_to_click: Line) -> str:
-    """Return the clicked key of a `key_row`, or "". `line_to_click` is the part of the row up to the click."""
+    """Return the key that was clicked in a `key_row`, or "". `line_to_click` is the row up to the mouse pointer."""
     return next((text.strip() for text, ink in line_to_click[-2:] if ink in ("key", "key-fill")), "")
 
 

@@ -1,4 +1,4 @@
-"""Draws what the lab and the lessons add to the picture: the caption above it, and the client's requests below it."""
+"""Draws the two parts that the lab and the lessons add: a caption above the cluster, and client requests below it."""
 
 from __future__ import annotations
 

@@ -47,7 +47,7 @@ class BoxRow:
     boxes: tuple[Box, ...]
     note: Line = ()
     is_faded: bool = False
-    is_behind_wall: bool = False  # a partition lies between this row and the one above
+    is_behind_wall: bool = False  # a network partition separates this node from the one above
 
 
 def legend(rows: Sequence[BoxRow]) -> list[Span]:
@@ -68,7 +68,7 @@ def box_width(highest_term: int) -> int:
 def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spaced: bool = False) -> list[Line]:
     """Draw a line of indexes and a line for each row. `spaced` puts an empty line between the rows.
 
-    `indexes` must be ascending. `…` marks each gap in them.
+    `indexes` must be ascending. `…` is drawn where indexes are skipped.
     """
     cell = box_width(max((box.term for row in rows for box in row.boxes), default=0))
     labels = max([len("index"), *(length_of(row.label) for row in rows)])
@@ -100,7 +100,7 @@ def _index_row(pen: Pen, indexes: Sequence[int], skips: Sequence[bool], cell: in
 
 
 def box_span(box: Box, width: int, *, is_faded: bool = False, is_solid: bool = True) -> Span:
-    """Draw one box. Without `is_solid` it is only tinted, because solid boxes in adjacent rows would merge."""
+    """Draw one box. Without `is_solid` its background is paler, so that boxes in adjacent rows stay distinct."""
     if box.entry in SIGNS:
         sign, ink = SIGNS[box.entry]
         return sign.center(width), ink

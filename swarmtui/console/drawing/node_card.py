@@ -1,6 +1,6 @@
 """Draws one node as a card: its name, role, election timer or votes, tasks and term.
 
-The shape of the border repeats what its colour says, so that a card can be read without colours.
+Each state has its own border shape as well as its own colour, so that a card can be read without colours.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ CARD_ROWS = 4  # the height without task rows
 PADDED_WIDTH_MIN = 14
 ROOMY_TEXT_WIDTH = 20
 GAUGE_CELLS_MAX = 10
-NEW_ROW: Span = ("\n", "")  # a line break in a list of words; ignored if no row is left
+NEW_ROW: Span = ("\n", "")  # forces a line break between words, unless they are on the last row
 
 
 class Standing(enum.Enum):

@@ -14,14 +14,14 @@ from textual.color import Color
 from swarmtui.console.drawing.ink import CHANGED, LITERAL_INK, TERM_INKS
 from swarmtui.console.model.service_book import SERVICE_INKS
 
-CELL_STRENGTH, TINT_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.8  # the share of a Raft term's colour when blended
+CELL_STRENGTH, TINT_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.8  # opacity of a Raft term's colour
 
 
 @attrs.frozen
 class Ink:
     """A style whose `text` and `ground` (background) colours are names of theme variables.
 
-    A `strength` below 1 blends the ground, or the text if there is no ground, with the screen's background.
+    `strength` is the opacity of the background colour. If there is none, it is the opacity of the text.
     """
 
     text: str = ""

@@ -1,4 +1,4 @@
-"""Draws the writes of the last minute as bars in the colour of their term, with a gap wherever writes stopped."""
+"""Draws the last minute's writes as a bar chart, coloured by Raft term. A second without writes has no bar."""
 
 from __future__ import annotations
 

@@ -17,8 +17,8 @@ RECORD_BYTES = 2_000  # the approximate memory size of a task record
 class Chunk:
     """A checkpoint of the model and the observations that follow it. A sealed chunk is compressed and read-only.
 
-    `shift` is how far its moments are ahead of the wall clock, after the clock was set back. `weight` estimates the
-    number of objects that a jump into the chunk must unpack.
+    If the wall clock was set back, `shift` is how many seconds the chunk's times are ahead of it. `weight` estimates
+    how many objects must be unpacked to show a time in this chunk.
     """
 
     def __init__(self, state: Model, start: float, shift: float) -> None:

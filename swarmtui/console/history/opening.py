@@ -1,4 +1,4 @@
-"""Builds a recording's first observations, which reproduce the console's state when recording began."""
+"""Builds the observations that start a recording. They reproduce the console's state at that time."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from swarmtui.console.model.node_book import SILENT_AFTER_S, LinkState
 from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
 from swarmtui.wire.node_calls import LogLine, LogLines, Mark, NodeReport, RecordsChanged
 
-OPENING_ROWS = 200  # earlier events, and earlier entries of each log, that are included
+OPENING_ROWS = 200  # how many earlier events, and earlier entries of each log, are included
 UNSETTLED_BANNER_S = 1.0  # an unfinished banner is shown only briefly, because a replay cannot update it
 MARK_FIELDS = attrs.fields_dict(Mark).keys() & attrs.fields_dict(NodeReport).keys()
 
 Latest = Mapping[tuple[type, str], TimedObservation]
-"""The newest NodeLinked of each node, and the newest HostSeen and NodesSeen under the name ""."""
+"""The newest observation by (class, node name). HostSeen and NodesSeen are stored under the name ""."""
 
 
 def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[TimedObservation]:
@@ -52,7 +52,7 @@ def _node_and_host_observations(model: Model, latest: Latest) -> Iterator[TimedO
         if not isinstance(seen, observations.NodeLinked):
             yield 0.0 if isinstance(seen, observations.NodesSeen) else moment, seen
         elif (node := model.nodes.get(seen.node)) is not None and node.mark is not None:
-            # The node's report is as old as the connection, so update it from the node's latest status.
+            # The report dates from when the console connected, so update it from the node's latest status.
             news = {field: getattr(node.mark, field) for field in MARK_FIELDS}
             report = attrs.evolve(seen.report, leader_since=node.leader_since, **news)
             yield node.mark_at, observations.NodeLinked(node.name, report)

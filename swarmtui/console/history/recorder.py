@@ -35,7 +35,7 @@ LINE_RECORDS_MAX = 500  # records per line, because the reader limits the line l
 
 
 class Recorder:
-    """Writes a recording. It must receive observations even while idle, so that it knows the state to start from.
+    """Writes a recording. Pass it observations even before `start`, so that it knows the initial state.
 
     `start`, `flush` and `stop` raise RecordingError, which ends the recording.
     """
@@ -83,7 +83,7 @@ class Recorder:
                 item = event
                 self.events += 1
             case RecordsSeen(node, change):
-                # A swarm's records arrive redacted, with tags that show which value an update changed.
+                # A Docker swarm's records are already redacted. Redacting again would lose the tags that show changes.
                 for part in _split_change(redact(PeerRole.OBSERVER, change) if self._model.can.is_local else change):
                     self._writer.add(now, RecordsSeen(node, part))
                 return

@@ -12,7 +12,7 @@ from itertools import count
 
 from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, Observation, OpeningSeen
 
-LATE_MAX_S = 1.0  # an observation that is delayed longer gets its arrival time
+LATE_MAX_S = 1.0  # an observation that arrives later than this is ordered by its arrival time
 
 TimedObservation = tuple[float, Observation]
 
@@ -40,7 +40,7 @@ class ReorderBuffer:
                 happened, self._faults = self._fault_at, report.faults  # the fault event triggered this report
             case OpeningSeen():
                 self._opened_at = now
-        # An observation in flight when recording began must follow the initial state, which would overwrite it.
+        # If an observation was in flight when recording began, order it after the initial state so that it is not lost.
         was_on_its_way = happened <= self._opened_at <= now
         if was_on_its_way or not 0 <= now - happened <= LATE_MAX_S:
             happened = now

@@ -26,7 +26,7 @@ READ_S = 0.05  # the time spent reading in each tick
 
 
 class Replay(Travel):
-    """A view of a recording, which is always held.
+    """Moves the view through a recording. There is no live view to return to.
 
     It starts at the first complete picture, or at the time or event text given in `at`. Raises NoSuchMoment if `at` is
     not found.

@@ -53,7 +53,7 @@ class _Cursor:
 
 
 class Timeline:
-    """The history from `begins` to `ends`. Once `is_complete` is set, `begins` is the first complete picture."""
+    """The history from `begins` to `ends`. If `is_complete`, it begins when every source had first reported."""
 
     def __init__(self, manifest: Manifest, chunk_weight: int | None = None) -> None:
         self.begins = self.ends = 0.0
@@ -144,7 +144,7 @@ class Timeline:
         return sum(chunk.size for chunk in self._chunks) > TIMELINE_BYTES_MAX
 
     def forget(self, *, before: float = 0.0, keep_from: float = math.inf) -> None:
-        """Drop chunks older than `before`, and more if the timeline is full. Keep everything from `keep_from` on."""
+        """Drop the chunks older than `before`, and further ones while the timeline is full. Stop at `keep_from`."""
         while len(self._chunks) > 1 and (start := self._chunks[1].start) <= keep_from:
             if start > before and not self.is_full:
                 return

@@ -31,7 +31,7 @@ class Travel:
         self.timeline = Timeline(live.manifest)
         self.held: HeldView | None = None
         self.output = live.output  # the task output when the view was held
-        self.count = 0  # the number of events when the view was held
+        self.count = 0  # the number of events at the time of holding the view
         self._live = live
         self._now = now
         self._utc = utc

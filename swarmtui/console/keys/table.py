@@ -1,7 +1,7 @@
 """Lists every built-in key. The bindings, the key bar and the help are generated from this table.
 
 Lower-case keys only affect the view, and upper-case keys (and `u`) change the cluster. A key means the same in every
-pane, except `s`, which behaves as in k9s.
+pane, except `s`, whose action depends on the selection, as in k9s.
 """
 
 from __future__ import annotations

@@ -30,8 +30,7 @@ _SENT_AS = {"ctrl+h": "backspace", "ctrl+i": "tab", "ctrl+m": "enter", "return":
 class CustomKey:
     """A binding from `keys.toml`. `key` is Textual's name for the key.
 
-    It runs the action of a `built_in` key, a swarmtui `command` or a `shell` line. With none of them, the key is
-    disabled.
+    The key runs a `built_in` key's action, a swarmtui `command` or a `shell` line. If none is set, it is disabled.
     """
 
     key: str
@@ -52,7 +51,7 @@ class CustomKey:
 
 
 def shown_key(key: Key, custom_keys: Iterable[CustomKey]) -> str:
-    """Return the key to display for a built-in action, or "" if the user's bindings leave it without one."""
+    """Return the key to display for a built-in action, or "" if the user has bound its key to something else."""
     shown = key.shown
     for custom in custom_keys:
         if custom.built_in == key:

@@ -68,8 +68,7 @@ Failure = (ClientError, CallFailed)
 class ClusterLink:
     """The Backend for a local cluster. `role` selects the client certificate: `admin` or the read-only `observer`.
 
-    `starting` brings the cluster up while it is being observed. Until it returns, unreachable nodes are not reported as
-    lost.
+    `starting` is a function that starts the cluster. While it runs, unreachable nodes are not reported as lost.
     """
 
     def __init__(
@@ -204,7 +203,7 @@ class ClusterLink:
         return None
 
     async def _observe_node(self, cluster: Cluster, node: str) -> None:
-        """Stream one node's marks and events, reconnecting with backoff."""
+        """Stream one node's status updates and events, reconnecting with backoff."""
         seq, started, pause = -1, 0.0, RETRY_S
         while True:
             try:
@@ -269,7 +268,7 @@ class ClusterLink:
                 return
 
     def _fresh_marks(self) -> dict[str, Mark]:
-        """Return the latest status mark of each node that sent one recently."""
+        """Return the latest status update of each node that sent one recently."""
         now = time.monotonic()
         return {node: mark for node, (mark, heard) in self._marks.items() if now - heard < SOURCE_SILENT_S}
 
@@ -324,7 +323,7 @@ def _describe_error(error: BaseException) -> str:
 
 
 def best_source(marks: Mapping[str, Mark]) -> str:
-    """Choose the manager to read records from, based on the nodes' status marks. Return "" if there is none."""
+    """Choose the manager to read records from, based on the nodes' status updates. Return "" if there is none."""
     managers = {node: mark for node, mark in marks.items() if mark.last}
     return max(managers, key=lambda node: (managers[node].holds_quorum, managers[node].applied, node), default="")
 

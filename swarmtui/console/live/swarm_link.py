@@ -49,7 +49,7 @@ class SwarmLink:
             self._output.follow({id for _, id in tasks}, self._last.snapshot, restart=restart)
 
     async def run(self, words: Sequence[str], agreed: str = "") -> Answer:
-        """Run a command. A command that changes the swarm first returns a question; pass it as `agreed` to confirm."""
+        """Run a command. One that changes the swarm only returns a question; run it again with that as `agreed`."""
         if self._last.state is not Link.LIVE and not {"help", "--help"}.intersection(words):
             return Answer(4, error=self._last.reason)  # fail at once; Docker would take 20 s
         try:

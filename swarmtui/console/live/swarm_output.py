@@ -48,7 +48,7 @@ class SwarmOutput:
         if restart:
             while self._streams:
                 self._streams.popitem()[1].cancel()
-        elif wanted:  # while no task is followed, streams stay open so that no line is repeated
+        elif wanted:  # if nothing is wanted, keep the streams: reopening them would repeat lines
             for id in self._streams.keys() - wanted:
                 self._streams.pop(id).cancel()
         sizes = Counter(task.service_id for task in snapshot.tasks)

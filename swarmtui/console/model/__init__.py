@@ -4,5 +4,5 @@
 panes draw. The caller passes `now`, so the same observations at the same times always give the same picture.
 
 The `*_book` modules store what was observed. `situation` derives the leader and quorum, `service_table` the services
-and tasks, and `incidents` the banner. A *mark* is the brief status update that each node streams.
+and tasks, and `incidents` the banner. A `Mark` is the brief status update that each node streams.
 """

@@ -78,7 +78,7 @@ def merge_repeats(events: Reversible[Event], limit: int) -> tuple[list[Event], d
         if not _is_task_step(event):
             counts[id(newest)] += 1
         elif "state" in event.data and newest.data.get("recorded") == event.data["state"]:
-            kept[subject] = event  # prefer the agent's report to the leader's record of it
+            kept[subject] = event  # the agent's report is better than the leader's event about it
     return sorted(kept.values(), key=attrgetter("time"), reverse=True)[::-1], counts
 
 

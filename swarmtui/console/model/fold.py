@@ -38,8 +38,8 @@ from swarmtui.objects.states import Availability
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Mark, RecordsChanged
 
-QUIET_S = 1.5  # after this long without a status update, a node may have been shown as silent
-SETTLE_S = 0.1  # how often to record changes that no observation announces, such as a node going silent
+QUIET_S = 1.5  # a longer pause between status updates may have shown the node as silent
+SETTLE_S = 0.1  # how often to record changes that come with time alone, such as a node going silent
 PATHS_MAX = 5000  # tasks whose sequence of states is remembered
 
 
@@ -350,7 +350,7 @@ class Model:
         )
 
     def _prefer_recorded_banner(self, banner: Banner | None, now: float) -> Banner | None:
-        """Return the recording's initial banner while it is still current, otherwise `banner`."""
+        """Return the banner that was shown when recording began, unless it is outdated. Then return `banner`."""
         old = self._recorded_banner
         if old is None or now > old.until or self.incidents.current or (banner and banner.since > old.recorded_at):
             return banner
@@ -358,5 +358,5 @@ class Model:
 
 
 def _condition_may_differ(before: Mark, after: Mark) -> bool:
-    """Whether the node's condition may have changed. Most status marks only report a longer log."""
+    """Whether the node's condition may have changed. Most status updates only report a longer log."""
     return before.raft_role != after.raft_role or before.term != after.term or before.holds_quorum != after.holds_quorum

@@ -167,7 +167,7 @@ def _task_count_text(tasks: int) -> str:
 
 
 def tasks_on(tasks: Sequence[TaskRow], nodes: Sequence[str]) -> tuple[dict[str, str], tuple[str, ...]]:
-    """Return the tasks on these nodes: task IDs by slot name for replicated services, and the names of global tasks."""
+    """Return the tasks on these nodes as a pair: replicated tasks' IDs by slot name, and global tasks' names."""
     here = [task for task in tasks if task.node in nodes and (task.lost or not task.past)]
     slots = {task.name: task.id for task in here if not task.name.endswith(f".{task.node}")}
     return slots, tuple(task.name for task in here if task.name not in slots)

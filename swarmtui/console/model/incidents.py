@@ -22,7 +22,7 @@ from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.wire.host_calls import FaultReport, HostReport, Power
 
-REMEMBERED_MAX = 12  # past banners, and past outages
+REMEMBERED_MAX = 12  # how many past banners and past outages are kept
 SETTLES_AFTER_S = 30.0  # measuring ends once writes have worked for this long
 
 
@@ -172,7 +172,7 @@ class Incidents:
             self.outages = {began: ended or now for began, ended in self.outages.items()}
         elif situation.quorum.health.stops_writes and None not in self.outages.values():
             if self._outage is not None:
-                has_written = self._outage_at(now) is None  # a short-lived leader committed between two faults
+                has_written = self._outage_at(now) is None  # a leader may have committed briefly between two faults
                 self.outages[now if has_written else self._outage.began] = None
             elif situation.quorum.health is QuorumHealth.NO_QUORUM:
                 self.outages[now] = None

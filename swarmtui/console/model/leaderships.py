@@ -49,7 +49,7 @@ class Leaderships:
         return span
 
     def record_write(self, term: int, moment: float, commit: int | None = None) -> None:
-        """Record that the leader of `term` committed up to `commit`, or its first entry if `commit` is None."""
+        """Record when the leader of `term` first committed. `commit` is its commit index, if known."""
         span = self._leaderships.get(term)
         if span is None or (commit is not None and commit <= span.base):
             return

@@ -1,10 +1,10 @@
 """Tracks each manager's Raft log: the rows to show and the ranges to request next.
 
-Marks give each log's extent. Entries are fetched from each node, and only for the rows on screen. A cell shows the term
-that its own node reported, never one inferred from another node, because logs differ during a partition.
+Status updates give each log's first and last index. Only the entries on screen are fetched. They are fetched from every
+node, and never inferred from another node's log, because logs differ during a partition.
 
-A committed entry is cached permanently. An uncommitted one can be overwritten without any mark showing it, so it is
-discarded and fetched again when its node's term changes.
+A committed entry is cached permanently. An uncommitted one can be overwritten without any status update showing it, so
+it is discarded and fetched again when its node's term changes.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ TERM_STARTS_MAX = 20
 DELETED_MAX = 200  # overwritten entries that are remembered
 
 Commit = tuple[tuple[str, ...], int, int]
-"""How a leader committed an entry: the `holders`, `counted_index` and `counted_term` of its LogLine."""
+"""Why a leader committed an entry: (the nodes that formed the majority, the index and term that they had reached)."""
 NO_COMMIT: Commit = ((), 0, 0)
 
 
@@ -61,9 +61,9 @@ class NodeLog:
         return index in self.lines and not (index in self.uncommitted and index <= self.commit)
 
     def committed_entry(self, index: int) -> tuple[int, str, str] | None:
-        """Return the entry at `index` if it is certainly the committed one.
+        """Return the cached entry at `index` if it is known to be committed.
 
-        An entry that was fetched before its commit qualifies only if it is from the node's current term.
+        An entry fetched before its commit may since have been overwritten, unless it is from the node's current term.
         """
         entry = self.lines.get(index) if index <= self.commit else None
         return None if entry is None or (index in self.uncommitted and entry[0] != self.term) else entry
@@ -73,8 +73,8 @@ class NodeLog:
 class Cell:
     """One node's entry at one index. `state` is `held`, `absent`, `deleted` or `compacted`.
 
-    `term` is None until the entry is fetched. `committed` follows the node's own commit index, and `differs` means that
-    the term is not the row's.
+    `term` is None until the entry is fetched. `committed` means that this node knows of the commit. `differs` means
+    that this entry's term is not the one that the row shows.
     """
 
     state: str
@@ -85,7 +85,7 @@ class Cell:
 
 @attrs.frozen
 class LogRow:
-    """One log index across all managers. It shows the committed entry or, before the commit, the leader's.
+    """One log index across all managers. It shows the committed entry if there is one, and else the leader's entry.
 
     `holders` counts the voters known to have this entry, and `committed` is true if any node has committed it. `note`
     describes a conflicting entry.
@@ -122,7 +122,7 @@ class LogBook:
     def update_extent(
         self, node: str, *, term: int, first: int, last: int, commit: int, truncated_from: int = 0, follows: bool = True
     ) -> None:
-        """Update a node's log extent and discard the cached entries that may have been overwritten.
+        """Update the bounds of a node's log, and discard the cached entries that may have been overwritten.
 
         A non-zero `truncated_from` is the first index that the node is known to have overwritten.
         """
@@ -155,7 +155,7 @@ class LogBook:
         self.version += 1
         for line in answer.lines:
             if not line.committed and (line.index <= log.commit or line.index > log.last > 0) and line.term != log.term:
-                continue  # a newer mark shows that this entry may have been overwritten
+                continue  # a newer status update shows that this entry may have been overwritten
             log.lines[line.index] = (line.term, line.kind, line.text)
             if line.holders:
                 log.commits[line.index] = tuple(map(sys.intern, line.holders)), line.counted_index, line.counted_term
@@ -165,7 +165,7 @@ class LogBook:
                 self.term_starts[line.term] = line.index
         if len(self.term_starts) > TERM_STARTS_MAX:
             self.term_starts = dict(sorted(self.term_starts.items())[-TERM_STARTS_MAX:])
-        if not log.term:  # until the node's first status update, take the log's extent from this response
+        if not log.term:  # until the node's first status update, take the log's bounds from this response
             log.first, log.last = max(log.first, answer.first), max(log.last, answer.last)
             log.commit = max(log.commit, answer.commit)
         if len(log.lines) > KEPT_LINES_MAX + KEPT_MARGIN:
@@ -217,7 +217,7 @@ class LogBook:
     def tail_or_older_ranges(
         self, nodes: Sequence[str], count: int, indexes: Sequence[int]
     ) -> list[tuple[str, int, int]]:
-        """Return the requests of `tail_ranges`, but give priority to missing older entries in `indexes`."""
+        """Return the requests of `tail_ranges`, except for a node whose older entries in `indexes` are unfetched."""
         ranges = {node: (first, last) for node, first, last in self.tail_ranges(nodes, count)}
         for node in nodes:
             older = (index for index in indexes if node in self.nodes and index <= self.nodes[node].last - count)

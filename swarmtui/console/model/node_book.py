@@ -171,7 +171,7 @@ class NodeKnowledge:
         return None
 
     def condition_began_at(self, condition: NodeCondition, now: float) -> float:
-        """Return when a condition detected at `now` began. Only a silence begins before it is detected."""
+        """Return when a condition that was detected at `now` began. That is `now`, except for a silent node."""
         if condition is NodeCondition.SILENT and self.link is LinkState.LINKED and self.heard_at is not None:
             return min(now, max(self.heard_at + SILENT_AFTER_S, self.power.since if self.power else 0.0))
         return now

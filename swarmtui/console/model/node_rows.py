@@ -58,7 +58,7 @@ def _node_row(
 
 
 def _votes(node: NodeKnowledge, situation: Situation, leaderships: Leaderships) -> frozenset[str]:
-    """Return the nodes that voted for `node` in its current term, according to status marks and events."""
+    """Return the nodes that voted for `node` in its current term, according to status updates and events."""
     marks = ((name, other.mark) for name, other in situation.nodes.items() if other.mark is not None)
     voters = (name for name, mark in marks if mark.term == node.term and node_of(mark.vote) == node.id)
     return frozenset((*voters, *leaderships.votes(node.name, node.term)))

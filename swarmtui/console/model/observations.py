@@ -120,9 +120,9 @@ class RecordedBanner:
 
 @attrs.frozen
 class OpeningSeen:
-    """The last item of a recording's opening: state that the console accumulated and no node reports.
+    """The history that the console had collected when recording began. It ends the recording's initial state.
 
-    `paths` has the state letters of each task, by task ID.
+    `paths` maps each task ID to the states that the task went through, one letter per state.
     """
 
     nodes: tuple[NodePast, ...]

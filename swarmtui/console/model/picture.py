@@ -67,7 +67,7 @@ class FaultRow:
     nodes: tuple[str, ...]  # empty for a fault between services
     stops_timers: bool = False
     held: int = 0  # the number of connections between tasks that it blocks
-    warnings: tuple[str, ...] = ()  # kinds of traffic that the fault misses, each with a remedy
+    warnings: tuple[str, ...] = ()  # each names traffic that the fault does not affect, and a remedy
 
 
 @attrs.frozen
@@ -102,7 +102,7 @@ class Banner:
 
     @property
     def cause(self) -> str:
-        """The fault that the banner reports, taken from its first part: `cause → first step`."""
+        """The fault that the banner reports: the text before the `→` in its first part."""
         return self.parts[0].partition(" → ")[0]
 
     @property
@@ -137,7 +137,7 @@ class Picture:
     outages: tuple[tuple[float, float | None], ...]  # (start, end) of each period without writes
     leaders: tuple[tuple[str, int, float], ...]  # (name, term, start time), oldest first
     can: Capabilities
-    facts: Facts  # the input for the `e` key's explanations
+    facts: Facts  # what the `e` key's explanations are built from
     usage: Mapping[str, TaskUsage]  # by task ID
     tasks_by_service: Mapping[str, tuple[TaskRow, ...]]
     swarm: SwarmSeen | None  # None unless this is a Docker swarm

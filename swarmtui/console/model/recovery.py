@@ -45,7 +45,7 @@ class Recovery:
         if not self.closed and not self.had_leader and leaderships:
             span = leaderships[0]
             self.leader_after, self.term_after, self.leader_after_s = span.name, span.term, span.led_at - self.began
-            # Count a vote as a node's return, because the console may reconnect to that node much later.
+            # A node that voted is back, even though the console may reconnect to it much later.
             voted = {node: self.leader_after_s for node in (span.name, *span.votes) if node in self.nodes}
             self.back = self.back | {
                 node: min(after_s, self.back.get(node, after_s)) for node, after_s in voted.items()

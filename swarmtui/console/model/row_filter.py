@@ -1,7 +1,7 @@
 """Matches rows against the text typed for a filter or a search.
 
-A row must match every word, in any letter case, and no word that starts with `!`. A word matches as plain text or as a
-regular expression, so `a+b` finds itself and a pattern that is half typed is no error.
+A row must match every word, ignoring case. A word that starts with `!` excludes the rows that match it. Each word is
+tried as plain text and as a regular expression, so `a+b` finds the text `a+b` and an incomplete pattern is allowed.
 """
 
 from __future__ import annotations

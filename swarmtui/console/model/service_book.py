@@ -1,4 +1,4 @@
-"""Assigns each service a colour that stays the same as other services come and go."""
+"""Assigns each service a colour, which it keeps when other services are added or removed."""
 
 from __future__ import annotations
 

@@ -49,7 +49,7 @@ class NodeContext:
 
 @attrs.frozen(slots=False)
 class _Entry:
-    """The rows for one service name. Tasks may outlive their `service`. `paths` and `waits` are by task ID."""
+    """The rows of one service and its tasks. `service` is None once removed. `paths` and `waits` are by task ID."""
 
     service: Service | None
     ink: int

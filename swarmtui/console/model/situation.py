@@ -23,7 +23,7 @@ VERSION_WORDS = ("this version speaks", "this version reads")  # substrings of t
 
 @attrs.frozen
 class MinorityLeader:
-    """A leader that reaches only `reached` of the `voters`, including itself.
+    """A leader without a majority. `reached` counts the voters that it reaches, including itself.
 
     `elects_in_s` has the shortest and longest time left on the other managers' election timers, or None if unknown.
     """
@@ -138,8 +138,8 @@ class Situation:
     def reached_by(self, node: NodeKnowledge) -> frozenset[str]:
         """Return the voters that a node is in contact with, including itself.
 
-        Its last mark may be outdated, so this excludes voters that have since died, paused, been cut off or started a
-        new election.
+        The node's last status update may be outdated. So this excludes voters that have since died, been paused, been
+        cut off or started a new election.
         """
         told = node.mark.heard if node.mark is not None else ()
         heard = {self.names.get(node_of(member), member): member for member in told}
@@ -151,7 +151,7 @@ class Situation:
         return frozenset(name for name in self.voters if name == node.name or (name in heard and name not in lost))
 
     def _is_still_cut(self, name: str, member: str, leader: NodeKnowledge) -> bool:
-        """Whether the link is cut. The leader may regain contact before the next host report shows the healing."""
+        """Whether the link is still cut. The leader can regain contact before the host reports the fault as healed."""
         is_regained = leader.regained_at.get(member, 0.0) > leader.power_at
         return frozenset((name, leader.name)) in self.cut_pairs and not is_regained
 

@@ -46,7 +46,7 @@ def _rule_label(rule: TrafficRule) -> str:
 
 
 def _should_label_task(place: Place, rule: TrafficRule, *, is_partition: bool) -> bool:
-    """Whether to mark the task. A partition affects every task, so only the side that was split off is marked."""
+    """Whether to label the task. A partition affects all tasks, so only those that were split off get a label."""
     side = rule.side_of(place)
     if side is None or not is_partition:
         return side is not None

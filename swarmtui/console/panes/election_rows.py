@@ -35,7 +35,7 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
             term = asked
         elif step.startswith("pre-vote"):
             term = wanted.get(data.get("to", event.node), event.term + 1)
-        elif step == "vote refused":  # a voter that still hears its leader does not adopt the candidate's term
+        elif step == "vote refused":  # a voter in contact with its leader does not adopt the candidate's term
             term = max(event.term, wanted.get(data.get("to", ""), 0))
         else:
             term = event.term + (step == "follower" and data.get("rule") in LEADER_LOSSES)

@@ -81,7 +81,7 @@ class KeyBar(LineWidget):
     def on_click(self, event: events.Click) -> None:
         """Simulate the key whose name or label was clicked."""
         shown = clicked_key(self.spans_before_click(event.x, event.y))
-        if shown and event.button == LEFT_BUTTON and event.chain == 1:  # a double click would undo itself
+        if shown and event.button == LEFT_BUTTON and event.chain == 1:  # a second click could undo the first
             names = {key.shown: key.key for key in KEYS if key.bar}
             names |= {custom.shown: custom.key for custom in self.custom_keys}
             self.app.simulate_key("down" if shown == ARROWS else names.get(shown, shown))

@@ -28,16 +28,16 @@ MARGIN = 1  # cells at the right edge
 class ListPane(FramedPane, can_focus=True):
     """A scrollable list whose first visible row is `top`. Subclasses implement `load`, `row` and `fields`.
 
-    A pane with `HAS_CURSOR` has one selected row and scrolls to keep it visible; the others derive from `StreamPane`.
+    A pane with `HAS_CURSOR` has one selected row and scrolls to keep it visible. Other panes derive from `StreamPane`.
 
     The cursor stays on the same object (`identity`) as other rows come and go. If that object disappears, nothing is
-    selected until the user selects again, so that a key meant for it cannot hit its neighbour.
+    selected until the user selects again, so that a key such as K cannot act on the wrong row.
     """
 
     HAS_CURSOR: ClassVar[bool] = False
     HAS_HEADER: ClassVar[bool] = True
     SORTS: ClassVar[bool] = False  # whether `load` applies `sorting`
-    NEEDS_RECORDS: ClassVar[bool] = False  # whether an empty list means "unknown" until a node responds
+    NEEDS_RECORDS: ClassVar[bool] = False  # whether the rows are unknown until the records have arrived
     NUMBER: ClassVar[int] = 0
     TITLE: ClassVar[str] = ""
 
@@ -51,7 +51,7 @@ class ListPane(FramedPane, can_focus=True):
         self.search = ""
         self.hit_text = ""  # the position among the search hits, such as `2 of 5`
         self.hit_key: object = None  # the `key` of the row that the last jump found
-        self.selection_start: object = None  # the `key` of the first row; the selection ends at the cursor
+        self.selection_start: object = None  # the `key` of the row where the selection starts; it ends at the cursor
         self._pressed_key: object = None
         self.sorting = Sorting()
         self._head = 0  # the number of lines above the rows
@@ -85,11 +85,11 @@ class ListPane(FramedPane, can_focus=True):
 
     @property
     def line_count(self) -> int:
-        """The number of logical lines, which is less than `count` if lines are wrapped."""
+        """The number of lines before wrapping, which may be less than `count`."""
         return self.count
 
     def line_starts(self, rows: range) -> Sequence[int]:
-        """Return the first position of each logical line in `rows`."""
+        """Return one position in `rows` for each line: its first row, if the line is wrapped."""
         return rows
 
     def selected_text(self, position: int) -> str:
@@ -254,7 +254,7 @@ class ListPane(FramedPane, can_focus=True):
             self.select_row(position)
         elif self.SORTS and self.has_header and event.y == self._head - 1:
             spans = self.spans_before_click(event.x, event.y)
-            if spans and (title := spans[-1][0].strip()).isalpha():  # ignore gaps and truncated titles
+            if spans and (title := spans[-1][0].strip()).isalpha():  # ignore spaces and truncated titles
                 self.sorting.choose(title)
                 self._after_sort()
 

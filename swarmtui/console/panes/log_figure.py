@@ -1,7 +1,7 @@
-"""Turns the managers' logs into a figure of boxes, with a description of the newest entries.
+"""Draws the managers' logs as a diagram with a box for each entry, and describes the newest entries.
 
-The figure shows the newest entries and, further back, the indexes where the logs end, diverge or change term. It never
-draws an entry as committed while its rows show that only a minority of the voters have it.
+The diagram shows the newest entries, and older indexes at which a log ends, diverges or changes term. An entry is never
+drawn as committed while it appears on only a minority of the voters.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ _NUMBER = re.compile(r"\d+")
 
 @attrs.frozen
 class LogFigure:
-    """The drawn figure. `newest` describes the newest entry if there is no room for descriptions beside the boxes."""
+    """The log diagram. `newest` describes the newest entry, for when no descriptions fit beside the boxes."""
 
     indexes: Sequence[int]
     rows: Sequence[BoxRow]
@@ -43,7 +43,7 @@ class LogFigure:
 
 
 def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> LogFigure:
-    """Draw the figure. `shown_before` is its previous last index, so that it never scrolls backwards."""
+    """Draw the log diagram. `shown_before` is the last index drawn previously; the diagram never scrolls back."""
     picture, book = view.picture, view.log
     managers = picture.managers
     end = book.last
@@ -141,7 +141,7 @@ def _node_box_row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: in
     is_usual = node.condition is NodeCondition.FOLLOWER
     name = shorten(one_line(node.name), NAME_WIDTH_MAX)
     label = (f"  {name}", "") if is_usual else (f"{look.glyph} {name}", look.ink)
-    if not answers:  # after an unknown entry, later ones cannot be known to be missing
+    if not answers:  # the node may have any entry after the first unknown one
         known = next((at for at, box in enumerate(boxes) if box.entry is Entry.UNKNOWN), len(boxes))
         boxes = [*boxes[:known], *(Box(Entry.UNKNOWN) if box.entry is Entry.MISSING else box for box in boxes[known:])]
     note: Span = ("", "")

@@ -1,4 +1,4 @@
-"""Draws the Raft log as a figure of boxes or, while the user browses it, as a list with one column per manager.
+"""Draws the Raft log as a diagram of boxes or, while the user browses it, as a list with one column per manager.
 
 In the list, a cell is filled once its own node knows that the entry is committed, which shows how a commit spreads. A
 row on which all managers agree is dim. Conflicting entries get a row each, and an overwritten one is struck out.
@@ -23,16 +23,16 @@ from swarmtui.console.view import View
 from swarmtui.objects.membership import majority
 
 ENTRY_WIDTH_MIN, ENTRY_WIDTH_MAX = 14, 90
-ENTRY_WIDTH_FAIR = 20  # below this, the nodes' cells are narrowed first
+ENTRY_WIDTH_FAIR = 20  # the node columns are narrowed to keep the entry's text this wide
 _INDEX, _STATE = 8, 13
 TERM_DIGITS_MAX = 4  # only the last digits are shown, because --force-new-cluster makes terms long
-FOLLOWED_MARGIN = 60  # extra entries to fetch, so that the nodes' responses overlap
+FOLLOWED_MARGIN = 60  # extra entries to fetch, so that the ranges fetched from different nodes overlap
 FILTER_DEPTH = 1000  # the number of newest rows that a filter searches
 
 
 @attrs.frozen
 class Fields:
-    """The column widths for a pane of this `width`. Each node has a `cell` followed by a `gap`."""
+    """The column widths for a pane of this `width`. Each node's column is `cell` wide, plus `gap` spaces."""
 
     width: int
     term: int
@@ -60,7 +60,7 @@ class LogGrid(StreamPane):
         self._found: list[LogRow] = []
         self._rows: dict[int, LogRow] = {}
         self._fields: Fields | None = None
-        self._boxed: Sequence[int] = ()  # the indexes in the figure
+        self._boxed: Sequence[int] = ()  # the indexes that the diagram shows
         self._figure: tuple[object, LogFigure] | None = None
 
     @property
@@ -102,7 +102,7 @@ class LogGrid(StreamPane):
         if self.filter:
             rows = view.log.rows(self._managers, self._voters, self._leader, last, FILTER_DEPTH)
             rows = sorted([*rows, *conflicts], key=row_key)
-            # Conflicting entries are shown together.
+            # If one entry at an index matches, also show those that conflict with it.
             indexes = {row.index for row in row_filter(self.filter).select(rows, _columns)}
             self._found = [row for row in rows if row.index in indexes]
             return len(self._found)
@@ -252,8 +252,8 @@ def entry_text(row: LogRow) -> str:
 
 
 def state_text(row: LogRow) -> str:
-    """Return the state column: how many voters have the entry or, for a conflicting one, which nodes."""
-    if row.term is None and not row.committed:  # the copies have not been fetched yet
+    """Return the state column's text: how many voters have the entry, or which nodes have a conflicting one."""
+    if row.term is None and not row.committed:  # no node's entry has been fetched yet
         return "waiting"
     if row.committed and not row.note and row.holders < majority(row.voters):
         return "committed"  # a majority has it, but not all of them have reported to the console yet

@@ -85,7 +85,7 @@ def _status_note(node: NodeRow, picture: Picture) -> Span | None:
 
 
 def side_caption(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
-    """Return why this side has no leader if it is too small to elect one, otherwise ""."""
+    """Return a caption for a side of a partition that is too small to elect a leader, or "" for any other side."""
     voters = sum(node.name in picture.voters and node.condition.answers for node in side)
     is_cut_off = len(picture.sides) > 1 and any(node.cut_off for node in side)
     if voters >= picture.quorum.needed or not (is_cut_off or picture.quorum.health is QuorumHealth.NO_QUORUM):
@@ -96,7 +96,7 @@ def side_caption(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
 
 
 def _role_text(node: NodeRow, standing: Standing, picture: Picture, width: int) -> str:
-    """Return the role line of a card. The term "pre-vote" is replaced with plainer words."""
+    """Return the role line of a card. A pre-candidate is described in plain words, such as `cut off`."""
     look = LOOKS[node.condition]
     word = look.word
     if node.condition is NodeCondition.PRE_CANDIDATE:

@@ -28,7 +28,7 @@ USUAL = (NodeCondition.FOLLOWER, NodeCondition.REACHABLE, NodeCondition.WORKER)
 
 
 class NodeStrip(FramedPane, can_focus=True):
-    """The nodes. With a height of one row they form a line, and otherwise cards or a table.
+    """Shows the nodes as cards or a table, or on a single line if the pane is one row high.
 
     Rows that the cards do not need become margins, so that the panes below stay in place when a task moves.
     """
@@ -64,7 +64,7 @@ class NodeStrip(FramedPane, can_focus=True):
         elif not self.chosen and self._selects_leader and self._names:
             self.chosen = self._names[0]
         elif self.chosen not in self._names:
-            self.chosen = ""  # the node is gone, and a key meant for it must not hit its neighbour
+            self.chosen = ""  # the node is gone; select no other, or a key such as K could act on it
         super().show(view)
 
     @property
@@ -170,7 +170,7 @@ def _nodes_with_cards(picture: Picture, width: int) -> list[list[NodeRow]]:
     """Return the nodes that get a card, grouped by partition side: all nodes, only the managers, or none."""
     if picture.can.shows_raft and 0 < len(picture.managers) <= CARDS_MAX:
         for nodes, least in ((picture.nodes, WORKER_CARD_WIDTH_MIN), (picture.managers, CARD_WIDTH_MIN)):
-            if card_places([len(nodes)], width)[0] >= least:  # ignore partitions, so that the layout stays the same
+            if card_places([len(nodes)], width)[0] >= least:  # as if unpartitioned, to keep the layout stable
                 return [found for side in picture.sides if (found := [node for node in nodes if node.name in side])]
     return []
 

@@ -63,7 +63,7 @@ def _column_values(node: NodeRow) -> dict[str, Span]:
 
 
 def _lane_cell(cell: LaneCell) -> Span:
-    """Draw one cell of a node's role history. An outage starts with a symbol; a dead node's later cells are blank."""
+    """Draw one cell of a node's role history. An outage has a symbol in its first cell; a dead node is then blank."""
     condition = cell.condition
     if condition is None or condition is NodeCondition.ASKING:
         return " ", ""

@@ -149,7 +149,7 @@ def _columns(row: OutputRow) -> tuple[str, str]:
 
 @lru_cache(maxsize=OUTPUT_LINES_MAX)
 def wrapped(text: str, width: int) -> tuple[str, ...]:
-    """Split a line into pieces of at most `width` cells, preferring a space in a piece's second half."""
+    """Split a line into pieces of at most `width` cells. Break at a space if there is one past a piece's middle."""
     pieces: list[str] = []
     start = 0
     while start < len(text):

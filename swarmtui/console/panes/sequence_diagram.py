@@ -13,7 +13,7 @@ LANE_WIDTH_MIN, LANE_WIDTH_MAX = 4, 14
 
 @attrs.frozen
 class Row:
-    """A message from `source` to `target`. Without a target it is an event, and without either only text."""
+    """A message from `source` to `target`, an event at `source` (no target), or plain text (neither)."""
 
     source: str
     target: str

@@ -22,7 +22,7 @@ CONTEXT_SHARE = 4  # a Docker context's name may take a quarter, as it tells pro
 
 
 class StatusLine(LineWidget):
-    """The header. `shows_raft=False` shows service counts instead; `shows_health=False` shows only the leader."""
+    """The header. Without `shows_raft` it shows service counts, and without `shows_health` only the leader."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)

@@ -162,7 +162,7 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
 
 
 def _fit_steps(steps: Sequence[Span], width: int, room: int) -> list[tuple[list[str], str]]:
-    """Wrap the steps and return the rows and style of each that fits. Steps share a row if space is short."""
+    """Wrap each step, and return (rows, style) for those that fit. Steps share a row if space is short."""
     listed = [(textwrap.wrap(text, max(width, 9)), ink) for text, ink in steps]
     position = 0
     while sum(len(rows) for rows, _ in listed) > room and position + 1 < len(listed):

@@ -10,7 +10,7 @@ from swarmtui.console.view import View
 
 
 class StreamPane(ListPane):
-    """A list that either follows its newest row or stays anchored to the same rows as others are added and dropped.
+    """A list that grows at the end. It scrolls to follow the newest row, or else keeps showing the same rows.
 
     While it follows, nothing is selected and `load` only needs the visible rows.
     """

@@ -168,7 +168,7 @@ class TaskList(ListPane):
             self._choose(first)
 
     def toggle_past(self) -> None:
-        """Show the past attempts that are hidden or, if none are, hide them all."""
+        """Show all past attempts if some are hidden. Otherwise hide them all."""
         self._shows_all = bool(self._left_out)
         self.with_past = self._shows_all or not self.with_past
         self.redraw()

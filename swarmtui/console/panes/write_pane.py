@@ -43,7 +43,7 @@ class WritePane(FramedPane):
 
 
 def graph_seconds(picture: Picture) -> list[Second]:
-    """Return the graph's data for each complete second, oldest first. A brand-new outage counts in the last one."""
+    """Return the graph's data for each complete second, oldest first. An outage since then is shown in the last."""
     last = int(picture.now) - 1
     seconds = []
     for at in range(last - GRAPH_SECONDS + 1, last + 1):

@@ -61,5 +61,5 @@ class ShareBar(Static):
         elif not share.viewers:
             share.publish(WAITING)
         elif self.app.screen_stack and (size := laid_out_size(self.app.screen)):  # a new dialog has no layout yet
-            # Reading the compositor, not the terminal, keeps a shell opened from the console private.
+            # Capture Textual's screen, not the terminal, so that viewers never see a shell opened from the console.
             share.publish(frame_of(size.width, strips_of(self.app.screen)))

@@ -91,7 +91,7 @@ class ShareServer:
             await self._serve_viewer(connection)
 
     def _is_our_host(self, request: h11.Request, stream: trio.SocketStream) -> bool:
-        """Check the Host header against DNS rebinding. Its port is ignored, because a tunnel may change it."""
+        """Check the Host header to prevent DNS rebinding. Ignore its port, because a tunnel may change it."""
         header = dict(request.headers).get(b"host", b"").decode("latin-1").lower()
         return re.sub(r":[0-9]+$", "", header).strip("[]") in (self._host, "localhost", stream.socket.getsockname()[0])
 

@@ -2,9 +2,9 @@
 
 By default SIGTERM and SIGHUP would leave the terminal on the alternate screen, so they trigger a normal exit.
 
-A closed terminal needs more. The failed write kills Textual's writer thread, its queue fills up, and the event loop
-blocks on the queue forever. So that thread's death is treated as SIGHUP, the handlers are plain signal handlers, which
-run even while the loop is blocked, and an alarm kills the process after LEAVE_SECONDS.
+If the terminal closes, a failed write kills Textual's writer thread, and the event loop then blocks forever on that
+thread's full queue. The thread's death is therefore treated as SIGHUP. The handlers are set with `signal.signal`, so
+they run even while the loop is blocked. An alarm kills the process after LEAVE_SECONDS.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Sends only changed cells to the terminal.
 
-Textual resends each changed line in full, with both colours before every word. A log that scrolls by one entry changes
-every line, but only a few digits of each.
+Textual resends each changed line in full, with colour codes before every word. When the log scrolls by one entry, every
+line changes, but only in a few digits.
 """
 
 from __future__ import annotations
