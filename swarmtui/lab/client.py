@@ -19,8 +19,8 @@ class Outcome(enum.StrEnum):
 class Request:
     """A client's write or read, and its outcome.
 
-    For a write, `index` and `term` identify its log entry. For a read, `floor` is the index of the oldest write that it
-    may return. `harm` is set by the judge if the outcome violates a guarantee.
+    For a write, `index` and `term` identify its log entry. A read is stale if it returns a write from before index
+    `floor`. `harm` is set by the judge if the outcome violates a guarantee.
     """
 
     node: str
@@ -65,7 +65,7 @@ class Client:
         self._appended.setdefault((write.node, index), []).append(write)
 
     def take_writes_at(self, node: str, index: int) -> list[Request]:
-        """Remove and return the pending writes whose outcome is known once this node applies this index."""
+        """Remove and return the pending writes that this node appended at this index."""
         return [write for write in self._appended.pop((node, index), ()) if write.outcome is Outcome.PENDING]
 
     def with_outcome(self, outcome: Outcome) -> list[Request]:

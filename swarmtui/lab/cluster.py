@@ -27,7 +27,7 @@ from swarmtui.raft.messages import AnyMessage
 
 
 class Cluster:
-    """The nodes and network. `in_flight` maps numbers to messages, oldest first. `separated` is one partition side."""
+    """The nodes and network. `in_flight` has the messages by number. `separated` has the nodes that are split off."""
 
     def __init__(self, size: int, without: str = "") -> None:
         ids = [f"n{number}" for number in range(1, size + 1)]

@@ -58,7 +58,7 @@ class Judge:
     def check_copies(self) -> None:
         """Record a violation as soon as an acknowledged write exists on no node.
 
-        A log with the last such write also has the earlier ones, unless an earlier violation has made the logs differ.
+        Only the last such write is checked. Barring an earlier violation, a log that has it also has those before it.
         """
         write = self._client.last_acknowledged
         if write is not None and not any(node.holds(write.index, write.term) for node in self._nodes.values()):

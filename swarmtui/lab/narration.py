@@ -80,7 +80,7 @@ def summary(message: AnyMessage) -> str:
 
 
 def _describe_conflict_hint(reply: AppendReply) -> str:
-    """Describe the follower's last entry that may still match the leader's log. A reply to an older term has none."""
+    """Describe the follower's hint: its last entry that may match the leader's log. Return "" if it gave no hint."""
     return f" hint={reply.conflict_index}/t{reply.conflict_term}" if reply.conflict_index else ""
 
 

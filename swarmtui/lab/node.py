@@ -18,7 +18,7 @@ INITIAL_VALUE = "0"
 OPTIONS = RaftOptions(
     heartbeat_s=1.0,
     election_timeout_s=1e9,  # only a move expires a timer
-    append_bytes_max=1,  # one entry per message, or a leader's no-op would prevent the paper's Figure 8
+    append_bytes_max=1,  # one entry per message: the paper's Figure 8 needs an entry to arrive without the no-op
 )
 
 
@@ -85,8 +85,8 @@ class Node:
         if self.is_leader:
             core.feed(Tick(), core.now + OPTIONS.heartbeat_s)
         else:
-            # Use a leadership transfer's election: as in the paper's Figure 2, it has no pre-vote and no leader
-            # stickiness.
+            # Like the election in the paper's Figure 2, one with `transfer` has no pre-vote, and voters grant it even
+            # if they have a leader.
             core.begin_election(Why("timer", timer_ms=0), transfer=True)
 
     def sync(self) -> bool:

@@ -16,7 +16,7 @@ from swarmtui.raft.reasons import Why
 
 
 class LabCore(RaftCore):
-    """The Raft core with all rules on. A refused candidate stays a candidate, as in the paper but not in production."""
+    """The Raft core with all rules on. As in the paper, a candidate does not step down when voters refuse it."""
 
     def become_follower(self, term: int, leader: str, why: Why) -> None:
         if why.rule != "election-lost":

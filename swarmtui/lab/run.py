@@ -33,7 +33,7 @@ class Played:
 
 
 class Run:
-    """A replayable run. `steps` starts as the script's steps, and branches off when the user makes another move."""
+    """A run that can be replayed. `steps` follows the script until the user makes a move of their own."""
 
     def __init__(self, script: Script) -> None:
         self.script = script
@@ -103,7 +103,7 @@ class Run:
     def switch_off(self, rule: str) -> Played | None:
         """Replay the moves with this rule off, or with all rules on for "".
 
-        Stop after the first move whose result differs, and return its earlier result.
+        Stop after the first move whose result differs, and return the result that it had before the switch.
         """
         earlier = self.played
         self.script = attrs.evolve(self.script, without=rule)
@@ -162,7 +162,7 @@ class Run:
 
     @property
     def page_start(self) -> int:
-        """The position at which the page of the last move begins."""
+        """The position of the start of the page that contains the last move."""
         return max((at for at in self.page_starts if at < self.position), default=0)
 
     @property

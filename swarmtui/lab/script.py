@@ -1,7 +1,7 @@
 """The text format of scenes and saved runs: settings, then one move per line.
 
-A comment is the caption of the moves that follow it. A comment above the settings introduces the script.
-A line of a caption that starts with `[on]` or `[off]` is shown only while all rules are on, or while one is off.
+A comment is the caption of the moves that follow it. A comment above the settings introduces the script. A caption line
+that starts with `[on]` is shown only while all rules are on. `[off]` means the opposite.
 """
 
 from __future__ import annotations

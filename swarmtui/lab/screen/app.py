@@ -218,7 +218,7 @@ class LabApp(ShareableApp):
             self.lab.is_running = not self.lab.is_running
 
     def run_one_move(self) -> None:
-        """Play the next recorded move, pausing at the last one. After that, play the moves that happen naturally."""
+        """Play the next recorded move, and pause if it was the last. With none left, play `default_next_move`."""
         run = self.lab.run
         if not self.lab.is_running or len(self.screen_stack) != 1:
             return

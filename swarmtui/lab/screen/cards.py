@@ -13,7 +13,7 @@ from swarmtui.lab.screen.state import Change, Changes, partition_sides
 from swarmtui.lab.screen.view import Block, View
 from swarmtui.raft.candidate import Candidate
 
-ONE_ROW_WIDTH_MIN = 22  # narrowest card that fits its value and its change in one row
+ONE_ROW_WIDTH_MIN = 22  # a narrower card needs two rows for the node's value and what has changed
 STANDINGS = {
     NodeCondition.LEADER: Standing.LEADER,
     NodeCondition.DOUBTED: Standing.CANDIDATE,

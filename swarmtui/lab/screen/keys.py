@@ -1,4 +1,4 @@
-"""The lab's keys. One table provides the bindings and the help page; the bottom row shows those that apply now."""
+"""The lab's keys. The bindings and the help page come from one table. The bottom row shows the usable keys."""
 
 from __future__ import annotations
 

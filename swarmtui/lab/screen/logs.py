@@ -63,7 +63,7 @@ def _box(change: Change, index: int) -> Box:
 
 
 def _entry_state(state: NodeState, index: int) -> tuple[Entry, int]:
-    """Return how to draw an entry, and its term. It is drawn as committed once its node knows that it is."""
+    """Return the state and term of a node's entry. It counts as committed once that node knows of the commit."""
     if index > len(state.terms):
         return Entry.MISSING, 0
     return Entry.COMMITTED if index <= state.commit else Entry.UNCOMMITTED, state.terms[index - 1]
@@ -83,7 +83,7 @@ def _log_note(node: Node, change: Change) -> Span:
 def _describe_entries(cluster: Cluster, changes: Changes, first: int, width: int, count: int) -> list[Line]:
     """Describe up to `count` entries: their content and how many nodes have them.
 
-    Changed entries are preferred, then those that conflict with them, then other conflicts, and then the newest.
+    The order of preference is: changed entries, entries that conflict with those, other conflicts, newest entries.
     """
     shown = (entry for node in cluster.nodes.values() for entry in node.entries[first - 1 :])
     copies = Counter((entry.index, entry.term, entry_text(entry)) for entry in shown)

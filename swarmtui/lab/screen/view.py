@@ -15,8 +15,8 @@ from swarmtui.lab.run import Played, Run
 class View:
     """A run and the user's selections. `cursor` is a position among the messages in flight.
 
-    `is_stepping` is true if the user has made a move or a selection since turning a page. `other_run` is the last
-    move's result before a rule was switched, and is set while the screen shows where the two runs diverge.
+    `is_stepping` is true if the user has made a move or a selection since turning a page. After a rule is switched, the
+    screen shows the first move whose result differs, and `other_run` is its old result.
     """
 
     run: Run
@@ -41,7 +41,7 @@ class View:
     def changed_since(self) -> int:
         """The position from which changes are highlighted: the start of the page, or the previous move.
 
-        It is never before a `rewind`, whose differences are not real changes.
+        It is never before a `rewind`, because what a rewind undoes should not be highlighted.
         """
         run = self.run
         start = run.page_start if self.is_paging and self.other_run is None else max(0, run.position - 1)
@@ -73,7 +73,7 @@ class Block:
         return self
 
     def in_frame(self, height: int, title: str, detail: Sequence[Span] = (), footer: Sequence[Span] = ()) -> Block:
-        """Put a frame in this block's width around its lines, which must leave room for it."""
+        """Return the block with a frame around it. The width stays the same, so the lines must leave room for it."""
         lines = framed(self.lines, self.width, height, [(f" {title} ", "title")], detail, footer=footer)
         return Block(self.width, lines, [(y + 1, columns, action) for y, columns, action in self.targets])
 
