@@ -15,8 +15,8 @@ from swarmtui.lessons.lesson import Lesson, Step
 class Page:
     """One page of a lesson.
 
-    `asks` is the input prompt, and `verdict` is feedback such as "Right: 3.". Turning the page runs the step `plays`,
-    and then checks the requirements of the next step, `leads_to`.
+    `asks` is the input prompt, and `verdict` is feedback such as "Right: 3.". `plays` is the step that runs when the
+    page is turned. `leads_to` is the next step, whose requirements are checked afterwards.
     """
 
     place: str
@@ -30,7 +30,7 @@ class Page:
     is_last: bool = False
     leads_to: Step | None = None
     filter: str = ""
-    commands: str = ""  # the commands that the step `plays` runs, with placeholders filled in
+    commands: str = ""  # the commands of the step in `plays`, with placeholders filled in
 
     @property
     def is_off_course(self) -> bool:

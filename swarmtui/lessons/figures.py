@@ -1,4 +1,4 @@
-"""Figures are the cluster values that a lesson can show or test, such as `leader`, `n2.term` and `web.running`."""
+"""Defines the variables that a lesson can show or test, such as `leader` and `n2.term`. The code calls them figures."""
 
 from __future__ import annotations
 

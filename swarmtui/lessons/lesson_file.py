@@ -57,7 +57,7 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
     """Parse and validate a lesson. Raises InvalidClusterFile."""
     values, problems = read_toml(text), Problems()
     numbers = iter(range(1, len(text) + 1))
-    numbered = _STEP_HEADER.sub(lambda _: f"[step.{next(numbers)}]", text)  # lets `line_of` tell the steps apart
+    numbered = _STEP_HEADER.sub(lambda _: f"[step.{next(numbers)}]", text)  # for the line numbers in errors
     lesson = None
     with problems.collecting():
         top = Table(values, "", LESSON_KEYS, problems)
@@ -94,7 +94,7 @@ class _Reader:
         asked = top.table("prediction", ("question", "answer", "because"))
         _require(top, "title", "goal")
         _require(asked, "question", "answer", "because")
-        return Lesson(  # read in playing order, because steps define names for later ones
+        return Lesson(  # read in the order of play, because a step can define variables for later ones
             name=name,
             title=top.read("title", self._check_text, ""),
             goal=top.read("goal", self._check_text, ""),
