@@ -62,7 +62,7 @@ def describe_reason(event: Event, other: str = "") -> str:
 
 
 def _operand_seconds(event: Event, operand: str) -> float:
-    """Return one of the event's durations in real seconds. It is recorded in milliseconds of slow-motion time."""
+    """Return one of the event's durations in real seconds. Events record milliseconds, not stretched by slow motion."""
     return float(event.data["operands"][operand] / 1000 * event.data.get("pace", 1))
 
 
@@ -186,7 +186,7 @@ def describe_election_event(event: Event, events: Sequence[Event]) -> str:
 
 
 def _previous_role(event: Event, events: Sequence[Event]) -> str:
-    """Return the node's previous role, or "" if it has restarted since (which resets `seq`)."""
+    """Return the node's role before this event, or "" if it restarted in between. A restart resets `seq`."""
     seq = event.seq
     for one in reversed(events):
         if one.node == event.node and one.time <= event.time and one != event:

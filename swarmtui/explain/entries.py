@@ -20,8 +20,8 @@ CHANGES_SHOWN = 5
 class Copy:
     """One manager's copy of a log entry.
 
-    If that manager committed it as leader, `holders` are the nodes that had the entry at `counted_index` and
-    `counted_term`, whose replication caused the commit.
+    If that manager committed it as leader, `holders` are the nodes that formed the majority. `counted_index` and
+    `counted_term` identify the entry that the majority had reached, which may be a later one.
     """
 
     term: int
@@ -101,7 +101,7 @@ def _describe_commit(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> t
     committers = {name: copy for name, copy in copies.items() if copy.holders}
     for name, copy in sorted(committers.items(), key=lambda item: item[1].counted_term):
         majority = f"on disk at {join_names(copy.holders)}: a majority."
-        # 0.5.0 does not report the commit's term. A node that is still in the entry's term committed it in that term.
+        # Version 0.5.0 does not report the commit's term. If the node is still in the entry's term, it was that term.
         if (copy.counted_term or facts.standings.get(name, Standing()).term) == entry.term:
             return f"It was committed when the leader knew it to be {majority}", [rules.COMMIT]
         if copy.counted_term:

@@ -1,4 +1,4 @@
-"""Reads event fields. For 0.6.0 clusters and recordings, which lack the fields, it parses the event's text instead.
+"""Reads the fields of events. Events from version 0.6.0 lack the fields, so their text is parsed instead.
 
 This is the only module that matches such text.
 """

@@ -30,7 +30,7 @@ PlacementCounts = Mapping[str, tuple[int, int]]
 
 
 def placement_counts(facts: Facts, service_id: str) -> PlacementCounts:
-    """Map each task ID to its node's load when it was scheduled: (tasks of the same service, all tasks)."""
+    """Map each task ID to the task counts on its node when it was placed: (tasks of this service, all tasks)."""
     found: dict[str, tuple[int, int]] = {}
     for event in facts.events:
         if event.object == service_id and (had := event.data.get("had")):
@@ -210,7 +210,7 @@ def describe_failing_update(service: Service, own: Sequence[Task], is_short: boo
 
 
 def _describe_change(key: str, before: ServiceSpec, after: ServiceSpec) -> str:
-    """Describe one changed key. Only a command or an image is shown, since other values may be secret."""
+    """Describe one changed key. Values are shown only for the command and the image, since others may be secret."""
     old, new = (
         {"image": container.image, "command": shlex.join((*container.command, *container.args))}.get(key)
         for container in (before.task_template.container_spec, after.task_template.container_spec)

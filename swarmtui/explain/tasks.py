@@ -18,7 +18,7 @@ from swarmtui.placement.node_usage import has_failed
 
 
 def tasks_in_slot(task: Task, facts: Facts) -> list[Task]:
-    """Return the tasks in this task's slot: first those that should stop, then the others, each oldest first."""
+    """Return the tasks in this task's slot, oldest first, but with those that should stop before the others."""
     in_slot = (
         other for other in facts.tasks.values() if (other.service_id, other.slot) == (task.service_id, task.slot)
     )
@@ -59,8 +59,8 @@ def _describe_node_timeout(name: str, facts: Facts) -> str:
     fault = fault_between(name, facts.leader, facts.now, facts.events)
     if fault is not None and fault.data["kind"] in ("kill", "stop") and facts.settings.death_is_down:
         return f"{name} is marked down once the leader finds its port closed"
-    # A node that was already missing when the leader was elected gets a longer timeout. If no fault shows when the node
-    # went missing, assume that it was one such timeout ago.
+    # A node that was already missing when the leader was elected gets a longer timeout. Without a known fault, assume
+    # that the node has been missing for the length of that timeout.
     missing_since = facts.now - NEW_LEADER_PATIENCE * timeout_s if fault is None else fault.time
     if win is not None and missing_since < win.time:
         return f"a new leader gives {name} {NEW_LEADER_PATIENCE * timeout_s:g} s to report"
