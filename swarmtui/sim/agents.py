@@ -2,7 +2,7 @@
 
 An agent opens a session over the simulated network to the leader that its node knows. As on a TCP connection, nothing
 arrives after a lost frame, so the session stays silent until one side times out. Tasks die with their node, but the
-position of the last accepted assignment survives.
+agent remembers the term and index of the last assignment that it accepted.
 """
 
 from __future__ import annotations
@@ -34,8 +34,8 @@ from swarmtui.sim.testbed import Testbed
 
 POLL_INTERVAL_S = 0.1
 STEP_SHARE = 0.7  # chance that a poll advances a task by one state
-FAILURE_SHARE = 0.004  # chance that a poll finds a running task failed
-EARLY_END_SHARE = 0.03  # chance that a poll finds a task ended, in runs with `Parameters.varied`
+FAILURE_SHARE = 0.004  # chance that a running task fails at a poll
+EARLY_END_SHARE = 0.03  # chance that a task ends early at a poll, in runs with `Parameters.varied`
 TIMEOUT_BEATS = 3.0
 RESOURCES = Resources(4_000_000_000, 8 << 30)
 
@@ -213,7 +213,7 @@ class SimulatedAgent:
         self.unreported[process.task.id] = None
 
     def _draw_varied_next_state(self, process: Process) -> TaskState | None:
-        """Return a next state that occurs only with `Parameters.varied`, or None."""
+        """Return a task's next state in a run with `Parameters.varied`, or None to advance it as in other runs."""
         state = process.status.state
         if self.scheduling.in_fault_phase and self.rng.random() < EARLY_END_SHARE:
             has_started = state >= TaskState.STARTING
@@ -258,7 +258,7 @@ class SimulatedAgent:
             self.unreported[process.task.id] = None
 
     def _handle_failure(self, process: Process, program: Program) -> None:
-        """Fail a task whose program crashed, or that turned unhealthy and would be replaced."""
+        """Fail a task whose program crashed. An unhealthy task fails only if it would be replaced."""
         restarts = process.task.spec.restart_policy.condition is not RestartCondition.NONE
         is_replaced = self.session is not None and restarts
         if program is Program.CRASHES or is_replaced:

@@ -74,8 +74,8 @@ class AttestedReads:
     def _choose_nodes(self, value_node: SimulatedNode) -> list[SimulatedNode]:
         """Choose the nodes to query, `value_node` first: a majority, all, or too few.
 
-        The leader with the oldest term is preferred, since it may be stale. If only one node is queried, it is that
-        leader, which exposes a leader that wrongly reports itself as a quorum.
+        The leader with the oldest term is preferred, since it may be stale. If only one node is to be queried, choose
+        that leader, to check that its reply alone is not taken for a quorum.
         """
         nodes = list(self.cluster.nodes.values())
         others = [node for node in nodes if node is not value_node]

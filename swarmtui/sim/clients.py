@@ -80,8 +80,8 @@ class Session:
 class Client:
     """A client with at most one operation in flight.
 
-    `copies` counts how often the current `operation` was sent, and `number` identifies it, so that late responses are
-    ignored. `seen` holds each key's last known version, for compare-and-swap. `seen_index` is the highest index seen.
+    `number` identifies the current `operation`, so that late responses are ignored. `copies` counts how often it was
+    sent. `seen` has each key's last known version, for compare-and-swap. `seen_index` is the highest index seen.
     """
 
     def __init__(self, clients: Clients, name: str) -> None:

@@ -35,7 +35,7 @@ class NodeClock:
     def has_reached(self, deadline: float) -> bool:
         """Return whether the deadline has passed, allowing for rounding.
 
-        If so, the clock never again reads less than the deadline, or a timer would appear to fire early.
+        If it has, the clock reads at least `deadline` from now on. Otherwise a timer would appear to fire early.
         """
         if deadline > self.time + 1e-9:
             return False

@@ -1,8 +1,8 @@
 """A simulated disk that tracks durable and pending writes.
 
-Reads and writes wait in one queue, as they do for the real storage thread. The disk takes the whole queue as a batch,
-which is durable and reported after the time of one sync. A crash leaves a random prefix of the current batch durable
-but unreported, and loses the queue.
+Reads and writes wait in one queue, as they do for the real storage thread. The disk takes the whole queue as a batch.
+After one sync, the batch is durable and the node is told so. A crash loses the queue, but a random prefix of the
+current batch becomes durable without the node being told.
 """
 
 from __future__ import annotations

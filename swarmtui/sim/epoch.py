@@ -2,8 +2,8 @@
 
 All nodes lose power under load. `storage.recovery` makes one of them the only voter, possibly interrupted by another
 power cut, and new members join it. A few old members ("ghosts") restart with their old disks; they must be told of
-their removal and must not disturb the cluster. Ghosts never form a quorum of a configuration that they know, because
-two live epochs cannot be repaired. Entries that the survivor lacks are lost, and no version is ever reused.
+their removal and must not disturb the cluster. Ghosts are chosen so that they cannot form a quorum, because two live
+clusters could not be reconciled. Entries that the survivor lacks are lost, and no version is ever reused.
 """
 
 from __future__ import annotations
@@ -139,9 +139,9 @@ class NewEpoch:
         return machine
 
     def _retire_others(self, survivor: SimulatedNode) -> None:
-        """Retire all nodes but the one that forces the new cluster. A few restart with their old disks instead.
+        """Stop all nodes except `survivor` for good, apart from a few ghosts that restart with their old disks.
 
-        Such a node must know `survivor` as a voter: it learns of its removal only by requesting that node's vote.
+        A ghost must know `survivor` as a voter, because it learns of its removal only by requesting that node's vote.
         """
         others = [node for node in self.cluster.nodes.values() if node is not survivor and not node.is_out]
         self.rng.shuffle(others)

@@ -37,7 +37,7 @@ NOTED_AT_LAST_SHARE = 0.5  # chance that the progress file is written just befor
 NOTED_SHARE = 0.2  # chance that the progress file is written after a batch
 CUT_START_SHARE = 0.2  # chance that the power fails while a node updates its start counter
 START_STEPS = 20
-EPOCH_STEPS = 60  # most file operations before the power fails during --force-new-cluster
+EPOCH_STEPS = 60  # the power fails within this many file operations of --force-new-cluster
 STEPS_OF_A_WRITE = 2
 GIVEN_UP_SHARE = 0.3  # chance that the process exits instead of retrying after the disk refuses an operation
 PIECE_BYTES = 100  # size of the chunks in which a snapshot is saved
@@ -265,7 +265,7 @@ class StoredDisk(SimulatedDisk):
     def begin_epoch(self, member: Member, state: recovery.State) -> SnapshotMark:
         """Run `swarm init --force-new-cluster` on a stopped node's storage.
 
-        If the power fails meanwhile, the operation must be either complete, or without effect and repeatable.
+        If the power fails meanwhile, the command must either be complete, or have had no effect and work when repeated.
         """
         before = _comparable_state(self.storage.restored)
 
@@ -337,7 +337,7 @@ class StoredDisk(SimulatedDisk):
         self.copy = (attrs.evolve(self.seen, term=self.hard_state.term), self.last, self.files.copy())
 
     def restore_backup(self) -> bool:
-        """Restore the backup on a stopped node, if the node is certain to detect that. Return whether it was restored.
+        """Restore a stopped node's backup, but only if the node will detect the restore. Return whether it was done.
 
         A backup is detectable if it predates the node's last start or the last synced progress file.
         """

@@ -1,7 +1,7 @@
 """Checks safety invariants across all nodes and disks at every step.
 
-No node is trusted: commits are checked against the disks (openraft#1802), and each vote or acknowledgement against its
-sender's disk. The first node to apply an index defines the committed entry that all others must match.
+No node is trusted. Commits are checked against the disks (openraft#1802). Votes and acknowledgements are checked
+against their sender's disk. The first node to apply an index defines the committed entry that all others must match.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class ObservedNode(Protocol):
 
 @attrs.frozen
 class Committed:
-    """A committed entry. `by_term` is the term of the node that first applied it, and `digest` the state after it."""
+    """A committed entry. `by_term` is the term in which a node first applied it, and `digest` the checksum after it."""
 
     term: int
     by_term: int
@@ -76,7 +76,7 @@ class Observer:
     def check_new_leader(self, node: ObservedNode, term: int) -> None:
         """Check election safety, and leader completeness: a new leader has every entry committed in earlier terms.
 
-        Completeness is skipped if the node has already moved on to a later term within the same batch of inputs.
+        The second check is skipped if the node has already moved on to a later term within the same batch of inputs.
         """
         core = node.core
         assert core is not None
@@ -274,7 +274,7 @@ class Observer:
     # ---- clients ----
 
     def check_acknowledged_write(self, node: ObservedNode, index: int, term: int) -> None:
-        """Check that an acknowledged write is committed, and is not missing from a quorum of disks."""
+        """Check that an acknowledged write is committed, and that every quorum of disks has a copy of it."""
         core = node.core
         assert core is not None
         without = {id for id, other in self.nodes.items() if not other.lost and not other.disk.holds(index, term)}

@@ -53,7 +53,7 @@ class Jobs:
         return with_spec(job, with_forced_update(job.spec))
 
     def prepare_for_recovery(self, job: Service) -> Service:
-        """Return the job prepared for the recovery phase: started, and unscheduled after one more scheduled run."""
+        """Return the job as the recovery phase needs it: start it, and remove its schedule once it has run again."""
         if job.stopped:
             return started(job)
         if job.id in self._ran_since_healing and isinstance(job.mode, JobMode):

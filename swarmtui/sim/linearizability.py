@@ -2,7 +2,7 @@
 
 This is the search of Wing and Gong with Lowe's memoization, as in Porcupine. Each key is checked separately, because
 linearizability is local (Herlihy and Wing). The search places operations in a sequential order: the next may be any
-that began before the earliest end of those not yet placed. No pair of placed set and state is visited twice.
+that began before the earliest end of those not yet placed. The same placed operations and state are never revisited.
 
 These optimizations do not change the result. An "open" write is one with an unknown outcome.
 - An operation that fits the current state and changes nothing is placed at once; placing it later never helps.
@@ -40,7 +40,7 @@ class Judgement:
     """The result of checking one key.
 
     `order` is a valid linearization, or else the longest valid prefix found. `register` is the state after it, and
-    `stuck` lists the operations that could have come next by their timing, none of which fits that state.
+    `stuck` lists the operations that began early enough to come next but are impossible in that state.
     """
 
     key: str
@@ -109,7 +109,8 @@ def _infer_write_versions(operations: Sequence[Operation]) -> list[Operation]:
 class _Frame:
     """A state of the search, with the placements that remain to be tried from it.
 
-    The `placed_` fields are bit sets. `low` is the first closed operation not placed, and `depth` the number placed.
+    The `placed_` fields are bit sets. `low` is the first unplaced closed operation (one with a known outcome). `depth`
+    counts the placed operations.
     """
 
     placed_closed: int
@@ -185,7 +186,7 @@ class _Search:
         return _Frame(placed_closed, placed_open, low, register, depth, choices)
 
     def _candidates(self, placed: int, low: int) -> tuple[list[int], float]:
-        """Return the operations that could come next by their timing, and the earliest end of any unplaced one."""
+        """Return the operations that began early enough to come next, and the earliest end of any unplaced one."""
         limit = float("inf")
         found: list[int] = []
         for at in range(low, len(self.closed)):
@@ -200,7 +201,7 @@ class _Search:
     def _placements_to_try(
         self, candidates: list[int], limit: float, placed_open: int, register: Register
     ) -> list[tuple[bool, int, Register]]:
-        """Return the placements to try, the most likely last: the lowest version, and closed before open."""
+        """Return the placements to try, the most likely last. Low versions and known outcomes are more likely."""
         choices: list[tuple[float, bool, float, int, Register]] = []
         for at in candidates:
             one = self.closed[at]

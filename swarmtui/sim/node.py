@@ -56,7 +56,7 @@ class Hooks:
 
 
 class SimulatedNode:
-    """A Raft node. `core` is None while it is down, and `paused_until` holds the start of a current pause."""
+    """A Raft node. `core` is None while it is down. While it is paused, `paused_until` is when the pause began."""
 
     def __init__(
         self, sim: Simulation, hooks: Hooks, id: str, configuration: Configuration, genesis: Entry | None
@@ -167,7 +167,7 @@ class SimulatedNode:
             self.sim.counts["retired"] += 1
 
     def resume(self) -> None:
-        """Resume a paused node: usually tell the core of a long pause (`Gap`), then deliver the inputs held back."""
+        """Resume a paused node and deliver the inputs held back. After a long pause, usually feed it a `Gap` first."""
         slept = self.sim.now - (self.paused_until or 0.0)
         self.paused_until = None
         self.sim.note(self.id, f"resume after {slept:.3f} s", None)

@@ -1,7 +1,7 @@
 """Derives a run's parameters from its seed, so that load and fault rates vary between runs.
 
 Never add, remove or reorder a draw in `draw_parameters`, or change its number of choices. All draws share one random
-stream, so the regression seeds in tests/sim/seeds.txt would still pass but no longer test anything. Draws happen in the
+stream, so the seeds in tests/sim/seeds.txt would get different runs and no longer test their bugs. Draws happen in the
 order of the lines, and `sometimes` always draws twice. Leave a new parameter at its default here, and draw it in
 `scenarios` from its own stream, for seeds from `SCENARIOS_FROM` on.
 """
@@ -85,7 +85,7 @@ class Parameters:
     updates: bool = False  # deploy good and bad versions, and check how each update ends
     roles_rate: float = 0.0  # promotions and demotions; needs services
     sessions: float = 0.0  # share of clients that use a session
-    wall_speed: float = 1.0  # speeds up the time in entries, so that idle sessions expire within a run
+    wall_speed: float = 1.0  # speeds up the entries' timestamps, so that idle sessions expire within a run
     loses_majority: bool = False  # end with quorum loss and --force-new-cluster; needs the real store and storage
     with_store: bool = False  # use the real store as the state machine, not just a checksum
     segment_bytes: int = 0  # log segment size of the real storage; 0 uses only the disk model

@@ -15,8 +15,8 @@ from swarmtui.sim.history import Ending, Kind, Operation
 class Register:
     """The state of one key.
 
-    `version` is 0 if the key does not exist, and None if it is unknown. `floor` is the lowest version that the key's
-    last change can have had.
+    `version` is 0 if the key does not exist, and None if it is unknown. `floor` is a lower bound on the version of the
+    key's last change.
     """
 
     version: int | None = 0
@@ -62,7 +62,7 @@ def _write(register: Register, operation: Operation) -> Register | None:
 
 
 def _at_version(register: Register, version: int | None) -> Register | None:
-    """Return the register with its version set, or None if that version is impossible. A None `version` fits any."""
+    """Return the register at `version`, or None if it cannot have that version. A `version` of None always fits."""
     if version is None or version == register.version:
         return register
     if register.version is None and version >= register.floor > 0 and version != 0:

@@ -28,7 +28,7 @@ from swarmtui.wire.node_calls import Outcome
 ENTRY_BYTES_MAX = 300  # small, so that some transactions share an entry and some do not
 SERVED_LATE_S = 0.002  # longest delay between confirming a read and serving it
 TIMEOUT_S = 30.0  # timeout of a write, as for the real manager's writes
-DEADLINE_STEP_S = 0.1  # deadlines are rounded up to this; changing it changes the runs of the regression seeds
+DEADLINE_STEP_S = 0.1  # deadlines are rounded up to a multiple of this; the regression seeds depend on it
 NOT_WAITED_FOR = 0  # a ticket that neither `Proposals` nor `LeaderRequests` issues
 
 

@@ -75,7 +75,7 @@ def _joint_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
 
 
 def _snapshot_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
-    """Make even briefly absent followers need a snapshot, sent in many chunks under a heavy read load."""
+    """Make followers need a snapshot after even a brief absence. Send it in many chunks, under a heavy read load."""
     options = attrs.evolve(
         drawn.options,
         keep_entries=rng.choice([0, 1]),

@@ -136,7 +136,7 @@ class Scheduling:
             require(count <= most, "one task that is meant to run in a slot", slot=slot, count=count)
 
     def _is_newly_completed(self, service_id: str, status: UpdateStatus) -> bool:
-        """Return True only the first time that a completed update is seen, since its status outlives later writes."""
+        """Return True only the first time that an update is seen as completed. Later writes keep the same status."""
         before, self._completed_at[service_id] = self._completed_at.get(service_id), status.completed_at
         return bool(status.completed_at) and status.completed_at != before
 
@@ -178,7 +178,7 @@ class Scheduling:
                 return f"{service.name}: {found} of {wanted}"
             if service.is_job and places and (owed := why_unfinished(service, len(places))):
                 return owed
-            # An update cannot finish without a node.
+            # Wait for an update only if some node accepts tasks.
             if places and (old := _outdated_tasks(store, service, store.index)):
                 return f"{service.name}: {old} replaced"
         if self.operator.is_varied and (left := _why_not_reaped(store)):

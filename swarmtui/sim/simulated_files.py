@@ -92,7 +92,7 @@ class SimulatedFile:
         return bytes(self._content.seen[offset : offset + length])
 
     def truncate(self, size: int) -> None:
-        """Truncate durably at once. That is the worst case for a caller that expects a power cut to undo it."""
+        """Truncate the file durably at once, to expose any caller that relies on a power cut undoing it."""
         self._step("truncate", size)
         del self._content.seen[size:]
         del self._content.durable[size:]

@@ -50,7 +50,7 @@ class Simulation:
         self.at(self.now + delay, action, *arguments)
 
     def run_until(self, end: float, done: Callable[[], bool] | None = None) -> bool:
-        """Run events until time `end`. Return True early as soon as `done`, checked after every event, is true."""
+        """Run events until time `end`. Call `done` after each event, and return True as soon as it returns true."""
         queue = self._queue
         while queue and queue[0][0] <= end:
             time, _, action, arguments = heapq.heappop(queue)

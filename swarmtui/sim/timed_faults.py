@@ -18,7 +18,7 @@ from swarmtui.sim.faults import Faults
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
-STEPS_UNTIL_STRIKE = (0.0, 0.5, 1.0, 3.0)  # mean delays, in units of one message plus one sync
+STEPS_UNTIL_STRIKE = (0.0, 0.5, 1.0, 3.0)  # mean delays; one unit is the time of one message plus one sync
 STRIKES_MAX = 2  # faults per trigger
 READS_AT_ONCE = 3
 STRIKES_PER_RUN_MAX = 200

@@ -49,7 +49,7 @@ class UpdateOperator:
     def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: NodeFaults) -> None:
         self.scheduling, self.agents, self.power = scheduling, agents, power
         self.cluster, self.rng = scheduling.cluster, scheduling.rng
-        self._downs: set[int] = set()  # versions of the cluster record whose shutdown was carried out
+        self._downs: set[int] = set()  # the cluster record's version for each shutdown that was carried out
 
     def create_services(self) -> list[Create]:
         specs = [

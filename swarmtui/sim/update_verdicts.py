@@ -28,8 +28,8 @@ from swarmtui.store import Store
 class Deployment:
     """A version that was deployed at log `index`.
 
-    The slots in `untouched` already had that version, as happens in a rollback. `has_completed` stays true when the
-    version is restarted.
+    The slots in `untouched` already had that version, as happens in a rollback. `has_completed` stays true if the
+    service is restarted without a change.
     """
 
     spec: TaskSpec
