@@ -1,7 +1,7 @@
 """Changes the spec of a service or node by patching Docker's own JSON.
 
 A spec is never rebuilt from our records, which would lose the fields we do not know. It is read without Docker's
-defaults, because writing those back replaces every task. Docker rejects a write whose version is out of date; it is
+defaults, because writing those back replaces every task. If Docker rejects a write as out of date, the write is
 repeated only if nobody else changed the same fields. A write that times out is never repeated.
 """
 
@@ -28,7 +28,7 @@ class Conflict(SwarmError):
 
 @attrs.frozen
 class Change:
-    """A change to the object at `path`. `seen` is the object as it was read. A None value removes its field."""
+    """A change to the object at `path`. `seen` is the object as it was read. None in `values` removes a field."""
 
     path: str
     name: str

@@ -1,7 +1,7 @@
 """Sends requests to a manager of a Docker swarm.
 
 Every request leaves through `_exchange`, which enforces read-only mode and the list of allowed routes. Requests use the
-engine's own API version, because at an older one the engine silently drops newer fields from an updated spec.
+engine's own API version, because with an older version an update silently drops the spec's newer fields.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from swarmtui.util.screen_text import one_line
 
 API_VERSION_MIN = (1, 41)
 RESPONSE_LIMIT_S = 30.0  # longer than the 20 s after which Docker reports that it has no leader
-SLOW_RESPONSE_LIMIT_S = 60.0  # for registry lookups, and the first connection, which may prompt
+SLOW_RESPONSE_LIMIT_S = 60.0  # for registry lookups, and the first connection, which may ask for a password
 REGISTRY_ROUTE = "/distribution/"
 RESPONSE_BYTES_MAX = 256 * 1024 * 1024
 REQUEST_CONNECTIONS_MAX = 4  # opened only for concurrent requests
@@ -83,7 +83,7 @@ class DockerSwarm:
         self._dialer = Dialer(context)
         self._verified_dials = 0
         self._network_names: dict[str, str] = {}  # cached, because Docker cannot rename a network
-        # Streams use a separate pool, so that requests keep the first connection, which may have needed a password.
+        # Streams have their own pool, so that they never take the first connection, which may have needed a password.
         self._requests = httpcore.AsyncConnectionPool(
             network_backend=self._dialer, max_connections=REQUEST_CONNECTIONS_MAX
         )
@@ -158,7 +158,7 @@ class DockerSwarm:
             with suppress(Refused):
                 names |= {one[key]: one["Name"] for one in await self.get("/networks") for key in ("Id", "Name")}
         for target in sorted({*targets} - names.keys()):
-            try:  # the swarm's own `host` and `bridge` are not listed
+            try:  # the listing omits the swarm's own `host` and `bridge` networks
                 names[target] = Fields(await self.get(f"/networks/{target}")).text("Name") or target
             except Refused:
                 names[target] = target

@@ -1,4 +1,4 @@
-"""Recognises credentials in the text of a spec, by their names and by the notation of common programs."""
+"""Finds credentials in a spec, by their names and by the syntax in which common programs take them."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _NOTATIONS = (
 )
 # These values are not credentials: paths, shell variables and booleans.
 _REFERENCE = re.compile(r"/[a-z0-9_./-]*|\$\(.*|\$\{?[A-Z_][A-Z0-9_]*\}?|(?i:true|false|yes|no)|<hidden.*")
-_SEPARATOR = re.compile(r"[=:@]| -|^-")  # a quick test: every notation contains one of these
+_SEPARATOR = re.compile(r"[=:@]| -|^-")  # a quick first test: every pattern needs one of these
 _NEXT_OPTION = re.compile(r",(?=[\w.-]+=)")
 
 
@@ -53,7 +53,7 @@ def find_in_pairs(pairs: Mapping[str, Any]) -> Iterator[str]:
 
 
 def find_in_options(options: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the credentials in driver options, whole and split at commas: Docker's errors may quote only a part."""
+    """Yield the credentials in driver options. Also yield their comma-separated parts, which an error may quote."""
     for key, value in options.items():
         for option in _NEXT_OPTION.split(f"{key}={value}"):
             name, _, text = option.partition("=")

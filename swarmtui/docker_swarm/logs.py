@@ -120,7 +120,7 @@ class LogParser:
             self._buffer = self._buffer[last:]
 
     def _split_at_headers(self, data: bytes) -> Iterator[LogLine | LogGap]:
-        """Split unframed data at the headers, which are the only sign of where a partial message ends."""
+        """Split unframed data before each `TIMESTAMP ATTRIBUTES` header, since a partial message has no newline."""
         starts = [found.start() for found in _HEADER.finditer(data)]
         for start, end in zip([0, *starts], [*starts, len(data)], strict=True):
             yield from self._parse_message(STDOUT, data[start:end])
@@ -180,7 +180,7 @@ async def _lines(chunks: AsyncIterator[bytes], follow: bool) -> AsyncGenerator[L
 async def follow_logs(
     swarm: DockerSwarm, kind: Kind, id: str, report: Report, *, tail: int | None = None, since: float = 0.0
 ) -> None:
-    """Report the output across reconnects, and the nodes that are down. Returns when the service or task is gone."""
+    """Report the output, and which nodes are down, until the service or task is gone. Reconnect as needed."""
     follower = _Follower(swarm, kind, id, report)
     async with open_unwrapping_nursery() as nursery:
         nursery.start_soon(follower.read, tail, since)
@@ -247,7 +247,7 @@ class _Follower:
         return {Fields(task).text("NodeID") for task in await self._swarm.get("/tasks", query)}
 
     def _is_new(self, line: LogLine) -> bool:
-        """Whether the line is unseen. Docker repeats lines when we reconnect, or a node reconnects to the leader."""
+        """Whether the line is new. Docker repeats lines when we reconnect, or when a node reconnects to the leader."""
         time, texts = self._newest.get((line.task_id, line.stream), (0.0, set()))
         return line.time > time or (line.time == time and line.text not in texts)
 

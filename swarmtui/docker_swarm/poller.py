@@ -2,8 +2,8 @@
 
 Listing all tasks is expensive, and Docker has no events for them. So each poll lists the nodes and the services with
 their task counts, and then only the tasks of services that changed recently or that the user is looking at. All tasks
-are listed when a node changes, and otherwise after a pause in proportion to the cost. Docker's events only bring the
-next poll forward.
+are listed when a node changes, and periodically: the longer that takes, the less often. A Docker event only makes the
+next poll start earlier.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ class PollTiming:
     active_s: float = 10.0  # how long a service's tasks are polled after a change; longer than Docker's restart delay
     all_tasks_min_s: float = 2.0
     all_tasks_factor: float = 20.0  # the pause after listing all tasks, as a multiple of the time it took
-    overdue_s: float = 0.5  # a request is overdue after this plus twice its previous duration
+    overdue_s: float = 0.5  # a request is overdue after this time plus twice as long as it took last time
     probe_s: float = 1.0
     slow_s: float = 5.0  # a request this slow marks the snapshot as stale, even if probes succeed
 
@@ -126,7 +126,7 @@ class Poller:
         """Await a request, and diagnose it if it is overdue. Without a leader, Docker takes 20 s to return an error."""
         started, limit_s = trio.current_time(), self._timing.overdue_s + 2 * self._took_s.get(name, math.inf)
         result = await _act_if_late(request, limit_s, self._diagnose)
-        if is_typical:  # capped, so that one outage does not delay later polls
+        if is_typical:  # cap the duration, or one slow request would delay noticing the next outage
             self._took_s[name] = min(trio.current_time() - started, limit_s)
         return result
 
@@ -175,7 +175,7 @@ class Poller:
 
 
 async def _act_if_late(request: Awaitable[T], limit_s: float, action: Callable[[], Awaitable[None]]) -> T:
-    """Await the request, and run `action` if it is late. The request is not cancelled, to keep its connection."""
+    """Await the request, and run `action` if it is late. Cancelling the request instead would close its connection."""
 
     async def wait_and_act() -> None:
         await trio.sleep(limit_s)

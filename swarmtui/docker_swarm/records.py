@@ -105,7 +105,7 @@ def read_service(service: Fields) -> Service:
 
 
 def with_job_result(service: Service, tasks: Sequence[Task]) -> Service:
-    """Compute from its tasks whether a job has ended, which Docker does not record."""
+    """Return the service with its job's result. Docker does not record that, so it is derived from the tasks."""
     if service.job_status is None or not tasks:
         return service
     run = run_progress(service, tasks)
@@ -128,7 +128,7 @@ def read_task(task: Fields, service: Service) -> Task:
     created_at = task.time("CreatedAt")
     status, desired = _task_status(task["Status"], created_at), _task_state(task.text("DesiredState"))
     if desired is TaskState.COMPLETE and not status.state.is_terminal:
-        desired = TaskState.RUNNING  # only jobs get here; to us, a higher desired state would mean "stop"
+        desired = TaskState.RUNNING  # a job's task; our code would read COMPLETE as "should stop"
     # Docker numbers a replicated job's slots from 0, but for us slot 0 means a global service.
     first_slot = int(isinstance(service.mode, ReplicatedJobMode))
     return Task(

@@ -23,7 +23,7 @@ import msgspec
 from swarmtui.docker_swarm import credentials
 
 TAG_DIGITS = 8
-SEARCHED_LENGTH_MIN = 6  # shorter credentials could be part of any word, so they are not searched for
+SEARCHED_LENGTH_MIN = 6  # a shorter credential could be part of any word, so texts are not searched for it
 TEMPLATES_CACHED_MAX = 2048
 COMMANDS = ("Command", "Args", "Test")
 OPTIONS = ("Options", "DriverOpts")
@@ -78,7 +78,7 @@ def credentials_in(value: Any) -> set[str]:
 
 
 def replaced_credentials(old: Any, new: Any) -> Iterator[str]:
-    """Yield each value in `old` that stands where `new` has a hidden credential. Both are redacted texts or commands.
+    """Yield the values in `old` that `new` replaces with a hidden credential. Both are redacted texts or commands.
 
     For example, if `login abc` became `login <hidden>`, then `abc` is the old password, which must be hidden too.
     """
@@ -164,7 +164,7 @@ def _redact_label(key: str, value: Any, known: Collection[str]) -> Any:
 
 
 def _hide_credentials(text: str, known: Collection[str]) -> str:
-    """Hide credentials that have a known notation, and any value in `known` that is long enough to search for."""
+    """Hide the credentials that match a known pattern, and any value in `known` that is long enough to search for."""
     values = [value for value in known if len(value) >= SEARCHED_LENGTH_MIN]
     spellings = {one: value for value in values for one in _escaped_and_raw_forms(value) if one in text}
     if spellings:
@@ -174,7 +174,7 @@ def _hide_credentials(text: str, known: Collection[str]) -> str:
         )
     for found in sorted(credentials.find_in_text(text), key=lambda found: found.start("value"), reverse=True):
         start, end = found.span("value")
-        if text[start:end] == found["value"]:  # otherwise another notation has already hidden it
+        if text[start:end] == found["value"]:  # otherwise another pattern has already hidden it
             text = text[:start] + _placeholder(found["value"]) + text[end:]
     return without_tokens(text)
 

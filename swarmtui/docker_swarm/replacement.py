@@ -1,6 +1,6 @@
 """Predicts which tasks Docker replaces when a service is updated, by the rule of swarmkit's `IsTaskDirty`.
 
-Each task is compared with the new spec, not the old spec with the new one: after a paused update, they differ.
+The new spec is compared with each task's own spec, because after a paused update the tasks have different specs.
 """
 
 from __future__ import annotations

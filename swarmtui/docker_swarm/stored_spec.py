@@ -58,7 +58,7 @@ PARSES_ADDRESSES = (1, 52)  # first API version that normalizes name server addr
 
 
 class StoredForm:
-    """Normalizes specs as one engine version does. `network_names` maps the IDs in stored specs to the posted names."""
+    """Normalizes specs as one engine version does. `network_names` maps network IDs to the names that were posted."""
 
     def __init__(self, api_version: tuple[int, ...], network_names: Mapping[str, str]) -> None:
         self._unknown = {field for field, first in FIRST_API_VERSIONS.items() if api_version < first}
@@ -92,7 +92,7 @@ class StoredForm:
         return self._with_derived_values(name, stored, fields)
 
     def _with_derived_values(self, name: str, stored: dict[str, Any], fields: Mapping[str, Any]) -> dict[str, Any]:
-        """Add the values that depend on others, and replace IDs by names."""
+        """Add the defaults that depend on other fields, and replace IDs with names."""
         if name == "ReplicatedJob":
             stored.setdefault("TotalCompletions", stored["MaxConcurrent"])
         if name == "Networks" and "Target" in stored:

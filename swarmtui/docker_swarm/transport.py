@@ -36,7 +36,7 @@ def docker_invocation(context: str, *words: str) -> tuple[list[str], dict[str, s
     """Return the arguments and environment of a docker command that can only reach this context."""
     if not _CONTEXT_NAME.fullmatch(context):  # for an empty name, docker would use the current context
         raise Unreachable(f"invalid Docker context name {context!r}; see: docker context ls")
-    # These variables define the default context, as `docker context ls` shows.
+    # The default context is defined by these variables, so keep them for it.
     kept = DEFAULT_CONTEXT_VARIABLES if context == DEFAULT_CONTEXT else ()
     return ["docker", "--context", context, *words], docker_environment(kept)
 
@@ -120,7 +120,7 @@ class _Connection(httpcore.AsyncNetworkStream):
             raise httpcore.ReadError(one_line(lines[-1]).removeprefix("failed to open the raw stream connection: "))
 
     async def aclose(self) -> None:
-        """Kill the process. There is no checkpoint, so that a cancellation cannot leave it behind."""
+        """Kill the process. This never awaits, so a cancellation cannot leave the process running."""
         if self._process.poll() is None:
             with suppress(*UNREADABLE):
                 for child in psutil.Process(self._process.pid).children():
