@@ -28,7 +28,7 @@ def published_address(spec: ServiceSpec, number: int | None, protocol: str = "tc
 
 
 def slot_port(spec: TaskSpec, slot: int) -> int:
-    """Return the `PORT` that a process derives from its slot, as in a Procfile, or 0 if it has none."""
+    """Return the `PORT` of a process whose `PORT` is a template of its slot number, as in a Procfile. Else 0."""
     text = next((entry[len("PORT=") :] for entry in spec.container_spec.env if entry.startswith("PORT=")), "")
     if spec.is_container or ".Task.Slot" not in text:
         return 0

@@ -73,7 +73,7 @@ def _decode_enum(value: Any, cls: Any) -> Any:
 def _make_deferred_hook(cls: Any) -> Callable[[], Callable[[Any, Any], Any]]:
     """Return a function that returns the decoding hook of `cls`, which is built on first use or by `prepare`.
 
-    A hook takes a millisecond to build, and a short command never meets most of the optional parts of a record.
+    Building a hook takes a millisecond, and a short command needs few of the hooks for optional fields.
     """
     hook = cache(lambda: converter.get_structure_hook(cls))
     _hook_builders.append(hook)
@@ -98,7 +98,7 @@ def _is_optional(cls: Any) -> bool:
 
 
 def _make_optional_hook(cls: Any) -> Callable[[Any, Any], Any]:
-    """Build the hook for `X | None`. With cattrs's own, `prepare` could not prebuild the hook for X."""
+    """Build the hook for `X | None`. Unlike the hook in cattrs, it lets `prepare` build the hook for X in advance."""
     member = get_args(cls)[0]
     hook = _make_deferred_hook(member)
     return lambda value, _: None if value is None else hook()(value, member)
@@ -129,7 +129,7 @@ def _generate_once(generate: Callable[[Any], T], cls: Any) -> T:
 
 
 class _Converter(cattrs.Converter):
-    """A converter that generates each class's hooks once. cattrs would do so for every field of that type."""
+    """A converter that generates each class's hooks only once. cattrs regenerates them for each field of that type."""
 
     def gen_structure_attrs_fromdict(self, cl: Any) -> Any:
         return _generate_once(super().gen_structure_attrs_fromdict, cl)
@@ -156,7 +156,7 @@ converter = _make_converter(detailed_validation=False)
 
 converter.register_structure_hook_factory(lambda cls: get_args(cls)[1:] == (...,), _make_tuple_hook)
 converter.register_structure_hook_factory(_is_optional, _make_optional_hook)
-# Register these directly. cattrs would first try some twenty ABCs, each of which caches every class that it sees.
+# Skip the default lookup of cattrs: it tries about twenty ABCs, and each keeps a cache entry for every class.
 converter.register_structure_hook_factory(attrs.has, converter.gen_structure_attrs_fromdict)
 converter.register_unstructure_hook_factory(attrs.has, converter.gen_unstructure_attrs_fromdict)
 

@@ -1,6 +1,6 @@
-"""Identifies containers that follow Compose's rules: those of a Compose file that is not deployed as a stack.
+"""Identifies containers that follow Compose's rules: those from a Compose file that is not deployed as a stack.
 
-Such a container is reused by a restart, keeps running while it is unhealthy, and is logged by the engine too.
+Such a container is reused after a restart and keeps running while unhealthy. The engine also logs its output.
 """
 
 from __future__ import annotations

@@ -39,7 +39,7 @@ def replica_counts(service: Service, own: Iterable[Task], down: Collection[str] 
 
 
 def listed_counts(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> tuple[int, int]:
-    """Return `replica_counts` as Docker lists them: a replicated job shows its concurrency, even when finished."""
+    """Like `replica_counts`, but as in Docker a replicated job's desired count is its concurrency, even when done."""
     running, wanted = replica_counts(service, own, down)
     if isinstance(service.mode, ReplicatedJobMode) and not service.schedule and not service.stopped:
         return running, service.mode.max_concurrent or service.mode.replicas
@@ -47,9 +47,9 @@ def listed_counts(service: Service, own: Iterable[Task], down: Collection[str] =
 
 
 def without_removed_slots(service: Service, own: Iterable[Task]) -> list[Task]:
-    """Return the tasks, minus finished ones in slots that a scale-down removed. Docker does not flag those.
+    """Return the tasks, leaving out finished ones in slots that a scale-down removed.
 
-    Slots without a live task are kept only up to the number of replicas.
+    A slot without a live task is kept only if it is needed to reach the number of replicas.
     """
     own = list(own)
     if not isinstance(service.mode, ReplicatedMode) or service.stopped:

@@ -1,9 +1,8 @@
 """Detects crash loops from the way a service's tasks exited.
 
-A crashing service is running most of the time, so task counts do not reveal it. It counts as `crashing` from its third
-exit, if it was healthy for at most WINDOW_S between the first and the third, until there has been no exit for QUIET_S.
-Restart delays do not count. Programs that keep exiting with 0, and tasks that never start, also form loops, with
-different messages.
+A crashing service is running most of the time, so task counts do not reveal it. A loop starts when three exits occur
+within WINDOW_S, counting only the time that the tasks were healthy. It ends after QUIET_S without an exit. Programs
+that keep exiting with 0, and tasks that never start, also form loops, with different messages.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ _EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)(?:: )?")  # the format of t
 
 @attrs.frozen
 class TaskExit:
-    """An unrequested exit of a task, at `at` seconds since the epoch, with the error `why`.
+    """An exit that nobody requested. `at` is its time in epoch seconds, and `why` is the task's error.
 
     `restarted` is whether the task gets replaced, and `ran` whether its program was started at all.
     """

@@ -62,8 +62,8 @@ def seconds_until_met(dependency: Dependency, known: RecordLookup) -> float:
 def unmet_dependencies(depends_on: Iterable[Dependency], known: RecordLookup) -> tuple[Dependency, ...]:
     """Return the dependencies that are not met yet.
 
-    The dependencies of a completed service are checked too: yesterday's migration does not show that the database is up
-    today.
+    If a dependency has completed, its own dependencies are checked too. For example, the database must still be up even
+    if the migration that needs it ran yesterday.
     """
     needed, missing = list(depends_on), []
     for dependency in needed:  # The list grows during the loop.

@@ -1,9 +1,9 @@
 """Defines the messages between a node's agent and the leader's dispatcher.
 
 The agent opens a session through any manager, and a follower relays it to the leader. The agent persists the highest
-(term, index) that it has applied and ignores lower assignments, so a deposed leader cannot stop or start a task. Only a
-*complete* assignment stops tasks by omitting them, and the leader sends one only after confirming its quorum since the
-session was opened.
+(term, index) that it has applied and ignores older assignments, so a deposed leader cannot stop or start a task. A
+*complete* assignment also stops every task that it omits. The leader sends one only if it has confirmed its quorum
+since the session was opened.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.objects.records import NodeDescription, Task, TaskStatus
 
-NEW_LEADER_PATIENCE = 2  # A node has this many node timeouts to find a new leader.
+NEW_LEADER_PATIENCE = 2  # A new leader multiplies the node timeout by this, so that nodes can find it.
 
 
 @attrs.frozen

@@ -28,7 +28,7 @@ EVENT_KINDS = (
 class Event:
     """An event, exactly as `swarmtui events --format json` prints it. `text` is the human-readable line.
 
-    `seq` counts per node from its start. If a buffer overflows, a `gap` event reports the missed numbers.
+    Each node numbers its events (`seq`) from startup. An event of kind `gap` reports any that were dropped.
     """
 
     time: float

@@ -6,7 +6,7 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import stack_of
 
 FILE_LABEL = "swarmtui.file"  # the digest of the service's definition in the file
-DEPLOYED_LABEL = "swarmtui.deployed"  # set if the service is in no stack and its file is not one of the project's
+DEPLOYED_LABEL = "swarmtui.deployed"  # marks a service deployed from a file outside the project, without a stack
 
 
 def is_from_project(service: Service) -> bool:

@@ -23,7 +23,7 @@ def is_bound_directly(port: PortConfig) -> bool:
 
 
 def fixed_target_port(port: PortConfig) -> int:
-    """Return the fixed host port on which a process listens, or 0. A container's target port takes no host port."""
+    """Return the target port if it is a fixed port on the host, or 0. A container's target port never is."""
     return port.target_port if port.publish_mode is PublishMode.UNSET else 0
 
 
@@ -34,7 +34,7 @@ def has_one_task(spec: ServiceSpec) -> bool:
 
 
 def fixed_port(spec: ServiceSpec) -> int:
-    """Return a host port on which every task listens, so that two tasks cannot overlap, or 0."""
+    """Return a host port that every task would listen on, or 0. With such a port, only one task can run at a time."""
     taken = (
         port.published_port if is_bound_directly(port) else fixed_target_port(port) for port in spec.endpoint_spec.ports
     )

@@ -63,7 +63,7 @@ class Run:
 
     @property
     def stuck(self) -> tuple[str, ...]:
-        """The scheduling errors of the pending tasks. Empty if another task is active and will make room."""
+        """The scheduling errors of the pending tasks. Empty if a scheduled task will free its place when it ends."""
         if any(task.slot and task.status.state > TaskState.PENDING for task in self.active):
             return ()
         waiting = (task.status for task in self.active if task.status.state <= TaskState.PENDING)

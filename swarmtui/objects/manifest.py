@@ -16,7 +16,7 @@ from swarmtui.objects.records import Node, NodeDescription, NodeStatus
 from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import Availability, NodeRole
 
-MANIFEST_FORMAT = 2  # raised when an older version would misread the data; 2 added containers, secrets and jobs
+MANIFEST_FORMAT = 2  # Increase this if older versions would misread the data. 2 added containers, secrets and jobs.
 
 
 @attrs.frozen(kw_only=True)
@@ -26,7 +26,7 @@ class RaftSettings:
     heartbeat_s: float = 0.1
     election_timeout_s: float = 0.5
     snapshot_every: int = 10_000
-    snapshot_every_set: bool = False  # whether the user set `snapshot_every`; if so, no minimum log size applies
+    snapshot_every_set: bool = False  # whether the user set `snapshot_every`; it then applies even to a small log
     keep_entries: int = 500
     disk_reserve_bytes: int = 64 * 1024 * 1024
     hurry: bool = True

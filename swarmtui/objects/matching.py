@@ -34,7 +34,7 @@ def matches_spec(task: Task, service: Service, node: Node | None = None) -> bool
 
 
 def with_slots_revived(service: Service, own: Sequence[Task]) -> Service:
-    """Return the service, changed so that even tasks which the restart policy gave up on are replaced.
+    """Return the service, marked so that its ended tasks are replaced even if the restart policy has given up.
 
     A paused update is resumed if no task of the old version is still running.
     """

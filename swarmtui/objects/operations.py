@@ -33,10 +33,10 @@ class Create:
 
 @attrs.frozen
 class Update:
-    """Replaces the record with the same ID. Fails if the stored `version` (or else `spec_version`) differs.
+    """Replaces the record with the same ID. Fails if the stored record is not at `version` or `spec_version`.
 
-    With only `spec_version`, only the spec (and a service's previous spec) is taken from `record`, so concurrent status
-    changes are kept.
+    If `version` is None, the update writes just the spec (and a service's previous spec). This preserves concurrent
+    changes to the status.
     """
 
     record: AnyRecord

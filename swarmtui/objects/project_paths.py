@@ -55,7 +55,7 @@ def relative_if_inside(path: str, project: Path) -> str:
 
 
 def rebase_paths(spec: ServiceSpec, directory: Path, project: Path) -> ServiceSpec:
-    """Convert a spec's paths from relative to `directory` to relative to the project's directory."""
+    """Make a spec's paths, which are relative to `directory`, relative to `project` instead."""
 
     def rewrite(path: str) -> str:
         if path.startswith(("~", "{{")):

@@ -106,9 +106,9 @@ class Node(_Object):
 class UpdateStatus:
     """The progress of a rolling update.
 
-    `tasks` is the `updates.tasks_digest` of the target spec, and `since` the service's version at the start. `slots` is
-    the number of slots that were outdated then (0: not counted yet), which is the denominator of the failure ratio.
-    `placed` is the number of slots that had a node then.
+    `tasks` is the `updates.tasks_digest` of the target spec. The following describe the start of the update: `since` is
+    the service's version, `placed` the number of slots that had a node, and `slots` the number of outdated slots (0
+    until counted). The failure ratio is relative to `slots`.
     """
 
     state: UpdateState
@@ -134,11 +134,11 @@ class JobStatus:
     completed: int = 0
     failed: int = 0
     error: str = ""
-    # The last spec that the leader saw. A change from it may request a new run.
+    # These three describe the last spec that the leader saw, so that it can tell when a new run is requested.
     spec_version: int = 0
     work: str = ""
     force_update: int = 0
-    # The next scheduled time, when it was computed, and from which schedule.
+    # The next scheduled run: its time, when that time was computed, and the schedule that was used.
     next_at: float = 0.0
     planned_at: float = 0.0
     planned_for: str = ""
@@ -161,10 +161,10 @@ class Move:
 class Service(_Object):
     """A service.
 
-    `previous_spec` is the target of a rollback. `file_spec` is the spec from the cluster file as last applied, so any
-    difference from it is a manual change. A `stopped` service runs no tasks until it is started; `left_out` means that
-    it is stopped only because `up` named other services. Tasks that ended up to version `revived` no longer count
-    against the restart policy.
+    `previous_spec` is the target of a rollback. `file_spec` is the spec last applied from the cluster file, so any
+    difference from it is a manual change. A `stopped` service runs no tasks until it is started. `left_out` means that
+    it is stopped only because `up` named other services. An ended task whose version is at most `revived` does not
+    count against the restart policy.
     """
 
     TABLE: ClassVar[str] = "service"
@@ -178,7 +178,7 @@ class Service(_Object):
     job_status: JobStatus | None = None
     left_out: bool = False
     revived: int = 0
-    # True for a restored or copied service until `up` applies the file; the original may still use its ports.
+    # Keeps a restored or copied service idle until `up` applies the file, as the original may still use its ports.
     held: bool = False
     restarted: bool = False  # whether its tasks were last replaced by a restart instead of an update
     image_id: str = ""  # the pinned image of `spec` (`objects.image_pins`)
@@ -246,9 +246,9 @@ class Task(_Object):
     ports: tuple[PortConfig, ...] = ()
     port_hint: int = 0  # the port of the slot's previous task, reused if it is free
     node_hint: str = ""  # the node that a rebalance chose, used if the task still fits there
-    failures: int = 0  # the slot's consecutive tasks that ended after little or no healthy time
+    failures: int = 0  # how many of the slot's tasks in a row ended after being healthy only briefly, or never
     restarts: int = 0  # how many tasks in this slot exited since the service was started or changed
-    by_update: bool = False  # whether an update created this task, or the lost task that it replaces
+    by_update: bool = False  # whether an update created this task; inherited by the replacement of a lost task
     monitor_s: float = 0.0  # how long a task created by an update must stay healthy; 0 if not monitored
     image_id: str = ""  # the image to use if the engine still has it (`objects.image_pins`)
     job_iteration: int = 0  # the number of its job's run; 0 if the service is not a job
@@ -262,7 +262,7 @@ class Task(_Object):
         return self.name_on("")
 
     def name_on(self, node_name: str) -> str:
-        """Return the task's name: `web.2`, or `agent.n3` for a global service. An empty `node_name` gives the ID."""
+        """Return the task's name: `web.2`, or for a global service `agent.n3` (the node ID if `node_name` is "")."""
         return f"{self.service_name}.{self.slot or node_name or self.node_id}"
 
 

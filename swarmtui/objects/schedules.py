@@ -77,7 +77,7 @@ def _next_time_in_zone(zone: tzinfo, schedule: str, after: float) -> float:
 
     try:
         for moment in CronSim(_expand_nickname(schedule), datetime.fromtimestamp(after, zone)):
-            if moment.timestamp() > after:  # In the hour that DST repeats, cronsim yields the first pass again.
+            if moment.timestamp() > after:  # When DST ends and an hour repeats, cronsim may yield a past time.
                 return moment.timestamp()
     except CronSimError as error:
         raise ValueError(f"invalid schedule {schedule!r} ({str(error).lower()}): {_HOW}") from None

@@ -78,7 +78,7 @@ def is_own_program(args: Sequence[str]) -> bool:
 
 
 def programs_changed(services: Mapping[str, ServiceSpec], before: str, now: str) -> dict[str, str]:
-    """Return the new program of each service whose command resolves differently after PATH changed to `now`."""
+    """Map each service to its new program, if changing PATH from `before` to `now` changes what it runs."""
     found = {}
     for name, spec in services.items():
         container = spec.task_template.container_spec
@@ -90,7 +90,7 @@ def programs_changed(services: Mapping[str, ServiceSpec], before: str, now: str)
 
 
 def changed_program(args: Sequence[str], before: str, now: str) -> str:
-    """Return the command's new program if changing PATH from `before` to `now` changes it, or else "".
+    """Return the program that the command runs with the PATH `now`, or "" if it is the same as with `before`.
 
     For `sh -c`, every word of the script that names a program is checked.
     """

@@ -1,7 +1,8 @@
 """Defines the slow-motion factors of a node's clock, and the order in which they change.
 
-Nodes do not receive a new pace at the same instant, and slow heartbeats would trip another node's fast timers. So there
-are two factors, changed in steps such that no node's heartbeats are ever slower than any node's timers.
+The *pace* is the factor by which time is slowed. Nodes do not receive a new pace at the same instant, so one node's
+slowed heartbeats could make another node time out. Timers and heartbeats therefore have separate factors. These change
+in steps, so that no node's heartbeats are ever slowed more than any node's timers.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ class Stretch:
             )
 
     def towards(self, pace: float, *, stop: bool = False) -> Stretch:
-        """Return the next step towards `pace`, to be taken once every node has applied this one.
+        """Return the next factors on the way to `pace`. Apply them only once every node has applied the current ones.
 
         Slowing down changes the timers first and stops the clock last. Speeding up does the reverse.
         """

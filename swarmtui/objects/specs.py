@@ -35,7 +35,7 @@ EPHEMERAL_PORTS = (30_000, PORT_MAX)  # same start as Docker Swarm's range, belo
 REPLICAS_MAX = 10_000  # per service
 
 ADDED = {"added": True}
-"""Marks fields added after the first release. Digests omit them at their default (`fields_for_digest`)."""
+"""Marks a field added after the first release. `fields_for_digest` omits it while it has its default value."""
 
 
 @attrs.frozen
@@ -131,7 +131,7 @@ class ContainerSpec:
     pull_policy: str = attrs.field(default="", metadata=ADDED)  # as in Compose; "" is `missing`
     post_start: tuple[Hook, ...] = attrs.field(default=(), metadata=ADDED)
     pre_stop: tuple[Hook, ...] = attrs.field(default=(), metadata=ADDED)
-    network_mode: str = attrs.field(default="", metadata=ADDED)  # as in Compose; excludes `networks`
+    network_mode: str = attrs.field(default="", metadata=ADDED)  # as in Compose; cannot be combined with `networks`
     networks: tuple[NetworkAttachment, ...] = attrs.field(default=(), metadata=ADDED)  # (): the default network
     links: tuple[str, ...] = attrs.field(default=(), metadata=ADDED)  # "NAME:ALIAS"
 
@@ -296,8 +296,8 @@ class EndpointSpec:
 class Dependency:
     """A condition on another service that must hold before a task starts.
 
-    Unless `required`, that service may fail or be missing. With `restart`, restarting it also restarts the dependent
-    service.
+    If `required` is false, the other service may fail or be missing. If `restart` is true, restarting the other service
+    also restarts this one.
     """
 
     service: str

@@ -12,7 +12,7 @@ import enum
 class TaskState(enum.IntEnum):
     """A task's observed or desired state (swarmkit api/types.proto).
 
-    Managers own a task below ASSIGNED and above RUNNING, and its node's agent owns it in between.
+    The node's agent controls a task from ASSIGNED to RUNNING. The managers control it before and after that.
     """
 
     NEW = 0

@@ -45,7 +45,7 @@ def _digest(image_id: str) -> str:
 
 
 def files_outside_binds(places: SyncedFiles, mounts: Iterable[Mount]) -> SyncedFiles:
-    """Return the files that overlap no bind mount. Writing or deleting the others would change host files."""
+    """Return the files that are outside all bind mounts. Writing inside a bind mount would change the host's files."""
     binds = [PurePosixPath(mount.target) for mount in mounts if mount.type is MountType.BIND]
     return {
         place: path

@@ -74,7 +74,7 @@ class TrafficRule:
     sides: tuple[tuple[End, ...], ...]
     delay: Delay | None = None
     one_way: bool = False  # whether only traffic from the first side to the second is affected
-    has_rest: bool = False  # whether all unnamed tasks are on the last side
+    has_rest: bool = False  # whether the last side also includes every task that no side names
     healed: tuple[End, ...] = ()  # ends whose tasks are exempt from this fault
 
     @property

@@ -101,7 +101,7 @@ def awaits_update(service: Service) -> bool:
     if status is not None and status.tasks == tasks_digest(service.spec):
         return False
     old, new = before.task_template, service.spec.task_template
-    if old.force_update != new.force_update:  # Version 0.6.0 stored a `start` this way, without `restarted`.
+    if old.force_update != new.force_update:  # Version 0.6.0 recorded `start` only in `force_update`.
         return False
     # A change of placement alone may need no update.
     return attrs.evolve(old, placement=new.placement) != new or before.endpoint_spec != service.spec.endpoint_spec
@@ -178,7 +178,7 @@ def rolled_back(service: Service, wall: float, why: str = "") -> Service:
     if back.wants_no_tasks and phase_of(service) is Phase.SETTLED and keeps_tasks:
         return back  # This only undoes a `scale`, and leaves no task to monitor.
     if why and service.file_spec is not None:
-        # Revert `file_spec` too, so that the next `up` retries the change and does not see a manual override.
+        # Revert `file_spec` too. Otherwise the next `up` would take the rollback for a manual change and not retry.
         back = attrs.evolve(back, file_spec=merge_specs(service.spec, service.file_spec, before)[0])
     return _with_rollback_status(back, why or MANUAL_ROLLBACK, wall)
 
@@ -206,7 +206,7 @@ def restarted(service: Service, spec: ServiceSpec | None = None) -> Service:
 
 
 def started(service: Service, spec: ServiceSpec | None = None) -> Service:
-    """Apply `start`: give each slot a new task, as `restarted` does. A stopped scheduled job only resumes."""
+    """Apply `start`: give each slot a new task, like a restart. A stopped scheduled job just resumes its schedule."""
     if not (service.stopped and service.schedule):
         service = restarted(service, spec)
     return attrs.evolve(service, stopped=False, left_out=False, held=False)
@@ -218,7 +218,7 @@ def stopped(service: Service) -> Service:
 
 
 def with_pending_status(service: Service) -> Service:
-    """Give a pending update a status. Without one, the next write of the record would hide that update."""
+    """Set `update_status` for a pending update, which would otherwise be forgotten at the record's next write."""
     return _with_update_status(service) if phase_of(service) is Phase.PENDING else service
 
 

@@ -15,7 +15,7 @@ TAG_LETTERS_MAX = 10
 
 
 def version_label(spec: TaskSpec) -> str:
-    """Return a short digest of the spec, prefixed with a container's image tag: `1.27 3fa9`. Restarts keep it.
+    """Return a short digest of the spec, after a container's image tag: `1.27 3fa9`. A restart does not change it.
 
     For a process, this is the digest that `ps` shows in its IMAGE column.
     """
