@@ -44,8 +44,8 @@ class Candidate:
     def break_tie(self, rival: str) -> None:
         """Break the tie between two early pre-votes in favour of the lower id, to avoid a split vote.
 
-        The node with the higher id withdraws when it grants the other's request. It may already be a candidate by then,
-        so the node with the lower id waits for that grant.
+        The node with the higher id withdraws when it grants the other's request. The node with the lower id waits for
+        that grant, because its rival may already have become a candidate.
         """
         if not self.pre or self.cause.rule != "dial-refused":
             return

@@ -14,9 +14,9 @@ A new voter always starts as a learner, so that commits never wait for an empty 
 immediately, unless the same request adds a replacement. The old voter then leaves when its replacement is promoted, so
 fault tolerance never drops.
 
-A removed id is never reused; a returning node joins as a new member. Removed ids are kept permanently, because the
-voters of an old configuration could restart together from their old disks and elect a leader. Unless they are barred,
-current members would adopt that leader's term. Each id costs 26 bytes, and at most `REMOVED_MAX` are kept.
+A removed id is never reused; a returning node joins as a new member. Removed ids are stored permanently, so that their
+messages can be ignored. Otherwise old voters could restart together from their old disks and elect a leader, whose term
+the current members would adopt. Each id costs 26 bytes, and at most `REMOVED_MAX` are kept.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Records which members had an entry when this leader committed it. Used only for explanations."""
+"""Records which members had an entry when this leader committed it. Used only to explain commits to the user."""
 
 from __future__ import annotations
 

@@ -1,9 +1,9 @@
 """Starts a pre-vote before the election timeout when the leader's port refuses connections.
 
-This is an extension of Raft. A wrong hint is harmless: it makes only this node forget its leader, and a pre-vote
-changes no term. The first attempt comes after rank x `early_rank_s`. Voters still in contact with the leader refuse it,
-so it is retried after each delay in `early_retries_s`; after that the election timer takes over. A voter that refused
-and then gets its own hint grants the pre-vote without being asked again.
+This is an extension of Raft. A wrong `LeaderLost` hint is harmless: only this node forgets its leader, and a pre-vote
+changes no term. Voters start in order of id, `early_rank_s` apart. Those still in contact with the leader refuse the
+pre-vote, so it is retried after each delay in `early_retries_s`; then the election timer takes over. A voter that
+refused and then gets its own hint grants the pre-vote without being asked again.
 
 Three rules aim to make one leader failure cost only one term, even on slow nodes:
 

@@ -114,8 +114,8 @@ class ReadRefused:
 class RoleChanged:
     """This node's role, term or leader changed.
 
-    `leader` is "" if unknown. For a new leader, `votes` names its voters and `first_index` is its no-op entry, which
-    must be applied before it acts on the state.
+    `leader` is "" if unknown. For a new leader, `votes` names the nodes that elected it. `first_index` is the index of
+    its no-op entry, which must be applied before the leader acts on the state.
     """
 
     role: Role
@@ -189,7 +189,7 @@ class InstallSnapshot:
 class Compact:
     """Delete the entries up to `index`, and all but the latest snapshot, from disk.
 
-    `forgotten` starts with the entries dropped from memory; the caller should empty it.
+    `forgotten` is the old in-memory list of entries. The caller should empty it, which can be slow.
     """
 
     index: int

@@ -36,9 +36,9 @@ class Forwarded:
 class Follower:
     """A follower or learner.
 
-    `verified` is the last index known to match the leader's log; it bounds commitIndex, and is acknowledged as it
-    becomes durable. `acknowledged` is the last index reported to the leader, or `NOTHING_YET` if nothing has been
-    verified in this session.
+    `verified` is the last index known to match the leader's log. commitIndex never advances past it, and the entries up
+    to it are acknowledged once they are durable. `acknowledged` is the last index reported to the leader, or
+    `NOTHING_YET` if nothing has been verified in this replication session (see `progress`).
     """
 
     def __init__(self, core: RaftState, leader: str, timer: ElectionTimer) -> None:
@@ -175,8 +175,8 @@ class Follower:
     def _learn_commit(self, index: int) -> None:
         """Advance commitIndex to min(leaderCommit, last verified index).
 
-        Skipped while a snapshot is being installed: that sets commitIndex to the snapshot's index, and it must not
-        decrease.
+        Skipped during a snapshot installation, which will set commitIndex to the snapshot's index and must not lower
+        it.
         """
         if not self.core.incoming.is_installing:
             log_changes.commit_to(self.core, min(index, self.verified))

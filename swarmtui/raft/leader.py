@@ -25,8 +25,8 @@ NEVER = float("-inf")
 class Leader:
     """The leader of the current term.
 
-    `first_index` is the no-op entry appended on election; committing it commits all earlier entries (section 8). Peer
-    timeouts count from `silent_since` at the earliest: the election or the end of the last suspension.
+    `first_index` is the no-op entry appended on election; committing it commits all earlier entries (section 8).
+    `silent_since` is when this node was elected or last woke from sleep. A peer's silence before then is not counted.
     """
 
     kind = Role.LEADER
@@ -43,7 +43,7 @@ class Leader:
         self.membership = LeaderMembership(core, self.replication, self.transfer, self.reads, self.first_index)
         self.heartbeat_at = core.now + core.options.heartbeat_s
         self.contact_check_at = core.now + core.options.silence_s
-        self.is_unheard = False  # whether we have reported that no majority replied for `silence_s`
+        self.is_unheard = False  # whether "hears no majority" is the last contact report
         self.notice_at: float | None = None
         self.notice_commit = 0
         self.on_members_changed()
@@ -108,7 +108,7 @@ class Leader:
         """Step down and return False if no quorum has replied within an election timeout (etcd's CheckQuorum)."""
         core, patience_s = self.core, self.core.options.election_timeout_s
         heard_at = self.quorum_heard_at()
-        if core.now < heard_at + patience_s:  # compute this exactly like the deadline, or rounding could tick forever
+        if core.now < heard_at + patience_s:  # same expression as the deadline, so that rounding cannot differ
             self._report_contact(heard_at)
             return True
         core.become_follower(core.ballot.term, "", self._lost_quorum_reason(patience_s))
@@ -222,7 +222,7 @@ class Leader:
         self.notice_commit = self.core.log.commit
 
     def lowest_peer_index(self) -> int:
-        """Return the last index that every reachable peer has, counting snapshots that are being sent."""
+        """Return the last index that every reachable peer has, or will have once it receives its snapshot."""
         core = self.core
         needed = core.log.last
         for progress in self.progress.values():

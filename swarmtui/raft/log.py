@@ -193,7 +193,7 @@ class Log:
         return True
 
     def compact(self, index: int) -> list[Entry]:
-        """Drop the entries up to `index` and return the old list, or [] if nothing was dropped.
+        """Drop the entries up to `index`. Return the previous list of entries, or [] if nothing was dropped.
 
         Freeing a million entries is slow, so the caller does it in a thread.
         """

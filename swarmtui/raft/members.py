@@ -71,7 +71,7 @@ class Members:
         return self.entry_at(index)[1]
 
     def entry_at(self, index: int) -> tuple[int, Configuration]:
-        """Return the log index and the value of the configuration in effect at `index`."""
+        """Return (entry index, configuration) for the configuration in effect at `index`."""
         known = self._stack[0]
         for one in self._stack:
             if one[0] > index:

@@ -17,8 +17,8 @@ FOLLOWING = (Role.FOLLOWER, Role.LEARNER)
 def may_campaign(core: RaftState, asked_by_leader: bool) -> bool:
     """Return whether this node may start an election.
 
-    Any voter may. A former voter may campaign on its own timeout while its removal is uncommitted: if it alone has that
-    entry, it may be the only node that can win (dissertation 4.2.2).
+    Any voter may. So may a former voter whose removal is uncommitted, but only on its own timeout. If no other node has
+    that entry, this may be the only node that can win (dissertation 4.2.2).
     """
     if core.own_membership.expelled:
         return False

@@ -41,7 +41,7 @@ class Round:
 
 
 class ReadRounds:
-    """The leader's pending reads: `waiting` for a round to start, or in `asked` until a quorum confirms it."""
+    """The leader's pending reads. They are in `waiting` until a round starts, then in `asked` until it is confirmed."""
 
     def __init__(self) -> None:
         self.number = 0

@@ -23,7 +23,7 @@ from swarmtui.raft.reasons import Why
 from swarmtui.raft.timers import EarlyPreVote, ElectionTimer
 
 NEVER = sys.maxsize  # an index that is never reached
-READ_NUMBERS = 1 << 40  # a follower numbers its read requests from a random start below this
+READ_NUMBERS = 1 << 40  # upper bound of the random number at which a follower's read requests start
 DISK_PATIENCE = 2  # election timeouts after which a pending write counts as stuck
 
 
@@ -64,7 +64,7 @@ class Incoming:
 class OwnMembership:
     """This node's own membership status."""
 
-    votes: bool  # whether it was a voter at the last RoleChanged
+    votes: bool  # whether this node was a voter at the last RoleChanged
     expelled: str = ""  # why this node was removed, if it was
     settles_at: int = NEVER  # index of the next uncommitted configuration
     barred: frozenset[str] = frozenset()  # removed ids, whose messages are dropped
