@@ -8,9 +8,9 @@ Guarantees:
 
 - When `write` returns, the data survives power loss. `DiskFailure` is fatal, because the kernel may drop dirty pages
   after a failed fsync. Only `DiskRefuses` (no file descriptor, space or permission) may be retried.
-- Only the last frame can be unsynced. Recovery truncates it if it is *torn*, meaning that one of its 512-byte sectors
-  is still zero, which `frames` ensures is never true of a complete frame. Any other checksum mismatch raises
-  `DamagedLog`, because a manager with a damaged log must not vote.
+- Only the last frame can be unsynced. Recovery truncates it if it is *torn*: one of its 512-byte sectors is still all
+  zeros. A complete frame never has such a sector (see `frames`). Any other checksum mismatch raises `DamagedLog`,
+  because a manager with a damaged log must not vote.
 - Checksums are chained and seeded with the node ID and segment number, so misplaced frames are detected.
 - Recovery does not trust the page cache. It syncs a frame left there by a killed process, and ignores one whose sync
   failed.

@@ -1,8 +1,8 @@
 """Unlinks obsolete files immediately and frees their space gradually.
 
-Freeing 300 MB at once takes ext4 150 to 250 ms, during which every sync waits, and on the leader so does every write of
-the cluster. Unlinking a file that is still open is cheap. So the files are kept open, and another thread truncates them
-in small steps.
+On ext4, freeing 300 MB at once blocks every sync for 150 to 250 ms. On the leader, that stalls all writes of the
+cluster. Unlinking a file that is still open is cheap, so the files are kept open and another thread truncates them in
+small steps.
 """
 
 from __future__ import annotations

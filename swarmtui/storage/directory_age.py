@@ -7,9 +7,9 @@ Such a manager has forgotten votes and entries that others rely on, so it must n
     nodes/.n2.noted.json      the latest term and commit index, outside; written periodically without a sync, and
                               a separate file so that a power loss cannot take the start count with it
 
-These numbers never decrease, so a directory that is behind the outer files was restored. A copy taken since the last
-note is detected by the leader instead (`raft.replication`). A directory without outer files is trusted, and restoring
-the whole machine goes unnoticed.
+These numbers never decrease, so a directory that is behind the outside files was restored. If the copy is newer than
+`.noted.json`, the leader detects the loss instead (`raft.replication`). A directory without outside files is trusted,
+and restoring the whole machine goes unnoticed.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ NOTED_FILE = "noted.json"
 
 
 class OlderDirectory(StorageError):
-    """The directory is older than when this manager last ran."""
+    """The directory was restored from a copy made before this manager's last run ended."""
 
     def __init__(self, directory: Path, name: str, reason: str) -> None:
         super().__init__(

@@ -41,7 +41,7 @@ class DiskFailure(StorageError):
 
 
 class DiskRefuses(StorageError):
-    """A disk operation lacked a resource or permission. No data is lost, but it must be retried before any other."""
+    """A disk operation lacked a resource or permission. No data is lost. Retry it before any other operation."""
 
     def __init__(self, what: str, path: Path, error: OSError) -> None:
         reason = error.strerror or str(error)

@@ -51,8 +51,8 @@ class Tail:
 class RaftStorage:
     """One manager's log and snapshots. `restored` is Raft's initial state, and `notes` lists recovery's repairs.
 
-    After a DiskFailure, every write raises it again. After DiskRefuses, the caller must retry the same write before any
-    other: part of it may be on disk, and different bytes on top would look like corruption.
+    After a DiskFailure, every write raises it again. After DiskRefuses, the caller must retry the same write first.
+    Part of it may be on disk, and overwriting that part with other bytes would look like corruption.
     """
 
     def __init__(self, path: Path, node_id: str, files: FileOps, segment_bytes: int) -> None:
@@ -292,8 +292,8 @@ class RaftStorage:
     def _write_frame(tail: Tail, parts: Sequence[bytes], write: Callable[[bytes, int], None]) -> None:
         """Write a frame at the tail, followed by zeros if it reaches blocks that were never written.
 
-        The first write to an allocated block costs a file system journal entry, a third of the time of a durable write.
-        Writing zeros ahead pays that cost once for many frames.
+        The first write to an allocated block also updates the file system's journal, which takes a third of the write's
+        time. Writing zeros ahead pays that cost once for many frames.
         """
         frame, chain = encode_frame(parts, tail.frames, tail.chain, tail.seed)
         end, filled = tail.offset + len(frame), tail.filled

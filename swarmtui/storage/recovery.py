@@ -1,15 +1,15 @@
 """Recovers from permanent quorum loss: one manager keeps its log and becomes the only voter, in a new *epoch*.
 
-All its entries are kept, committed or not. An entry beyond its commit index may have been acknowledged by the lost
-majority, and otherwise resembles a write whose response was lost. Entries that only other managers had are gone. To
-keep the new epoch from being confused with the old one:
+All its entries are kept, even uncommitted ones, because the lost majority may have acknowledged them. If it did not,
+they look to a client like writes whose response was lost. Entries that only other managers had are gone. To keep the
+new epoch from being confused with the old one:
 
 - `INDEXES_SKIPPED` indexes are skipped. Versions are log indexes, and a version that a client read from the lost
   majority must not reappear with different content.
 - `TERMS_SKIPPED` terms are skipped. Agents obey the highest (term, index) that they have seen, which may come from a
   leader that this manager never knew.
-- Index and term also start above a bound derived from the clock (`index_and_term_bounds`), as a backup may be restored
-  twice.
+- Index and term also start above a bound derived from the clock (`index_and_term_bounds`), so that restoring the same
+  backup twice gives different epochs.
 - All other members are marked `removed`, so their messages are ignored.
 
 The epoch starts with a snapshot of the state at the log's end, which the caller provides. Renaming that snapshot into
@@ -39,7 +39,7 @@ INDEXES_PER_SECOND = 100_000  # faster than any log grows on average
 TERMS_PER_SECOND = 1  # more than any cluster's average rate of elections
 
 State = Callable[[int, int], Iterable[bytes]]
-"""A function that takes an index and a term, and returns the final state of the log as a snapshot at that position."""
+"""A function that serializes the state after the log's last entry as a snapshot with the given index and term."""
 
 
 class NoSurvivor(StorageError):

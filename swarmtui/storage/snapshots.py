@@ -58,8 +58,8 @@ class PartialSnapshot:
 class SnapshotFiles:
     """The snapshots in one directory. After a DiskFailure, later operations raise it again.
 
-    `base_index` is the index of the snapshot that the log and the store are based on. It need not be the newest: a
-    deposed leader may have sent a newer one than the one that was installed.
+    `base_index` is the index of the snapshot that the log and the store are based on. A newer snapshot may exist, if a
+    deposed leader sent one that was never installed.
     """
 
     def __init__(self, path: Path, *, files: FileOps = REAL) -> None:
@@ -152,7 +152,7 @@ class SnapshotFiles:
         return data
 
     def discard_older(self) -> None:
-        """Unlink the snapshots and partial transfers that `base_index` supersedes, except those being transferred.
+        """Unlink the snapshots and partial snapshots that precede `base_index`, unless they are being transferred.
 
         Newer ones may still be installed, so they stay. Raises DiskFailure or DiskRefuses; after a refusal, the next
         call deletes the files.
@@ -303,7 +303,7 @@ def _index_of(name: str) -> int:
 
 
 class _ErrorGuard:
-    """Converts an OSError into DiskRefuses or DiskFailure, and raises an earlier DiskFailure again on entry."""
+    """Converts an OSError into DiskRefuses or DiskFailure. After a DiskFailure, entering it raises that again."""
 
     def __init__(self, owner: SnapshotFiles, what: str, path: Path) -> None:
         self._owner, self._what, self._path = owner, what, path

@@ -1,8 +1,8 @@
 """Runs a node's disk I/O on a dedicated thread, so that a slow fsync does not block the event loop.
 
-Jobs run one at a time, in submission order. Every acknowledged write waits for one, so this module has its own thread
-and wake-up pipe, which have less latency than trio's thread pool. A fast disk can even finish sooner than the event
-loop can sleep and wake, so an otherwise idle caller may block for the result briefly (`attempt`).
+Jobs run one at a time, in submission order. Every write must wait for a job, so this module uses its own thread and
+wake-up pipe, which have less latency than trio's thread pool. A fast disk can even finish sooner than the event loop
+can sleep and wake, so an otherwise idle caller may block briefly for the result.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ Done = Callable[[outcome.Outcome[Any]], None]
 class Rendezvous:
     """Passes a job's result from the thread to the blocked event loop, unless the loop times out first.
 
-    Whichever side pops the single token, which is atomic, decides the race.
+    Both sides try to pop a single token. Popping is atomic, so exactly one side wins.
     """
 
     __slots__ = ("_delivered", "_result", "_token")
