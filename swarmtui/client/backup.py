@@ -76,7 +76,6 @@ async def _no_quorum_error(state: ReplicatedState) -> ClientError:
 
 
 def _is_no_quorum(failure: ClientError | None) -> bool:
-    """Whether the failure is a missing quorum, which is more informative than an unreachable manager."""
     return isinstance(failure, Refused) and failure.rule == NO_QUORUM
 
 

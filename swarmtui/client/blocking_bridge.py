@@ -16,7 +16,7 @@ from swarmtui.client.trio_thread import TrioThread
 class BlockingConnection:
     """The context manager of a blocking client.
 
-    It is a class because a generator would close the connection when collected, and notebooks keep only the cluster.
+    A generator-based one would close the connection when garbage-collected, and notebooks keep no reference to it.
     """
 
     def __init__(self, connection: AbstractAsyncContextManager[Any]) -> None:

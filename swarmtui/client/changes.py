@@ -64,8 +64,8 @@ async def resume(cluster: ClusterCalls, found: Service) -> None:
 def spec_update(found: Record, record: Record) -> Update:
     """Return the operation that replaces `found` with `record`.
 
-    It checks only the spec's version, so that the leader's status writes cause no conflict, unless it also changes the
-    update status.
+    The operation normally checks only the spec's version, so that the leader's status writes cause no conflict. If it
+    changes the update status too, it checks the version of the whole record.
     """
     if isinstance(found, Service) and found.update_status != record.update_status:
         return Update(record, version=found.version)

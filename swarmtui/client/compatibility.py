@@ -1,9 +1,9 @@
 """Refuses a request that the running cluster is too old to carry out.
 
 A node ignores fields that it does not know, so it would report success for an option that has no effect.
-`releases.json` lists the classes, fields and enum members of requests that each release added. Whatever is not listed
-up to the cluster's version is refused before it is sent, so a new field needs no marking. After a version bump, run
-`python -m tests.promises.releases`.
+`releases.json` lists the classes, fields and enum members that each release added to requests. A request is sent only
+if everything in it is listed for the cluster's version or an earlier one, so new fields are refused by default. After a
+version bump, run `python -m tests.promises.releases`.
 """
 
 from __future__ import annotations

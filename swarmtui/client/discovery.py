@@ -164,8 +164,8 @@ def _find_selected(chosen: str, start: Path) -> Path:
 def nearest_cluster(start: Path) -> Path | None:
     """Return the nearest `.swarmtui/` upward. Raises UntrustedCluster.
 
-    Another user could plant one in a shared directory, so an untrusted one is skipped in favour of a cluster further
-    up, unless this user started it.
+    Another user could plant one in a shared directory, so the search continues past an untrusted one. It stops with the
+    error only if this user started that cluster, or if there is none further up.
     """
     untrusted: UntrustedCluster | None = None
     for base in (start, *start.parents):
@@ -196,7 +196,7 @@ def _may_hold_cluster(directory: Path) -> bool:
 
 
 def _refuse_nearer_cluster_file(start: Path, cluster: Path) -> None:
-    """Raise NoCluster if a cluster.toml, which describes another cluster, is closer to `start` than `cluster` is."""
+    """Raise NoCluster if another project's cluster.toml is closer to `start` than `cluster` is."""
     for base in takewhile(lambda base: base != cluster.parent, (start, *start.parents)):
         file = base / CLUSTER_FILE_NAME
         if os.path.isfile(file) and file.stat().st_uid == os.getuid():

@@ -140,7 +140,7 @@ async def _journalled_events(cluster: Connections, buffered: list[Event]) -> lis
     """Return the journalled events that are older than each source's buffered events."""
     oldest = {_source_of(cluster, event): event for event in reversed(buffered)}
     if HOST not in oldest:
-        return []  # the host did not answer, so do not wait for it again
+        return []  # the host did not answer just now, so do not wait for its journals
     journalled: list[Event] = []
     for source, journal in (await fetch_journals(cluster.host, cluster.manifest, events_only=True)).items():
         first = oldest.get(source)

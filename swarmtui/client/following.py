@@ -1,8 +1,8 @@
 """Watches records through a manager that is in contact with the quorum.
 
-The stream of a paused or partitioned manager stays open and looks idle. So whenever a stream is idle for a while, the
-client checks that manager's status, and switches to another one that is in contact with the quorum. If no manager is,
-nothing can change, so the stream is kept.
+The stream of a paused or partitioned manager stays open and looks idle. So when a stream has been idle for a while, the
+client checks that manager's status and, if needed, switches to one that is in contact with the quorum. If there is no
+such manager, no record can change, so the client keeps its stream.
 """
 
 from __future__ import annotations

@@ -51,7 +51,7 @@ class _ReaderState:
         self._keys: dict[str, int] = {}  # the version of each key
 
     def advance(self, parts: Sequence[RecordsChanged]) -> Iterator[KeyChange]:
-        """Yield the new changes in the parts of one update, and record them."""
+        """Record one update, which may consist of several `parts`, and yield the changes that are new."""
         if parts[-1].index < self.version:
             return  # this manager is behind the previous one
         changes = self._diff_with_reset(parts) if parts[0].reset else self._listed_changes(parts)

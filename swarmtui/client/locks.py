@@ -4,14 +4,14 @@
     locks/NAME/LEASE    a waiter; the one with the lowest version is next
 
 Each key is deleted when its owner's lease expires, so the owner keeps renewing that lease. The lock is acquired by a
-compare-and-swap that requires the key to be absent, which alone guarantees a single holder. The queue only adds
+compare-and-swap that requires the key to be absent. That alone guarantees a single holder. The queue only adds
 fairness, and the watch only wakes the waiters.
 
 **Losing the lock.** If a renewal was *sent* at time t, no leader expires the lease before t + TTL (see
 `manager.leases`), so the holder can rely on its own clock. The body is cancelled one grace period before that time, and
 LockLost is raised once it has exited. A body that blocks the event loop prevents renewals and can be cancelled only at
-its next await; LockLost is raised even if there is none. So run blocking code in a thread. A suspended holder cannot
-notice the loss at all, which is why the protected resource must reject a fencing token lower than one it has seen.
+its next await, so run blocking code in a thread. LockLost is raised even if the body never awaits. A suspended holder
+cannot notice the loss at all, so the protected resource must reject a fencing token lower than one it has seen.
 
 **Dead holders.** A killed holder keeps the lock until its lease expires. A closed connection is no proof of death: the
 holder may be connected to another manager and still rely on its lease. So leases are short, but outlast a change of

@@ -87,7 +87,7 @@ class Lookups:
                 read.finished.set()
 
     async def _read_confirmed(self, manager: str, keys: tuple[str, ...]) -> KeyRows | None:
-        """Read the keys from a manager that confirms the read itself. Return None if no manager can."""
+        """Read the keys from a manager that checks with a quorum itself. Return None if no manager can."""
 
         async def request(name: str) -> KeyRows | None:
             try:

@@ -1,9 +1,9 @@
 """Determines the leader and the quorum from the reports of the managers and the host.
 
-A missing report proves nothing, because a healthy manager answers late on a busy machine. So the managers that do
-answer are trusted about the others. A leader reports which voters it can reach. A follower reports its leader, which
-either has a majority or will step down within an election timeout. "No leader" is certain only if the managers that did
-not answer, and are not known to be down, are too few to form a majority.
+A missing report proves nothing, because on a busy machine even a healthy manager answers late. So the client relies on
+what the answering managers say about the others. A leader reports which voters it can reach. A follower reports its
+leader, which either has a majority or will step down within an election timeout. "No leader" is certain only if the
+silent managers that may still be running are too few to form a majority.
 """
 
 from __future__ import annotations
@@ -51,9 +51,8 @@ def assess_quorum(
 ) -> QuorumAssessment:
     """Determine the leader and the quorum from the managers' reports.
 
-    `managers` has the IDs of the voters to assume if no report lists them. `off` has those of the nodes known not to be
-    running, even if a report still counts them. `refusing` has those that refused a connection, which cannot be the
-    leader.
+    The other arguments hold node IDs. `managers` are assumed to be the voters if no report lists any. `off` are known
+    not to be running, even if a report still counts them. `refusing` refused a connection, so none is the leader.
     """
     by_id = {report.node_id: report for report in reports if report.raft_role}
     leading = _find_leader_report(by_id, {*off, *refusing})

@@ -1,6 +1,6 @@
 """Reads and writes recordings: gzipped JSON lines (`objects.timed_lines`), starting with a `Header`.
 
-A recording is flushed often and never rewritten, so after a crash or a full disk it is readable up to the cut.
+A recording is flushed often and never rewritten, so a crash or a full disk loses only its end.
 """
 
 from __future__ import annotations

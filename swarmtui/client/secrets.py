@@ -66,8 +66,8 @@ class Values(Generic[V]):
         return await self._store_and_roll_out(found.name, self._new_record(found.name, data, found.labels))
 
     async def stage(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> V | None:
-        """Create or update a value without updating any service (see `roll_out`). Returns None if the value is
-        unchanged, or only fills in a secret that was restored without its value."""
+        """Create or update a value without updating any service (see `roll_out`). Returns None if no new version is
+        needed: the value is unchanged, or it completes a secret that was restored without one."""
         record = self._new_record(name, data, labels or {})
         for _ in range(ATTEMPTS_MAX):
             generations, _ = await self._read_generations(name)

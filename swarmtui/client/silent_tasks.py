@@ -71,7 +71,7 @@ async def accepts(port: int) -> bool:
 
 
 def _ports_to_probe(service: Service, task: Task) -> tuple[SilentTask, set[int]] | None:
-    """Return the ports to probe and the SilentTask to report if all are closed, or None if the task need not listen.
+    """Return the result to report if no port is open, and the ports to probe. None if the task need not listen.
 
     One open port is enough, because the others may be optional.
     """

@@ -1,9 +1,9 @@
 """Queries the host and all nodes concurrently and summarizes the cluster's status.
 
-The timeout is short, and is extended only while the answers do not yet show who leads (see `quorum`). If nothing
-answers, not even the host, the machine is busy and the timeout is longest. A manager that does not answer is shown as
-the leader sees it, and any other such node as `unknown`. Only the host decides that a node is down, paused or stopped;
-without the host, a refused connection counts as down.
+The timeout is short, and is extended only while the answers do not yet show who leads (see `quorum`). It is longest if
+not even the host answers, because the machine must then be busy. A manager that does not answer is shown as the leader
+sees it, and a worker as `unknown`. Only the host decides that a node is down, paused or stopped; without the host, a
+refused connection counts as down.
 """
 
 from __future__ import annotations
@@ -170,8 +170,8 @@ async def _ask_all_nodes(cluster: Connections) -> _Responses:
 async def _read_records(cluster: Connections, manager: NodeReport, assessment: QuorumAssessment) -> Records | None:
     """Read the nodes, services and tasks from a manager.
 
-    Only a follower's read needs confirming: a leader has just reported its quorum, and without a leader none is
-    possible.
+    Only a follower must confirm the read with a quorum. A leader has just reported that it has one, and without a
+    leader nothing can be confirmed.
     """
     leads = manager.node_id == assessment.leader
     follows = assessment.quorum.held and not leads

@@ -21,7 +21,7 @@ from swarmtui.objects.traffic import NODE_ROLES, End, EndKind, Place, TrafficRul
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
 LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # the states in `status` of a voter that responds
-DISTINCT_PREFIX_MIN = 4  # a shorter name, such as db, could be the prefix of a node's random ID by chance
+DISTINCT_PREFIX_MIN = 4  # shortest ID prefix that selects a node in a fault; `db` could match an ID by chance
 KIND_SEPARATOR = "/"  # cannot occur in a name
 
 
@@ -182,7 +182,7 @@ def resolve_heal_target(argument: str, view: Names, named: Mapping[str, End]) ->
 
 
 def means_node(argument: str, view: Names) -> bool:
-    """Whether this argument of a network fault refers to a node, whichever services exist."""
+    """Whether this argument of a network fault refers to a node, even if a service has the same name."""
     nodes = node_names(view)
     if argument in (*NODE_ROLES, *nodes.values()) or argument.startswith(f"{Kind.NODE}{KIND_SEPARATOR}"):
         return True

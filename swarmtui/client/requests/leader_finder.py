@@ -23,11 +23,11 @@ DIAL_TIMEOUT_S = 1.0
 SEARCHES_MAX = 3  # the most searches for a leader in one attempt
 ANSWER_GRACE_S = 2.0  # extra wait, so that the node can report its own timeout
 LEADER_SILENCE_MAX_S = 1.0  # a leader that has been silent for longer is checked before it gets a write
-LEADER_RECHECK_S = 5.0  # check the leader this often, or a former leader would forward writes indefinitely
+LEADER_RECHECK_S = 5.0  # between checks of the leader; otherwise writes could keep going through a former one
 LEADER_LOST_S = 0.3  # for this long after the leader dies, writes are sent to any manager
 
 ELSEWHERE_RULES = frozenset({NO_QUORUM, NO_LEADER, NOT_LEADER})
-"""Refusals from a manager that may be partitioned, so that another manager is worth trying."""
+"""The refusals that a partitioned manager may give. After one of these, another manager is worth trying."""
 
 HANDLER_FAILED_RULE = "fault"  # the handler crashed or its response was too large, so the write is not retried
 NOT_ACCEPTED = Outcome(Fate.REFUSED, rule=NO_LEADER, reason="timed out before the leader accepted the write; try again")
@@ -137,7 +137,7 @@ class LeaderFinder:
         return link.live if is_fresh else None
 
     async def _rank_managers(self, deadline: float, *, refused: bool) -> tuple[list[NodeEntry], dict[str, int]]:
-        """Return the managers in the order to try them, and how many voters each can reach if they were queried.
+        """Return the managers in the order to try them, and the number of voters that each queried manager reaches.
 
         The leader comes first, then the best-connected managers. `refused` means that a manager has already refused
         this call. Raises NoHost or NoQuorum if no manager is connected by the deadline.

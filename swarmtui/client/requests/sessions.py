@@ -7,7 +7,7 @@ import secrets
 from swarmtui.objects.operations import SESSION_RESULTS_MAX
 
 SESSION_BITS = 63
-IN_FLIGHT_MAX = SESSION_RESULTS_MAX // 2  # the largest span from the lowest unanswered serial to the newest
+IN_FLIGHT_MAX = SESSION_RESULTS_MAX // 2  # limit on the newest serial minus the lowest unanswered one
 
 
 class Session:

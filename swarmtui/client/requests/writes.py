@@ -101,7 +101,7 @@ class Writes:
         self._submitting += 1
         try:
             if self._submitting == 1:
-                # With nothing to batch, skip the task. A lone writer gains 4 %, or 20 % on a busy machine.
+                # With nothing to batch, send from this task. This is 4 % faster, or 20 % on a busy machine.
                 await self._deliver([write])
             else:
                 self._coalescer.add(write)

@@ -71,9 +71,8 @@ class Connections:
     ) -> AsyncIterator[Answer]:
         """Yield a node's answers to a streaming call. Raises NotReached, Refused.
 
-        `when_quiet` is called after each QUIET_S without an answer, and may raise. By default it checks that the node
-        still responds, except for a call with `follow`, which waits for a paused node because it misses nothing
-        meanwhile.
+        `when_quiet` is called after each QUIET_S without an answer, and may raise. The default checks that the node
+        still responds. A call with `follow` skips that check, because it loses nothing by waiting for a paused node.
         """
         self.versions.check(call)
         link = self.link(node)

@@ -1,8 +1,8 @@
 """Sends a request to several managers and uses the first acceptable response.
 
-The request goes first to the most promising manager alone. If that one stays quiet briefly or its response is not
-acceptable, it goes to all others concurrently. A manager that is still sending data, or that answers a status request,
-is busy and worth waiting for. Any other is silent, and is waited for only while there is no response at all.
+The request first goes only to the most promising manager. If no acceptable response arrives soon, it goes to all others
+concurrently. A manager that is still sending data, or that answers a status request, is *busy* and worth waiting for.
+Any other is *silent*, and is waited for only as long as no manager has responded.
 """
 
 from __future__ import annotations

@@ -91,7 +91,7 @@ class HostClient:
     async def partition(self, groups: Sequence[Sequence[str]], for_s: float | None = None) -> str:
         """Split the network into isolated groups of nodes, or of services and tasks. Those that are not listed join
         the last group, or form a second group if only one is given. The partition heals after `for_s` seconds, if
-        given. `report().faults` tells what it misses."""
+        given. `report().faults` lists any traffic that escapes it."""
         sides = await self._resolve_sides([as_names("each group", group) for group in groups])
         if any(end.kind is EndKind.SERVICE for side in sides for end in side):
             rule = TrafficRule(sides if len(sides) > 1 else (*sides, ()), has_rest=True)
@@ -185,7 +185,7 @@ class HostClient:
 
     async def heal(self, nodes: Sequence[str] = ()) -> str:
         """Undo all link faults and the pauses and kills of nodes, or only the faults of the given nodes, services and
-        tasks. A task that was paused by itself stays paused until `power` resumes it."""
+        tasks. A task that was paused individually stays paused until `power` resumes it."""
         given = as_names("nodes", nodes)
         if self._are_nodes(given):
             return await self._run_command(host_calls.Heal(given))
