@@ -61,7 +61,7 @@ def _scene_listing(request: ListLab) -> Listing:
 
 def _check_report(run: Run) -> Document:
     script = run.script
-    violations = [{"name": one.name, "move": run.move_of(one), "detail": one.detail} for one in run.violations]
+    violations = [{"name": one.name, "move": run.violating_move(one), "detail": one.detail} for one in run.violations]
     value = {"name": script.name, "without": script.without, "moves": run.position, "violations": violations}
     rules = f"without {script.without}" if script.without else "with all rules"
     lines = [f"{script.name}: {counted(run.position, 'move')} {rules}"]

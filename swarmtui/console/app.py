@@ -34,7 +34,7 @@ from swarmtui.console.history.recorder import log_tail_requests
 from swarmtui.console.keys.commands import Invocation, NotApplicable, Target, expand_short_form, invocation_for
 from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, unavailable_actions
 from swarmtui.console.keys.user_keys import load_custom_keys
-from swarmtui.console.layouts import OUTPUT, Layout, first_layout
+from swarmtui.console.layouts import OUTPUT, Layout, initial_layout
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.command_line import CommandLine
@@ -107,7 +107,7 @@ class ConsoleApp(ShareableApp):
     ) -> None:
         super().__init__()
         state = self.state = self.STATE_CLASS(manifest, backend, **options)
-        layout = first_layout(manifest, state.directory) if state.model.can.shows_raft else Layout.SWARM
+        layout = initial_layout(manifest, state.directory) if state.model.can.shows_raft else Layout.SWARM
         self.main_screen = ClusterScreen(layout)
         self.main_screen.shows_hint = not (self.IS_LESSON or self.IS_REPLAY)
         self.theme_switcher = ThemeSwitcher(self, self.echo)

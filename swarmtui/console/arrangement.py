@@ -41,7 +41,7 @@ class Needs:
     managers: int
     lists_entries: bool
     services: int | None
-    programs_width: int
+    program_list_width: int
     notice: int
 
 
@@ -58,7 +58,7 @@ def arrange(needs: Needs) -> Regions:
     return _arrange_services(needs, area)
 
 
-def stacked(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regions, Region]:
+def stack_panes(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regions, Region]:
     """Stack the panes from the top, skipping those with no height. Return their regions and the remaining area."""
     regions = {}
     for pane, height in heights:
@@ -77,13 +77,13 @@ def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
     spare = area.height - nodes - pane
     if not is_figure:
         story = max(0, min(spare, STORY_ROWS if spare > 2 * STORY_ROWS else STORY_ROWS_MIN))
-        return stacked(area, [(NODES, nodes), (STORY, story), (needs.active, area.height)])[0]
+        return stack_panes(area, [(NODES, nodes), (STORY, story), (needs.active, area.height)])[0]
     writes = 5 if spare >= 2 * STORY_ROWS + 1 else int(spare > STORY_ROWS)
     if needs.height + 2 < TALL and nodes == needs.nodes[-1] and spare - writes > max(STORY_ROWS - 1, needs.notice):
         nodes, spare = nodes + 1, spare - 1  # on a short screen, use a spare row as the margin below the header
     if spare - writes >= 2 * STORY_ROWS + needs.managers:
         pane += needs.managers - 1
-    return stacked(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]
+    return stack_panes(area, [(NODES, nodes), (RAFT, pane), (WRITES, writes), (STORY, area.height)])[0]
 
 
 def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
@@ -95,13 +95,13 @@ def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
     log = needs.managers + TABLE_EDGES + (needs.managers - 1) * is_spacious
     if needs.lists_entries:
         log = max(log, area.height - needs.nodes[-1] - 2 * STORY_ROWS - 2)
-    regions, area = stacked(area, [(NODES, needs.nodes[-1]), (RAFT, log)])
+    regions, area = stack_panes(area, [(NODES, needs.nodes[-1]), (RAFT, log)])
     story = min(area.height // 2, max(STORY_ROWS + (5 if is_spacious else 2), (needs.services or 0) + TABLE_EDGES))
     writes = 0 if needs.active in (TASKS, OUTPUT, EVENTS) else 7 if is_spacious else 5
     if area.height - story - writes < STORY_ROWS:
         writes = int(bool(writes) and area.height - story > STORY_ROWS)
     lower = TASKS if needs.active == TASKS else needs.lower
-    regions |= stacked(area, [(WRITES, writes), (STORY, story), (lower, area.height)])[0]
+    regions |= stack_panes(area, [(WRITES, writes), (STORY, story), (lower, area.height)])[0]
     if needs.services is not None or needs.active == SERVICES:
         regions[STORY], regions[SERVICES] = regions[STORY].split_vertical(area.width // 2)
     return regions
@@ -109,10 +109,10 @@ def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
 
 def _arrange_services(needs: Needs, area: Region) -> Regions:
     """Place the services on the left, and their output or the selected pane on the right."""
-    regions, area = stacked(area, [(NODES, int(needs.shows_nodes or needs.is_at_nodes)), (STORY, needs.notice)])
+    regions, area = stack_panes(area, [(NODES, int(needs.shows_nodes or needs.is_at_nodes)), (STORY, needs.notice)])
     if needs.active in (RAFT, TASKS) and area.width < WIDE:
         return regions | {needs.active: area}
-    left, right = area.split_vertical(needs.programs_width)
+    left, right = area.split_vertical(needs.program_list_width)
     return regions | {SERVICES: left, OUTPUT if needs.active == SERVICES else needs.active: right}
 
 
@@ -120,7 +120,7 @@ def _arrange_swarm(needs: Needs, area: Region) -> Regions:
     """Stack the tables of a Docker swarm."""
     services = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
     nodes = needs.nodes[-1] if area.height - needs.nodes[-1] - services - needs.notice > TABLE_EDGES + 1 else 1
-    regions, area = stacked(area, [(NODES, nodes), (STORY, needs.notice), (SERVICES, services)])
+    regions, area = stack_panes(area, [(NODES, nodes), (STORY, needs.notice), (SERVICES, services)])
     if needs.height + 2 >= TALL:
-        return regions | stacked(area, [(TASKS, area.height // 2), (needs.lower, area.height)])[0]
+        return regions | stack_panes(area, [(TASKS, area.height // 2), (needs.lower, area.height)])[0]
     return regions | {TASKS if needs.active == TASKS else needs.lower: area}

@@ -31,7 +31,7 @@ from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.log_grid import LogGrid
 from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.panes.output_view import OutputView
-from swarmtui.console.panes.program_list import programs_width
+from swarmtui.console.panes.program_list import program_list_width
 from swarmtui.console.panes.service_list import ServiceList
 from swarmtui.console.panes.status_line import StatusLine, trouble_badge
 from swarmtui.console.panes.story import NOTICE_ROWS_MAX, Story
@@ -235,13 +235,13 @@ class ClusterScreen(Screen[None]):
             active=self.active,
             lower=self._lower,
             is_full=self.is_full,
-            nodes=self.nodes.rows_wanted(picture, width, screen.height),
+            nodes=self.nodes.height_range(picture, width, screen.height),
             shows_nodes=len(picture.nodes) > 1 and self.status.shows_raft,
             is_at_nodes=self._wants_nodes,
             managers=len(picture.managers),
             lists_entries=self.log_grid.shows_list,
             services=None if self.hides_services else len(picture.services),
-            programs_width=programs_width(picture, width),
+            program_list_width=program_list_width(picture, width),
             notice=self.story.notice_height(view, width) if has_notice else 0,
         )
 

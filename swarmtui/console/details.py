@@ -10,7 +10,7 @@ from swarmtui.console.keys.commands import Target
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceRow, TaskRow
-from swarmtui.console.panes.columns import usage_values
+from swarmtui.console.panes.columns import format_usage
 from swarmtui.console.panes.task_list import task_look
 from swarmtui.objects.records import Service
 from swarmtui.util.durations import clock_text, elapsed
@@ -126,7 +126,7 @@ def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, 
 
 
 def _usage_fields(tasks: Iterable[TaskRow], picture: Picture) -> list[tuple[str, str]]:
-    return [(name, text) for name, (text, _) in usage_values(tasks, picture).items()]
+    return [(name, text) for name, (text, _) in format_usage(tasks, picture).items()]
 
 
 def _task_line(task: TaskRow) -> str:

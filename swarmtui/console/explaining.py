@@ -21,7 +21,7 @@ Subject = Target | Event | int | None
 """Something to explain. An int is a log index, and None stands for the banner and the cluster as a whole."""
 
 
-def subjects(screen: ClusterScreen, view: View) -> list[Subject]:
+def list_subjects(screen: ClusterScreen, view: View) -> list[Subject]:
     """Return the subjects that `e` steps through, the most likely first.
 
     The selected node may be only the default selection. It therefore comes after an event that the user stepped to, and

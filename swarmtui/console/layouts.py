@@ -20,7 +20,7 @@ class Layout(enum.StrEnum):
     SWARM = "swarm"  # for a Docker swarm: stacked tables
 
 
-def first_layout(manifest: Manifest, directory: Path | None) -> Layout:
+def initial_layout(manifest: Manifest, directory: Path | None) -> Layout:
     """Return the saved layout, or a default: SERVICES for one manager, a Compose file or a Procfile; otherwise RAFT."""
     if directory is not None:
         with suppress(OSError, ValueError):

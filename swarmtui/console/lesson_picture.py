@@ -15,7 +15,7 @@ from swarmtui.console.arrangement import (
     Needs,
     Regions,
     arrange,
-    stacked,
+    stack_panes,
 )
 from swarmtui.console.layouts import RAFT, Layout
 from swarmtui.console.model.node_condition import NodeCondition
@@ -39,7 +39,7 @@ def arrange_lesson(needs: Needs, *, shows_story: bool) -> Regions:
     else:
         above = [(RAFT, spaced_log)] if needs.active != RAFT and spaced_log <= spare - story else []
         heights = [*above, (STORY, story), (needs.active, needs.height)]
-    return stacked(Region(0, 0, needs.width, needs.height), [(NODES, nodes), *heights])[0]
+    return stack_panes(Region(0, 0, needs.width, needs.height), [(NODES, nodes), *heights])[0]
 
 
 def hide_health_warnings(picture: Picture) -> Picture:

@@ -43,7 +43,7 @@ class Change:
     def is_needed(self) -> bool:
         return self.is_rollback or any(self.before(field) != value for field, value in self.values.items())
 
-    def setting(self, values: Mapping[Field, Any]) -> Change:
+    def with_values(self, values: Mapping[Field, Any]) -> Change:
         return attrs.evolve(self, values={**self.values, **values})
 
     def describe(self) -> list[str]:

@@ -65,7 +65,7 @@ def _by_id(snapshot: Snapshot) -> dict[str, SwarmRecord]:
 
 def _manager_changes(before: SwarmQuorum, after: SwarmQuorum) -> Iterator[tuple[str, str]]:
     for new in after.managers:
-        old = before.of(new.node_id)
+        old = before.find_manager(new.node_id)
         if old and old.reachability != new.reachability:
             yield new.node_id, f"manager {new.name} is {new.reachability}"
         if new.is_leader and not (old and old.is_leader):

@@ -52,7 +52,7 @@ class SwarmQuorum:
     def leader(self) -> Manager | None:
         return next((manager for manager in self.managers if manager.is_leader), None)
 
-    def of(self, node_id: str) -> Manager | None:
+    def find_manager(self, node_id: str) -> Manager | None:
         return next((manager for manager in self.managers if manager.node_id == node_id), None)
 
 

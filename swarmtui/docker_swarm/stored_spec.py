@@ -65,20 +65,20 @@ class StoredForm:
         self._parses_addresses = api_version >= PARSES_ADDRESSES
         self._network_names = network_names
 
-    def of_service(self, spec: Mapping[str, Any]) -> dict[str, Any]:
+    def stored_service(self, spec: Mapping[str, Any]) -> dict[str, Any]:
         return self._normalize_object("Spec", spec)
 
-    def of_task(self, spec: Mapping[str, Any]) -> dict[str, Any]:
+    def stored_task(self, spec: Mapping[str, Any]) -> dict[str, Any]:
         return self._normalize_object("TaskTemplate", spec)
 
-    def dropped(self, value: Any, field: Field = ()) -> Iterator[Field]:
+    def unsupported_fields(self, value: Any, field: Field = ()) -> Iterator[Field]:
         """Yield the fields of a posted spec that this engine version does not support."""
         if field[-2:] in self._unknown and value:
             yield field
         for item in value if isinstance(value, list) else ():
-            yield from self.dropped(item, field)
+            yield from self.unsupported_fields(item, field)
         for key, item in value.items() if isinstance(value, dict) else ():
-            yield from self.dropped(item, (*field, key))
+            yield from self.unsupported_fields(item, (*field, key))
 
     def _normalize_object(self, name: str, fields: Mapping[str, Any]) -> dict[str, Any]:
         stored = dict(DEFAULTS.get(name, {}))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.explain import rules
-from swarmtui.explain.elections import describe_election_event, explain_term, find_win, role_of
+from swarmtui.explain.elections import describe_election_event, explain_term, find_win, new_role
 from swarmtui.explain.entries import describe_truncations, explain_truncation, is_truncation
 from swarmtui.explain.event_fields import new_availability
 from swarmtui.explain.explanation import Explanation, join_names
@@ -25,7 +25,7 @@ def explain_cluster(facts: Facts) -> Explanation:
     since = last.time - REPORT_DELAY_S if last is not None else 0.0
     recent = [event for event in facts.events if event.time >= since]
     head = f"At {facts.format_time(last.time)}: {last.text}. " if last is not None else ""
-    resigned = [event for event in recent if role_of(event) and event.data.get("rule") == "contact-lost"]
+    resigned = [event for event in recent if new_role(event) and event.data.get("rule") == "contact-lost"]
     resignation = [f"{describe_election_event(event, facts.events)}." for event in resigned[-1:]]
     answer = [head + _describe_quorum(facts), *resignation]
     tasks = _describe_displaced_tasks(facts, recent)

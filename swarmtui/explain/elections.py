@@ -66,13 +66,13 @@ def _operand_seconds(event: Event, operand: str) -> float:
     return float(event.data["operands"][operand] / 1000 * event.data.get("pace", 1))
 
 
-def role_of(event: Event) -> str:
+def new_role(event: Event) -> str:
     """Return the role that the node entered, or "" if the event is not a role change."""
     return str(event.data.get("role", "")) if event.kind == "election" else ""
 
 
 def find_win(events: Sequence[Event], term: int) -> Event | None:
-    return next((event for event in reversed(events) if event.term == term and role_of(event) == "leader"), None)
+    return next((event for event in reversed(events) if event.term == term and new_role(event) == "leader"), None)
 
 
 def votes_in_term(events: Sequence[Event], term: int) -> dict[str, str]:
@@ -81,7 +81,7 @@ def votes_in_term(events: Sequence[Event], term: int) -> dict[str, str]:
     for event in events:
         if event.term != term:
             continue
-        if role_of(event) in ("candidate", "leader"):
+        if new_role(event) in ("candidate", "leader"):
             votes |= dict.fromkeys((event.node, *event.data.get("votes", ())), event.node)
         elif event.data.get("what") == "vote granted":
             votes[event.node] = event.data["to"]
@@ -103,7 +103,7 @@ def describe_win(events: Sequence[Event], term: int) -> str:
 def _timed_out_first(win: Event, events: Sequence[Event]) -> bool:
     """Return whether the winner's election timer was the first to expire."""
     by_timer = (event for event in events if event.time <= win.time and event.data.get("rule") == "timer")
-    timeouts = [event for event in by_timer if role_of(event) in ("", "pre-candidate")]
+    timeouts = [event for event in by_timer if new_role(event) in ("", "pre-candidate")]
     ended = max((event.time for event in timeouts if event.node == win.node), default=win.time)
     began = ended - _operand_seconds(win, "timer_ms")
     return not any(began < event.time < ended for event in timeouts if event.node != win.node)
@@ -128,9 +128,9 @@ def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.Rule]:
     best, count = counts.most_common(1)[0]
     if len(counts) > 1 and count < facts.needed:
         return f"{join_names(counts)} split the votes", rules.ONE_VOTE
-    roles = [event for event in facts.events if role_of(event)]
+    roles = [event for event in facts.events if new_role(event)]
     ended = min((event.time for event in roles if event.term > term), default=facts.now)
-    again = next((one for one in roles if (one.node, one.term, role_of(one)) == (best, term, "pre-candidate")), None)
+    again = next((one for one in roles if (one.node, one.term, new_role(one)) == (best, term, "pre-candidate")), None)
     if again is None and (state := why_unreachable(best, best, ended, facts.events)):
         return f"the candidate {best} was {state}", rules.ELECTION
     if again is not None and again.data.get("rule") == "dial-refused":  # only 0.5.0 and earlier do this
@@ -153,14 +153,14 @@ def _leader_in_term(term: int, facts: Facts) -> str:
         return win.node
     leaders = [one.follows for one in facts.standings.values() if one.term == term]
     leaders += [
-        facts.node_name(one.data.get("leader", "")) for one in facts.events if one.term == term and role_of(one)
+        facts.node_name(one.data.get("leader", "")) for one in facts.events if one.term == term and new_role(one)
     ]
     return next(filter(None, leaders), "")
 
 
 def describe_election_event(event: Event, events: Sequence[Event]) -> str:
     node, term, data = event.node, event.term, event.data
-    match role_of(event) or data.get("what"):
+    match new_role(event) or data.get("what"):
         case "leader":
             return describe_win(events, term) or describe_win([event], term)
         case "pre-candidate" | "pre-vote asked again":
@@ -192,14 +192,14 @@ def _previous_role(event: Event, events: Sequence[Event]) -> str:
         if one.node == event.node and one.time <= event.time and one != event:
             if one.seq >= seq:
                 break
-            if role := role_of(one):
+            if role := new_role(one):
                 return role
             seq = one.seq
     return ""
 
 
 def cited_rules(event: Event) -> list[rules.Rule]:
-    step = role_of(event) or str(event.data.get("what"))
+    step = new_role(event) or str(event.data.get("what"))
     reason = rules.BY_REASON.get(str(event.data.get("rule")))
     found = [reason] if reason else [rules.ONE_VOTE, rules.UP_TO_DATE] if step == "vote granted" else []
     return found + [rules.PRE_VOTE] * step.startswith("pre-") or [rules.ELECTION]
@@ -256,7 +256,7 @@ def _describe_voter(name: str, vote: str, refusals: Sequence[Event], events: Seq
 def _why_no_vote(name: str, term: int, facts: Facts) -> str:
     """Explain why neither a vote nor a refusal is known for a voter."""
     of_term = [event for event in facts.events if event.term == term]
-    asked = find_win(of_term, term) or next((event for event in of_term if role_of(event) == "candidate"), None)
+    asked = find_win(of_term, term) or next((event for event in of_term if new_role(event) == "candidate"), None)
     if asked is not None:
         if state := why_unreachable(name, asked.node, asked.time, facts.events):
             return f"it was {state}"
@@ -289,10 +289,10 @@ def _describe_term_without_win(term: int, votes: Mapping[str, str], facts: Facts
 def _describe_end_of_leadership(win: Event, facts: Facts) -> str:
     if facts.leader == win.node and facts.standings[win.node].term == win.term:
         return "It is still the leader."
-    later = [event for event in facts.events if event.time > win.time and role_of(event)]
+    later = [event for event in facts.events if event.time > win.time and new_role(event)]
     own = next((event for event in later if event.node == win.node), None)
     if own is not None and _previous_role(own, facts.events) == "leader":
         return f"At {facts.format_time(own.time)} {describe_election_event(own, facts.events)}."
-    if (heir := next((event for event in later if role_of(event) == "leader"), None)) is not None:
+    if (heir := next((event for event in later if new_role(event) == "leader"), None)) is not None:
         return f"At {facts.format_time(heir.time)} {heir.node} took over, in term {heir.term}."
     return "It cannot reach a majority now." if win.node in facts.standings else "It is not responding."

@@ -45,7 +45,7 @@ def explain_event(event: Event, facts: Facts) -> Explanation:
 
 
 def _explain(event: Event, facts: Facts) -> Explanation:
-    if elections.role_of(event) == "leader":
+    if elections.new_role(event) == "leader":
         return elections.explain_term(event.term, facts)
     if event.kind == "election":
         return Explanation(
@@ -120,7 +120,7 @@ def _consequence_rows(fault: Event, facts: Facts) -> list[tuple[str, str]]:
             break
         if after_s < -REPORT_DELAY_S:
             continue
-        role = elections.role_of(event)
+        role = elections.new_role(event)
         if role == "leader" or (role and event.data.get("rule") == "contact-lost"):
             rows.append((format_duration(after_s), elections.describe_election_event(event, facts.events)))
         elif is_truncation(event) or event.data.get("cause") == "lost":

@@ -49,7 +49,7 @@ def explain_node(name: str, facts: Facts) -> Explanation:
 
 def _starts_pre_vote(event: Event) -> bool:
     """Return whether the event starts a pre-vote, which an isolated node does on every timeout."""
-    return elections.role_of(event) == "pre-candidate" or event.data.get("what") == "pre-vote asked again"
+    return elections.new_role(event) == "pre-candidate" or event.data.get("what") == "pre-vote asked again"
 
 
 def _history_row(event: Event, times: int, facts: Facts) -> tuple[str, str]:

@@ -59,9 +59,9 @@ class Run:
     def solved_in(self) -> int | None:
         """The number of moves after which the challenge's goal was reached, if it was."""
         goal = self.cluster.judge.violations.get(self.challenge.harm) if self.challenge else None
-        return self.move_of(goal) if goal else None
+        return self.violating_move(goal) if goal else None
 
-    def move_of(self, violation: Violation) -> int:
+    def violating_move(self, violation: Violation) -> int:
         return next(number for number, played in enumerate(self.played, 1) if violation in played.violations)
 
     def text(self) -> str:

@@ -8,7 +8,7 @@ import time
 
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
 from swarmtui.sim.parameters import Parameters
-from swarmtui.sim.scenarios import parameters_of
+from swarmtui.sim.scenarios import parameters_for_seed
 from swarmtui.sim.soak import fresh_seed, soak
 
 
@@ -43,7 +43,7 @@ def main(arguments: list[str] | None = None) -> int:
         return 1 if failed else 0
     seed = 1 if options.seed is None else options.seed
     if not options.brief:
-        print(parameters_of(seed))
+        print(parameters_for_seed(seed))
     return 0 if run(seed, not options.brief) else 1
 
 

@@ -28,7 +28,7 @@ from swarmtui.objects.specs import Resources
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.raft.errors import require
 from swarmtui.sim.node import SimulatedNode
-from swarmtui.sim.programs import Execution, Program, program_of
+from swarmtui.sim.programs import Execution, Program, task_program
 from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.sim.testbed import Testbed
 
@@ -224,7 +224,7 @@ class SimulatedAgent:
 
     def _advance(self, process: Process) -> None:
         state, desired = process.status.state, process.task.desired_state
-        program = program_of(process.task.spec)
+        program = task_program(process.task.spec)
         if state.is_terminal:
             return
         if desired >= TaskState.SHUTDOWN:

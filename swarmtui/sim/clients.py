@@ -143,7 +143,7 @@ class Client:
         )
 
     def _new_transaction(self, operation: Operation) -> Transaction:
-        transaction, session = transaction_of(operation), self.session
+        transaction, session = build_transaction(operation), self.session
         if session is None:
             return transaction
         session.serial += 1
@@ -284,7 +284,7 @@ class Client:
         self.schedule_next()
 
 
-def transaction_of(operation: Operation) -> Transaction:
+def build_transaction(operation: Operation) -> Transaction:
     if operation.kind is Kind.DELETE:
         return Transaction((Remove(KeyValue.TABLE, operation.key, version=operation.expected),))
     assert operation.value is not None

@@ -15,7 +15,7 @@ from swarmtui.sim.epoch import NewEpoch
 from swarmtui.sim.faults import Faults
 from swarmtui.sim.healing import Healing
 from swarmtui.sim.parameters import Parameters
-from swarmtui.sim.scenarios import parameters_of
+from swarmtui.sim.scenarios import parameters_for_seed
 from swarmtui.sim.scheduling import Scheduling
 from swarmtui.sim.testbed import Testbed
 from swarmtui.sim.timed_faults import TimedFaults
@@ -54,7 +54,7 @@ class SimulatedCluster(Testbed):
     def __init__(
         self, seed: int, parameters: Parameters | None = None, trace: Callable[[str], None] | None = None
     ) -> None:
-        super().__init__(seed, parameters or parameters_of(seed), trace)
+        super().__init__(seed, parameters or parameters_for_seed(seed), trace)
         self.faults = Faults(self)
         self.clients = Clients(self)
         self.scheduling = Scheduling(self, self.faults.power)

@@ -22,7 +22,7 @@ from swarmtui.sim.disk import CrashKind
 from swarmtui.sim.faults import Faults
 from swarmtui.sim.files import StoredDisk
 from swarmtui.sim.healing import Healing
-from swarmtui.sim.invariants import Committed, Observer, ids_of
+from swarmtui.sim.invariants import Committed, Observer, member_ids
 from swarmtui.sim.machine import StoreMachine
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
@@ -91,7 +91,7 @@ class NewEpoch:
 
     def _choose_survivor(self) -> SimulatedNode | None:
         """Choose a random node that can still start and is a member according to its own log."""
-        nodes = [node for node in self.cluster.nodes.values() if not node.is_out and isinstance(node.disk, StoredDisk)]
+        nodes = [node for node in self.cluster.nodes.values() if not node.is_gone and isinstance(node.disk, StoredDisk)]
         self.rng.shuffle(nodes)
         for node in nodes:
             assert isinstance(node.disk, StoredDisk)
@@ -108,7 +108,7 @@ class NewEpoch:
         assert isinstance(disk, StoredDisk)
         member = summarize_log(disk.restore()).configuration.member(survivor.id)
         assert member is not None
-        knew = {id for known in disk.configurations() for id in (*known.removed, *ids_of(known.members))}
+        knew = {id for known in disk.configurations() for id in (*known.removed, *member_ids(known.members))}
         machine = self._replay_log(disk)
         frozen = machine.store.freeze()
 
@@ -143,7 +143,7 @@ class NewEpoch:
 
         A ghost must know `survivor` as a voter, because it learns of its removal only by requesting that node's vote.
         """
-        others = [node for node in self.cluster.nodes.values() if node is not survivor and not node.is_out]
+        others = [node for node in self.cluster.nodes.values() if node is not survivor and not node.is_gone]
         self.rng.shuffle(others)
         ghosts: set[str] = set()
         for node in others:
@@ -166,7 +166,7 @@ class NewEpoch:
         """Whether `ids` form a quorum of any configuration known to a node in `others`."""
         for node in others:
             for known in node.disk.configurations():
-                if Quorum(ids_of(known.voters), ids_of(known.outgoing)).reached(ids):
+                if Quorum(member_ids(known.voters), member_ids(known.outgoing)).reached(ids):
                     return True
         return False
 

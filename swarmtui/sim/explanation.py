@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.sim.history import NEVER, Ending, Operation
 from swarmtui.sim.linearizability import STEPS_MAX, Judgement, Verdict, judge_key
-from swarmtui.sim.register import why_not
+from swarmtui.sim.register import why_impossible
 
 SHOWN_ORDER_MAX = 6  # how many of the last linearizable operations are shown
 SHOWN_STUCK_MAX = 20
@@ -33,7 +33,7 @@ def explain(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> str:
         *([f"  ({left_out} that can be ordered before)"] if left_out > 0 else []),
         *(f"  then {one}" for one in judgement.order[-SHOWN_ORDER_MAX:]),
         f"  after that: {judgement.register}; one of these had to come next:",
-        *(f"  not  {one}: {why_not(judgement.register, one)}" for one in _first_stuck_operations(judgement)),
+        *(f"  not  {one}: {why_impossible(judgement.register, one)}" for one in _first_stuck_operations(judgement)),
     ]
     return "\n".join(lines)
 

@@ -55,9 +55,9 @@ class Healing:
                 self.faults.power.crash(node)
             if node.core is not None:
                 node.remove_clock_drift()
-                if node.paused_until is not None:
+                if node.paused_since is not None:
                     node.resume()
-            elif not node.is_out:
+            elif not node.is_gone:
                 node.start()
         for one, other in combinations(cluster.nodes.values(), 2):
             self.faults.links.connect(one, other)

@@ -42,7 +42,7 @@ class Committed:
     digest: int
 
 
-def ids_of(members: tuple[Member, ...]) -> tuple[str, ...]:
+def member_ids(members: tuple[Member, ...]) -> tuple[str, ...]:
     return tuple(member.id for member in members)
 
 
@@ -131,7 +131,7 @@ class Observer:
         quorums = [core.members.quorum]
         if core.members.index > commit:
             before = core.members.previous
-            quorums.append(Quorum(ids_of(before.voters), ids_of(before.outgoing)))
+            quorums.append(Quorum(member_ids(before.voters), member_ids(before.outgoing)))
         for index in range(self.on_quorum + 1, commit + 1):
             term = core.term_at(index)
             if term is None:

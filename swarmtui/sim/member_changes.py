@@ -103,7 +103,7 @@ class MemberChanges:
         """Return a node to add: a spare non-member, or else a new node, which may start late."""
         cluster = self.cluster
         gone = {*cluster.observer.removed, *current.removed}
-        joined = (node for node in cluster.nodes.values() if node.joined_later and not node.is_out)
+        joined = (node for node in cluster.nodes.values() if node.joined_later and not node.is_gone)
         spare = [node.id for node in joined if node.id not in gone and current.member(node.id) is None]
         if spare:
             id = self.rng.choice(spare)
@@ -115,7 +115,7 @@ class MemberChanges:
         return Member(id, id, f"sim:{id}")
 
     def _start_newcomer(self, node: SimulatedNode) -> None:
-        if node.core is None and not node.is_out and node.incarnation == 0:
+        if node.core is None and not node.is_gone and node.incarnation == 0:
             node.start()
             self.links.connect_to_all(node)
 
@@ -150,6 +150,6 @@ class MemberChanges:
         for node in self.cluster.nodes.values():
             if node.core is not None:
                 found += [node.core.members.current, node.core.members.previous]
-            elif not node.is_out:
+            elif not node.is_gone:
                 found += node.disk.configurations()
         return found

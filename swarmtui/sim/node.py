@@ -56,7 +56,7 @@ class Hooks:
 
 
 class SimulatedNode:
-    """A Raft node. `core` is None while it is down. While it is paused, `paused_until` is when the pause began."""
+    """A Raft node. `core` is None while it is down. While it is paused, `paused_since` is when the pause began."""
 
     def __init__(
         self, sim: Simulation, hooks: Hooks, id: str, configuration: Configuration, genesis: Entry | None
@@ -75,7 +75,7 @@ class SimulatedNode:
         self.core: RaftCore | None = None
         self.machine = self._new_machine()
         self.incarnation = 0  # incremented on each start and crash, to invalidate stale callbacks
-        self.paused_until: float | None = None
+        self.paused_since: float | None = None
         self.hung = False  # the disk completes nothing until the next crash
         self.suspect = False  # the disk has damage that is not yet detected
         self.lost = False  # the disk is unusable, so the node never starts again
@@ -95,13 +95,13 @@ class SimulatedNode:
     # ---- life ----
 
     @property
-    def is_out(self) -> bool:
+    def is_gone(self) -> bool:
         """Whether the node will never start again."""
         return self.lost or self.retired
 
     @property
     def runs(self) -> bool:
-        return self.core is not None and self.paused_until is None
+        return self.core is not None and self.paused_since is None
 
     def start(self) -> None:
         sim = self.sim
@@ -153,7 +153,7 @@ class SimulatedNode:
         self.core = None
         self.incarnation += 1
         self.disk.crash(kind)
-        self.paused_until = None
+        self.paused_since = None
         self.effects_left = 0
         self.held_back.clear()
         self.to_apply.clear()
@@ -168,8 +168,8 @@ class SimulatedNode:
 
     def resume(self) -> None:
         """Resume a paused node and deliver the inputs held back. After a long pause, usually feed it a `Gap` first."""
-        slept = self.sim.now - (self.paused_until or 0.0)
-        self.paused_until = None
+        slept = self.sim.now - (self.paused_since or 0.0)
+        self.paused_since = None
         self.sim.note(self.id, f"resume after {slept:.3f} s", None)
         held, self.held_back = self.held_back, []
         if slept > self.sim.parameters.options.election_timeout_s and self.sim.rng.random() < 0.8:
@@ -190,7 +190,7 @@ class SimulatedNode:
         """Feed an input to the core and drain its effects. Sometimes delay the drain, as a busy node does."""
         if self.core is None:
             return
-        if self.paused_until is not None:
+        if self.paused_since is not None:
             self.held_back.append(partial(self.feed, event))
             return
         self.feed_without_drain(event)
@@ -204,7 +204,7 @@ class SimulatedNode:
 
     def when_awake(self, action: Callable[[], None]) -> None:
         """Run `action` now, or on resuming if the node is paused."""
-        if self.paused_until is not None:
+        if self.paused_since is not None:
             self.held_back.append(action)
         else:
             action()
@@ -299,7 +299,7 @@ class SimulatedNode:
     def _apply_queued_entries(self, incarnation: int) -> None:
         if incarnation != self.incarnation or not self.to_apply:
             return
-        if self.paused_until is not None:
+        if self.paused_since is not None:
             self.held_back.append(partial(self._apply_queued_entries, incarnation))
             return
         count = self.sim.rng.randint(1, len(self.to_apply))

@@ -77,7 +77,7 @@ class NodeFaults:
             peer.feed(LeaderLost(node.id, term))
 
     def _restart(self, node: SimulatedNode, incarnation: int) -> None:
-        if node.core is None and node.incarnation == incarnation and not node.is_out:
+        if node.core is None and node.incarnation == incarnation and not node.is_gone:
             self.start(node)
 
     def start(self, node: SimulatedNode) -> None:
@@ -94,11 +94,11 @@ class NodeFaults:
         if node.runs:
             self.cluster.note(node.id, "pause", None)
             self.cluster.counts["pauses"] += 1
-            node.paused_until = self.cluster.now
+            node.paused_since = self.cluster.now
             self.cluster.after(self._fault_duration() * 2, self._resume, node, node.incarnation)
 
     def _resume(self, node: SimulatedNode, incarnation: int) -> None:
-        if node.incarnation == incarnation and node.paused_until is not None:
+        if node.incarnation == incarnation and node.paused_since is not None:
             node.resume()
 
     def send_early_ticks(self) -> None:
@@ -129,7 +129,7 @@ class NodeFaults:
     def back_up_or_restore(self) -> None:
         """Back up a running node's directory, or restore the backup on a stopped node if a quorum stays intact."""
         node = self._any_node()
-        if not isinstance(node.disk, StoredDisk) or node.is_out or node.suspect:
+        if not isinstance(node.disk, StoredDisk) or node.is_gone or node.suspect:
             return
         if node.core is not None:
             node.disk.take_backup()
@@ -144,7 +144,7 @@ class NodeFaults:
         Only a minority is damaged, since no algorithm survives more. A node that detects damage stays down.
         """
         down = [
-            node for node in self.cluster.nodes.values() if node.core is None and not node.is_out and node.incarnation
+            node for node in self.cluster.nodes.values() if node.core is None and not node.is_gone and node.incarnation
         ]
         if not down:
             return

@@ -26,7 +26,7 @@ class Program(enum.StrEnum):
         return self in (Program.NEVER_HEALTHY, Program.TURNS_UNHEALTHY)
 
 
-def program_of(spec: TaskSpec) -> Program:
+def task_program(spec: TaskSpec) -> Program:
     return Program(spec.container_spec.args[0])
 
 
@@ -40,7 +40,7 @@ class Execution:
 
     def run_until(self, now: float) -> bool:
         """Advance the program to `now`, and return whether it has crashed or turned unhealthy."""
-        program, age_s = program_of(self.task.spec), now - self.started_at
+        program, age_s = task_program(self.task.spec), now - self.started_at
         if program is not Program.NEVER_HEALTHY:
             self.healthy_s = age_s if program is Program.GOOD else min(age_s, FAILS_AFTER_S)
         return program is not Program.GOOD and age_s >= FAILS_AFTER_S

@@ -70,7 +70,7 @@ def _at_version(register: Register, version: int | None) -> Register | None:
     return None
 
 
-def why_not(register: Register, operation: Operation) -> str:
+def why_impossible(register: Register, operation: Operation) -> str:
     """Explain why `step` rejects the operation."""
     if operation.kind is Kind.GET:
         return f"the key is at {register}"

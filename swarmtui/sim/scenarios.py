@@ -21,7 +21,7 @@ UPDATES_FROM = 28 * 10**8  # from this seed on, runs with services may set `Para
 LOST_MAJORITY_SHARE = 0.1  # chance that a run without services ends with quorum loss
 
 
-def parameters_of(seed: int) -> Parameters:
+def parameters_for_seed(seed: int) -> Parameters:
     """Return the seed's parameters, with its scenario applied."""
     drawn = draw_parameters(seed)
     if seed < SCENARIOS_FROM:

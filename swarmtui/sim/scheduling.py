@@ -168,7 +168,7 @@ class Scheduling:
         if twice := [slot for slot, count in running.items() if count > 1]:
             return f"one too many of {twice}"
         active = [node.id for node in store.all(Node) if node.spec.availability is Availability.ACTIVE]
-        places = [id for id in active if not self.agents[id].node.is_out]
+        places = [id for id in active if not self.agents[id].node.is_gone]
         for service in store.all(Service):
             wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(places)
             if service.is_job or not places:

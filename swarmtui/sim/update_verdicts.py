@@ -18,7 +18,7 @@ from swarmtui.objects.specs import GlobalMode, TaskSpec
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState, UpdateState
 from swarmtui.objects.updates import MANUAL_ROLLBACK
 from swarmtui.raft.errors import require
-from swarmtui.sim.programs import Program, program_of
+from swarmtui.sim.programs import Program, task_program
 from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.sim.update_operator import FORCED_LABEL, MONITOR_S
 from swarmtui.store import Store
@@ -73,7 +73,7 @@ class UpdateVerdicts:
             require(is_forced or is_resumed or not was_settled, "a restart is no update", status=status)
         elif status.message != MANUAL_ROLLBACK:
             may_be_lost = deployment.spec.restart_policy.condition is RestartCondition.NONE
-            is_bad = program_of(deployment.spec) is not Program.GOOD
+            is_bad = task_program(deployment.spec) is not Program.GOOD
             require(is_bad or may_be_lost, "an interruption fails no good update", status=status)
             stays = _keeps_version(service, deployment)
             require(stays or not deployment.has_completed, "a version that has completed stays", status=status)
@@ -91,7 +91,7 @@ class UpdateVerdicts:
             bool(proven) and not unproven,
             "completed means that every slot has run the version healthily for the monitor period",
             service=service.name,
-            program=program_of(deployment.spec),
+            program=task_program(deployment.spec),
             unproven=sorted(unproven),
         )
 
@@ -104,7 +104,7 @@ class UpdateVerdicts:
             if status is not None and status.state.is_under_way:
                 return f"{service.name}: a verdict"
             is_paused = status is not None and status.state.is_paused
-            if program_of(service.spec.task_template) is not Program.GOOD and not is_paused:
+            if task_program(service.spec.task_template) is not Program.GOOD and not is_paused:
                 return f"{service.name}: the failure action"
         return ""
 

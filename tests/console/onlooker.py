@@ -124,7 +124,7 @@ class Connection:
         if node.core is None:
             self.onlooker.receive(node.id, NodeLost(node.id, "connection refused", refused=True))
             later(REDIAL_S, self.dial)
-        elif node.paused_until is not None:
+        elif node.paused_since is not None:
             later(REDIAL_S, self.dial)
         else:
             self.is_open, self.incarnation, self.previous = True, node.incarnation, None
@@ -292,7 +292,7 @@ class Onlooker:
         powers = []
         for node in nodes:
             power = (
-                Power.EXITED if node.core is None else Power.PAUSED if node.paused_until is not None else Power.RUNNING
+                Power.EXITED if node.core is None else Power.PAUSED if node.paused_since is not None else Power.RUNNING
             )
             powers.append(NodePower(node.id, node.id, "manager", "", node.incarnation, power, "", self.wall))
         links = {

@@ -12,7 +12,7 @@ from swarmtui.commands.framework.quorum import Quorum, QuorumHealth
 from swarmtui.console.actions.risk import predict
 from swarmtui.console.drawing.ink import Pen, fit
 from swarmtui.console.keys.commands import Invocation
-from swarmtui.console.model.faults import largest_side
+from swarmtui.console.model.faults import largest_side_size
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.lanes import Lane, lane_cells
 from swarmtui.console.model.log_book import LogBook
@@ -68,7 +68,7 @@ def test_the_largest_side_is_what_a_naive_count_finds(size: int, data) -> None:
             if {one, other} not in cut:
                 count += 1
         naive = max(naive, count)
-    assert largest_side(names, cut) == naive
+    assert largest_side_size(names, cut) == naive
 
 
 @given(st.integers(1, 9), st.integers(0, 9), st.booleans())

@@ -16,7 +16,7 @@ from swarmtui.console.actions.dispatch import merge_one_word_lines
 from swarmtui.console.drawing.ink import needs_ascii
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.keys.user_keys import parse_custom_keys
-from swarmtui.console.layouts import Layout, first_layout
+from swarmtui.console.layouts import Layout, initial_layout
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.interpreter.answer import Answer
@@ -60,9 +60,9 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
         assert {cluster.tasks[task].service_name for _, task in cluster.followed} == {"flaky", "ticker"}
 
     ui(scene, (120, 35), toasts=True, directory=tmp_path)
-    assert first_layout(fake_manifest(), tmp_path) is Layout.SERVICES
-    assert first_layout(fake_manifest(), tmp_path / "another") is Layout.RAFT
-    assert first_layout(attrs.evolve(fake_manifest(), cluster_file="Procfile"), None) is Layout.SERVICES
+    assert initial_layout(fake_manifest(), tmp_path) is Layout.SERVICES
+    assert initial_layout(fake_manifest(), tmp_path / "another") is Layout.RAFT
+    assert initial_layout(attrs.evolve(fake_manifest(), cluster_file="Procfile"), None) is Layout.SERVICES
 
 
 def test_a_crashed_program_is_started_from_its_last_output_which_then_follows_it(ui):

@@ -8,11 +8,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.console.drawing.cluster import cluster_rows
-from swarmtui.console.drawing.ink import Line, length_of, to_ascii
+from swarmtui.console.drawing.ink import Line, line_width, to_ascii
 from swarmtui.console.drawing.log_boxes import Box, BoxRow, Entry, legend, log_boxes
-from swarmtui.console.drawing.node_card import Card, Standing, node_card, word_rows
+from swarmtui.console.drawing.node_card import Card, Standing, node_card, wrap_words
 from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row
-from swarmtui.console.panes.output_view import wrapped
+from swarmtui.console.panes.output_view import wrap_line
 
 
 def text_of(lines: Sequence[Line]) -> list[str]:
@@ -43,12 +43,12 @@ def test_every_standing_has_a_border_of_its_own_in_ascii() -> None:
 @given(st.text(max_size=30).filter(str.isprintable), st.integers(9, 30), st.integers(0, 10**12), st.integers(0, 9))
 def test_a_card_is_exactly_as_large_as_asked(name: str, width: int, term: int, tasks: int) -> None:
     card = Card(name, Standing.CANDIDATE, "▲ candidate", term, votes=(True,) * 7, tasks=((name, ""),) * tasks)
-    assert [length_of(line) for line in node_card(card, width, 2)] == [width] * 6
+    assert [line_width(line) for line in node_card(card, width, 2)] == [width] * 6
 
 
 def test_tasks_that_do_not_fit_are_counted() -> None:
     words = [(word, "") for word in ("agent", "web", "ticker", "db", "cache")]
-    assert text_of(word_rows(words, 11, 2)) == ["agent web", "ticker +2"]
+    assert text_of(wrap_words(words, 11, 2)) == ["agent web", "ticker +2"]
 
 
 def test_boxes_differ_by_shape_and_left_out_entries_are_marked() -> None:
@@ -74,11 +74,11 @@ def test_a_failover_leaves_a_gap_in_the_graph() -> None:
 
 
 def test_output_is_wrapped_between_words() -> None:
-    assert wrapped("connection to database lost", 20) == ("connection to ", "database lost")
+    assert wrap_line("connection to database lost", 20) == ("connection to ", "database lost")
 
 
 @given(st.text("ab 日", max_size=80), st.integers(2, 30))
 def test_wrapping_loses_nothing(text: str, width: int) -> None:
-    pieces = wrapped(text, width)
+    pieces = wrap_line(text, width)
     assert "".join(pieces) == text
-    assert all(length_of([(piece, "")]) <= width for piece in pieces)
+    assert all(line_width([(piece, "")]) <= width for piece in pieces)

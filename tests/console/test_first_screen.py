@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.console.arrangement import NODES, Needs, arrange
-from swarmtui.console.drawing.node_card import word_rows
+from swarmtui.console.drawing.node_card import wrap_words
 from swarmtui.console.layouts import EVENTS, OUTPUT, PANES, Layout
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.event_book import merge_repeats
@@ -20,7 +20,7 @@ from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import MarkSeen, NodeLost, TaskUsage, UsageSeen
 from swarmtui.console.model.row_filter import RowFilter
 from swarmtui.console.panes.log_figure import log_figure
-from swarmtui.console.panes.node_cards import card_of, task_words
+from swarmtui.console.panes.node_cards import build_card, task_spans
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState
@@ -32,7 +32,7 @@ from tests.console.test_drawing import text_of
 
 
 def card_rows(picture, name: str, width: int) -> list[str]:
-    return text_of(word_rows(card_of(picture.node(name), picture, (width, 2), is_selected=False).tasks, width, 2))
+    return text_of(wrap_words(build_card(picture.node(name), picture, (width, 2), is_selected=False).tasks, width, 2))
 
 
 def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
@@ -201,7 +201,7 @@ def test_cards_label_unknown_and_lost_tasks(observed) -> None:
     for name in ("n3", "n4", "n1"):
         cluster.apply_command("kill", name)
     picture = observed.picture()
-    words = {node.name: " ".join(text for text, _ in task_words(node, picture)) for node in picture.nodes}
+    words = {node.name: " ".join(text for text, _ in task_spans(node, picture)) for node in picture.nodes}
     assert words["n2"].startswith("unknown: agent, web")
     assert words["n1"].startswith("lost agent, web")
     assert words["n5"].startswith("agent, web")
@@ -211,7 +211,7 @@ def test_tasks_on_a_silent_node_are_unknown(observed) -> None:
     observed.cluster.silent.add("n2")
     observed.cluster.step(10.0)
     picture = observed.picture()
-    assert [word for word, _ in task_words(picture.node("n2"), picture, with_runs=True)] == [
+    assert [word for word, _ in task_spans(picture.node("n2"), picture, with_runs=True)] == [
         "unknown:",
         "agent,",
         "web",
@@ -222,7 +222,7 @@ def test_a_starting_task_is_not_shown_as_running(observed) -> None:
     observed.cluster.place("flaky", 2, "n2", observed.now, TaskState.READY)
     observed.cluster.emit_records()
     picture = observed.picture()
-    words = [word for word, _ in task_words(picture.node("n2"), picture, with_runs=True)]
+    words = [word for word, _ in task_spans(picture.node("n2"), picture, with_runs=True)]
     assert words == ["runs", "agent,", "web", "starts", "flaky"]
     assert card_rows(picture, "n2", 12) == ["agent, web", "starts flaky"]
     assert card_rows(picture, "n2", 10) == ["agent, web", "starts fl…"]
@@ -262,9 +262,9 @@ def test_a_card_describes_a_pre_vote_in_plain_words(observed) -> None:
     observed.cluster.apply_command("partition", "n2")
     picture = observed.picture()
     node = attrs.evolve(picture.node("n2"), condition=NodeCondition.PRE_CANDIDATE)
-    assert card_of(node, picture, (10, 2), is_selected=False).role == "△ cut off"
+    assert build_card(node, picture, (10, 2), is_selected=False).role == "△ cut off"
     roles = [
-        card_of(attrs.evolve(node, cut_off=False), picture, (room, 2), is_selected=False).role for room in (16, 11)
+        build_card(attrs.evolve(node, cut_off=False), picture, (room, 2), is_selected=False).role for room in (16, 11)
     ]
     assert roles == ["△ asks for votes", "△ needs votes"]
 
@@ -387,7 +387,7 @@ def test_panes_fill_the_screen_without_overlap(data, layout: Layout, width: int,
         managers=data.draw(st.integers(1, 9)),
         lists_entries=data.draw(st.booleans()),
         services=data.draw(st.none() | st.integers(0, 30)),
-        programs_width=25,
+        program_list_width=25,
         notice=data.draw(st.integers(0, 2)),
     )
     regions = arrange(needs)

@@ -75,7 +75,7 @@ def test_a_lessons_panes_fill_the_screen_without_the_graph(height, active, manag
         managers=managers,
         lists_entries=lists_entries,
         services=None,
-        programs_width=25,
+        program_list_width=25,
         notice=0,
     )
     regions = arrange_lesson(needs, shows_story=shows_story)

@@ -12,7 +12,7 @@ import swarmtui.console.model
 from swarmtui.commands.framework.quorum import Quorum, QuorumHealth
 from swarmtui.console.actions.risk import predict
 from swarmtui.console.keys.commands import Invocation
-from swarmtui.console.model.faults import largest_side
+from swarmtui.console.model.faults import largest_side_size
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost
 from swarmtui.console.model.picture import Connection
@@ -55,9 +55,9 @@ def test_each_quorum_state_has_its_label_and_sentence(
 
 def test_a_cut_counts_only_the_largest_side() -> None:
     pairs = {frozenset((one, other)) for one in ("n1", "n2") for other in ("n3", "n4", "n5")}
-    assert largest_side(["n1", "n2", "n3", "n4", "n5"], pairs) == 3
-    assert largest_side(["n1", "n2", "n3"], pairs) == 2
-    assert largest_side([], pairs) == 0
+    assert largest_side_size(["n1", "n2", "n3", "n4", "n5"], pairs) == 3
+    assert largest_side_size(["n1", "n2", "n3"], pairs) == 2
+    assert largest_side_size([], pairs) == 0
 
 
 @pytest.mark.parametrize(

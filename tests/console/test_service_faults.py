@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.panes.node_cards import task_words
+from swarmtui.console.panes.node_cards import task_spans
 from swarmtui.host.faults import FaultTable
 from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
 from swarmtui.wire.host_calls import Bypass
@@ -78,7 +78,7 @@ def test_cards_services_and_tasks_show_the_fault(ui) -> None:
         await pilot.press("3", "end")
         await lines_after(app, cluster, pilot)
         picture = app.state.live_picture()
-        assert [word for word, _ in task_words(picture.node("n2"), picture)] == ["agent", "+100ms", "web"]
+        assert [word for word, _ in task_spans(picture.node("n2"), picture)] == ["agent", "+100ms", "web"]
         assert re.search(r"web .* 1 of 5 \+100ms", shown(app))
         assert re.search(r"web\.2 .* \+100ms", shown(app))
         assert "~ link web.2 flaky delay=100ms" in shown(app)

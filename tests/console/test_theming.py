@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from textual.color import Color, rgb_to_lab
 
-from swarmtui.console.drawing.styles import CELL_STRENGTH, INKS, nearest_of_256, style_of
+from swarmtui.console.drawing.styles import CELL_STRENGTH, INKS, nearest_of_256, resolve_style
 from swarmtui.console.theming import (
     DEFAULT_THEME,
     REQUIRED_COLOURS,
@@ -185,7 +185,7 @@ def test_a_users_theme_is_found_and_replaces_one_of_the_same_name(
 
 def test_every_ink_is_derived_from_the_colours_that_a_theme_must_have() -> None:
     variables = {**VARIABLE_DEFAULTS, **dict.fromkeys(REQUIRED_COLOURS, "#123456")}
-    assert all(style_of(ink, variables) for ink in INKS)
+    assert all(resolve_style(ink, variables) for ink in INKS)
 
 
 @pytest.mark.parametrize("name", sorted(SHIPPED - {"mono"}))

@@ -13,7 +13,7 @@ from itertools import pairwise
 from PIL import Image
 from textual.strip import Strip
 
-from swarmtui.console.terminal.textual_internals import strips_of
+from swarmtui.console.terminal.textual_internals import render_screen_strips
 from tests.cluster.conftest import RealCluster
 from tests.console.test_live import Console
 from tests.docs.pictures import HISTORY_S, IMAGES, console_of, demo_files, running
@@ -51,7 +51,7 @@ async def record(real: RealCluster) -> list[Frame]:
         await console.whole()
         playing, frames = asyncio.create_task(play(console, real)), []
         while not playing.done():
-            frames.append((time.monotonic(), strips_of(console.app.screen)))
+            frames.append((time.monotonic(), render_screen_strips(console.app.screen)))
             await asyncio.sleep(FRAME_S)
         await playing
     return frames

@@ -11,7 +11,7 @@ from rich.style import Style
 from textual.app import App
 from textual.strip import Strip
 
-from swarmtui.console.terminal.textual_internals import strips_of
+from swarmtui.console.terminal.textual_internals import render_screen_strips
 
 WIDTH, HEIGHT, BASELINE, FONT_SIZE = 10, 20, 15, 16  # pixel sizes for one cell
 MARGIN = 12
@@ -19,7 +19,7 @@ BOX_FONT_SIZE, BOX_CELL, BOX_BASELINE = 100, (60, 116), 93  # at this size, box-
 
 
 def screenshot(app: App) -> Image.Image:
-    return image_of(strips_of(app.screen))
+    return image_of(render_screen_strips(app.screen))
 
 
 def image_of(strips: Sequence[Strip]) -> Image.Image:

@@ -20,7 +20,7 @@ TIME_SLICE_S = 0.003
 
 def starve(cluster: SimulatedCluster, node: SimulatedNode, wait_s: float) -> None:
     """Let the node run only one time slice at a time, with `wait_s` between slices on average."""
-    node.paused_until = cluster.now
+    node.paused_since = cluster.now
     waits_s = cluster.rng.uniform(0, 2 * wait_s)
     cluster.after(waits_s, node.resume)
     cluster.after(waits_s + TIME_SLICE_S, starve, cluster, node, wait_s)

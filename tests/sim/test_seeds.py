@@ -20,7 +20,7 @@ import pytest
 
 from swarmtui.sim.cluster import SimulatedCluster
 from swarmtui.sim.parameters import Parameters, draw_parameters
-from swarmtui.sim.scenarios import ATTESTED_FROM, SCENARIOS_FROM, parameters_of
+from swarmtui.sim.scenarios import ATTESTED_FROM, SCENARIOS_FROM, parameters_for_seed
 from swarmtui.sim.soak import fresh_seed, soak
 
 FRESH_RUNS = int(os.environ.get("SWARMTUI_SIM_SEEDS", "2000"))
@@ -111,8 +111,8 @@ def test_a_run_does_not_depend_on_the_hash_seed():
 
 
 def test_seeds_below_the_scenario_range_get_unbiased_parameters():
-    assert all(parameters_of(seed) == draw_parameters(seed) for seed in KNOWN if seed < SCENARIOS_FROM)
-    assert any(parameters_of(SCENARIOS_FROM + n) != draw_parameters(SCENARIOS_FROM + n) for n in range(3))
+    assert all(parameters_for_seed(seed) == draw_parameters(seed) for seed in KNOWN if seed < SCENARIOS_FROM)
+    assert any(parameters_for_seed(SCENARIOS_FROM + n) != draw_parameters(SCENARIOS_FROM + n) for n in range(3))
 
 
 def drawn_parameters(seed: int) -> list[str]:

@@ -69,12 +69,12 @@ async def _outdated_task_ids(swarm: DockerSwarm, services: Mapping[str, Json], t
 
 def compare(posted: Json, deployed: Deployed, credentials: Collection[str]) -> ServiceDiff:
     """Compare a posted spec with the deployed service, hiding `credentials` wherever they appear."""
-    name, new = posted["Name"], deployed.form.of_service(posted)
-    dropped = tuple(dict.fromkeys(map(field_name, deployed.form.dropped(posted))))
+    name, new = posted["Name"], deployed.form.stored_service(posted)
+    dropped = tuple(dict.fromkeys(map(field_name, deployed.form.unsupported_fields(posted))))
     if (service := deployed.services.get(name)) is None:
         fields = changed_fields({"Name": name}, new, credentials)
         return ServiceDiff(name, tuple(one for one in fields if one.new != {} or one.field[0] == "Mode"), None, dropped)
-    fields = changed_fields(deployed.form.of_service(service["Spec"]), new, credentials)
+    fields = changed_fields(deployed.form.stored_service(service["Spec"]), new, credentials)
     return ServiceDiff(name, tuple(fields), predict_replacement(new, list(_current_tasks(service, deployed))), dropped)
 
 
@@ -87,5 +87,5 @@ def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:
     for task in live:
         # The API does not show a task's ports, so take them from the service spec that created the task.
         spec = service.get("PreviousSpec", {}) if task["ID"] in deployed.outdated else service["Spec"]
-        endpoint = deployed.form.of_service({"EndpointSpec": spec.get("EndpointSpec")}).get("EndpointSpec")
-        yield CurrentTask(deployed.form.of_task(task["Spec"]), endpoint, deployed.nodes.get(task.get("NodeID", "")))
+        endpoint = deployed.form.stored_service({"EndpointSpec": spec.get("EndpointSpec")}).get("EndpointSpec")
+        yield CurrentTask(deployed.form.stored_task(task["Spec"]), endpoint, deployed.nodes.get(task.get("NodeID", "")))

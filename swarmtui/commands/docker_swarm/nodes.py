@@ -78,7 +78,7 @@ async def _change_nodes(
     # Change the node that we are connected to last, because once demoted it accepts no more changes.
     for node in sorted(nodes, key=lambda node: node.id == context.swarm.node_id):
         change = await begin_change(context.swarm, Node.TABLE, node.id, node.name)
-        changes[node.name] = with_labels(change.setting(values), arguments)
+        changes[node.name] = with_labels(change.with_values(values), arguments)
     names = [name for name, change in changes.items() if change.is_needed]
     drained = nodes if values.get(AVAILABILITY) is Availability.DRAIN else ()
     losses = [loss for node in drained for loss in await drain_warnings(context, node.id)]

@@ -15,7 +15,7 @@ def with_labels(change: Change, arguments: Arguments) -> Change:
         if change.before(("Labels", key)) is None:
             raise CommandFailed(f"{change.name} has no label {key!r} to remove")
     labels = dict.fromkeys(arguments.texts("label_rm")) | dict(arguments.repeated(LABEL_ADD))
-    return change.setting({("Labels", key): value for key, value in labels.items()})
+    return change.with_values({("Labels", key): value for key, value in labels.items()})
 
 
 async def write(context: Context, change: Change) -> None:

@@ -62,7 +62,7 @@ def swarm_status(
 
 
 def _node_status(node: Node, found: Snapshot) -> NodeStatus:
-    manager = found.quorum.of(node.id)
+    manager = found.quorum.find_manager(node.id)
     if manager is not None and manager.reachability == "reachable":
         state = "leader" if manager.is_leader else "follower"
     elif manager is None and node.status.state is NodeState.READY:

@@ -167,12 +167,12 @@ async def _begin_change(context: Context, service: Service) -> Change:
 def _with_replicas(change: Change, replicas: int) -> Change:
     for field in REPLICA_FIELDS:
         if change.before(field[:-1]) is not None:
-            return change.setting({field: replicas})
+            return change.with_values({field: replicas})
     raise CommandFailed(f"{change.name}: scale can only be used with replicated mode; it runs one task on every node")
 
 
 def _with_forced_update(change: Change) -> Change:
-    return change.setting({FORCE_UPDATE: (change.before(FORCE_UPDATE) or 0) + 1})
+    return change.with_values({FORCE_UPDATE: (change.before(FORCE_UPDATE) or 0) + 1})
 
 
 def _is_paused(change: Change) -> bool:

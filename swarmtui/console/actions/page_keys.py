@@ -39,15 +39,15 @@ class PageKeys:
             self._app.run_worker(add_last_lines())
 
     def explain(self) -> None:
-        from swarmtui.console.explaining import explain_subject, subjects
+        from swarmtui.console.explaining import explain_subject, list_subjects
         from swarmtui.console.modals.why import WhyPage
 
         view = self._view()
-        explanations = [explain_subject(subject, view) for subject in subjects(self._screen, view)]
+        explanations = [explain_subject(subject, view) for subject in list_subjects(self._screen, view)]
         self._app.push_screen(WhyPage(explanations, self._app.size.width, ascii_only=self._state.ascii_only))
 
     def election(self) -> None:
-        from swarmtui.console.explaining import subjects
+        from swarmtui.console.explaining import list_subjects
         from swarmtui.console.modals.election import ElectionPage
         from swarmtui.console.panes.election_rows import elections_in
 
@@ -56,5 +56,5 @@ class PageKeys:
         if not elections:
             self._app.notify("the events up to this time include no election")
             return
-        selected = (term for one in subjects(self._screen, view) for term in elections if one in elections[term])
+        selected = (term for one in list_subjects(self._screen, view) for term in elections if one in elections[term])
         self._app.push_screen(ElectionPage(elections, next(selected, max(elections)), view))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.frame import padded
-from swarmtui.console.drawing.ink import Line, Pen, Span, length_of
+from swarmtui.console.drawing.ink import Line, Pen, Span, line_width
 
 KEYS_MAX = 8
 ROOMY_WIDTH = 100
@@ -22,11 +22,11 @@ def header_row(start: Sequence[Span], clauses: Sequence[Clause], corner: Sequenc
     pen = Pen(width).spans(start)
     for position, forms in enumerate(clauses):
         gap = (" · " if position else "  "), "quiet"
-        clause = next((form for form in forms if length_of([gap, *form, *corner]) <= pen.room), None)
+        clause = next((form for form in forms if line_width([gap, *form, *corner]) <= pen.room), None)
         if clause is None:
             break
         pen.write(*gap).spans(clause)
-    return (*padded(pen.line(), width - length_of(corner)), *corner)
+    return (*padded(pen.line(), width - line_width(corner)), *corner)
 
 
 def key_row(hints: Sequence[KeyHint], last: Sequence[KeyHint], width: int, advised: KeyHint | None = None) -> Line:

@@ -6,7 +6,7 @@ import textwrap
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.frame import FRAME_CELLS, framed
-from swarmtui.console.drawing.ink import PLAIN, Line, Pen, Span, length_of, one_line
+from swarmtui.console.drawing.ink import PLAIN, Line, Pen, Span, line_width, one_line
 
 CAPTION_ROWS_MIN = 3  # a minimum height keeps the picture from jumping between pages
 TEXT_WIDTH_MAX = 110
@@ -43,7 +43,7 @@ def client_row(requests: Sequence[Line], width: int) -> Line:
     pen, spans = start_labelled_line("client", width), requests[-1]
     for request in reversed(requests[:-1]):
         longer = (*request, (" · ", "quiet"), *spans)
-        if length_of(longer) > pen.room:
+        if line_width(longer) > pen.room:
             break
         spans = longer
     return pen.spans(spans).line()

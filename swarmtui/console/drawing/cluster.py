@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import chain, repeat
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit, merged
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit, merge_spans
 from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, Card, Standing, node_card
 
 CARD_WIDTH_MAX = 26
@@ -15,7 +15,7 @@ WALL = "╳"
 Sides = Sequence[Sequence[Card]]
 
 
-def card_places(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
+def place_cards(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
     """Return the card width and each card's column, given the number of cards on each side of a partition.
 
     A width below `CARD_WIDTH_MIN` means that the cards do not fit.
@@ -35,7 +35,7 @@ def card_places(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
 
 def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequence[str] = ()) -> list[Line]:
     """Draw the cards and one row below them, which shows each side's links or else its caption."""
-    card_width, columns = card_places([len(side) for side in sides], width)
+    card_width, columns = place_cards([len(side) for side in sides], width)
     pens = [Pen(width) for _ in range(CARD_ROWS + task_rows + 1)]
     first = 0
     for side, caption in zip(sides, chain(captions, repeat("")), strict=False):
@@ -79,4 +79,4 @@ def _links(cards: Sequence[Card], columns: Sequence[int], card_width: int) -> Li
             text = label or ("◂" if middle < origin else "▸")
             start = middle + 1 if middle < origin else middle - len(text)
             cells[start : start + len(text)] = [(letter, ink) for letter in text]
-    return merged(cells)
+    return merge_spans(cells)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit, length_of
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit, line_width
 
 ROUND, HEAVY, DOUBLE, DASHED = "╭╮╰╯─│", "┏┓┗┛━┃", "╔╗╚╝═║", "╭╮╰╯╌╎"
 """The four corners, the horizontal stroke and the vertical stroke."""
@@ -39,17 +39,17 @@ def framed(
 
 def padded(line: Line, width: int) -> Line:
     """Pad or truncate the line to exactly `width` cells."""
-    spare = width - length_of(line)
+    spare = width - line_width(line)
     if spare < 0:
         return Pen(width).spans(line).line()
     return (*line, (" " * spare, "")) if spare else line
 
 
 def _draw_titled_edge(title: Sequence[Span], detail: Sequence[Span], width: int, stroke: str, ink: str) -> Line:
-    pen = Pen(width).write(stroke if length_of(title) < width else "", ink).spans(title)
+    pen = Pen(width).write(stroke if line_width(title) < width else "", ink).spans(title)
     kept = list(detail)
-    while len(kept) > 1 and length_of(kept) + 2 > pen.room:
+    while len(kept) > 1 and line_width(kept) + 2 > pen.room:
         kept.pop()
-    if kept and length_of(kept) + 2 > pen.room:
+    if kept and line_width(kept) + 2 > pen.room:
         kept = [(fit(kept[0][0], pen.room - 2), kept[0][1])]
-    return pen.write(stroke * (pen.room - length_of(kept) - 1), ink).spans(kept).write(stroke * pen.room, ink).line()
+    return pen.write(stroke * (pen.room - line_width(kept) - 1), ink).spans(kept).write(stroke * pen.room, ink).line()

@@ -33,12 +33,12 @@ def service_ink(ink: int) -> str:
     return f"service-{ink}"
 
 
-def length_of(spans: Iterable[Span]) -> int:
+def line_width(spans: Iterable[Span]) -> int:
     """Return the width of the spans in terminal cells."""
     return sum([len(text) if text.isascii() else cell_len(text) for text, _ in spans])
 
 
-def merged(cells: Iterable[Span]) -> Line:
+def merge_spans(cells: Iterable[Span]) -> Line:
     """Join adjacent spans that have the same style."""
     return tuple(("".join(text for text, _ in run), ink) for ink, run in groupby(cells, itemgetter(1)))
 

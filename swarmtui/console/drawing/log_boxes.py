@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.drawing.ink import CHANGED, Line, Pen, Span, last_digits, length_of, term_ink
+from swarmtui.console.drawing.ink import CHANGED, Line, Pen, Span, last_digits, line_width, term_ink
 
 TERM_DIGITS_MAX = 4  # only the last digits are shown, because --force-new-cluster makes terms long
 INDEX_DIGITS_MAX = 9
@@ -71,7 +71,7 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
     `indexes` must be ascending. `…` is drawn where indexes are skipped.
     """
     cell = box_width(max((box.term for row in rows for box in row.boxes), default=0))
-    labels = max([len("index"), *(length_of(row.label) for row in rows)])
+    labels = max([len("index"), *(line_width(row.label) for row in rows)])
     skips = [position > 0 and index > indexes[position - 1] + 1 for position, index in enumerate(indexes)]
     lines = [_index_row(Pen(width).field("index", labels, "quiet"), indexes, skips, cell)]
     for row in rows:

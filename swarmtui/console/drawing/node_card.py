@@ -11,7 +11,7 @@ from collections.abc import Sequence
 import attrs
 
 from swarmtui.console.drawing.frame import DASHED, DOUBLE, FRAME_CELLS, HEAVY, ROUND, framed
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit, length_of, shorten, term_ink
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit, line_width, shorten, term_ink
 
 CARD_WIDTH_MIN = 11
 CARD_ROWS = 4  # the height without task rows
@@ -60,7 +60,7 @@ def node_card(card: Card, width: int, task_rows: int = 0) -> list[Line]:
     margin = " " * ((width - FRAME_CELLS - room) // 2)
     role = card.role if len(card.role) <= room else card.role.split(" ", 1)[-1]
     rows: list[Line] = [((margin + fit(role, room) + margin, role_ink),)]
-    rows += [((margin, ""), *row) for row in (_second_row(card, room), *word_rows(card.tasks, room, task_rows))]
+    rows += [((margin, ""), *row) for row in (_second_row(card, room), *wrap_words(card.tasks, room, task_rows))]
     name = shorten(card.name, width - 6)
     title = (f" ▸ {name} ", "title-focus") if card.is_selected else (f" {name} ", "strong" if ink == "frame" else ink)
     term = f" term {card.term} " if len(str(card.term)) + 11 <= width else f" t{card.term} "
@@ -94,20 +94,20 @@ def _second_row(card: Card, room: int) -> Line:
     return pen.write("▮" * full, "follower").write("▯" * (cells - full), "frame").line()
 
 
-def word_rows(words: Sequence[Span], width: int, rows: int) -> list[Line]:
+def wrap_words(words: Sequence[Span], width: int, rows: int) -> list[Line]:
     """Wrap words into at most `rows` lines. A count such as `+2` replaces the words that do not fit."""
     if not rows:
         return []
     lines: list[list[Span]] = [[]]
 
     def used_width() -> int:
-        return length_of(lines[-1]) + len(lines[-1])
+        return line_width(lines[-1]) + len(lines[-1])
 
     for position, word in enumerate(words):
         if word == NEW_ROW:
             lines += [[]] * (len(lines) < rows)
             continue
-        if lines[-1] and used_width() + length_of([word]) > width:
+        if lines[-1] and used_width() + line_width([word]) > width:
             if len(lines) == rows:
                 left = sum(later != NEW_ROW for later in words[position:])
                 while len(lines[-1]) > 1 and used_width() + len(f"+{left}") > width:

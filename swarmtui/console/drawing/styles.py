@@ -74,7 +74,7 @@ INKS: Mapping[str, Ink] = {
 }
 
 
-def style_of(name: str, variables: Mapping[str, str], *, has_256_colours: bool = False) -> Style:
+def resolve_style(name: str, variables: Mapping[str, str], *, has_256_colours: bool = False) -> Style:
     if name.startswith(LITERAL_INK):
         return Style.parse(name.removeprefix(LITERAL_INK))
     ink = INKS[name]

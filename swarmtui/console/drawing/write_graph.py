@@ -7,7 +7,7 @@ from itertools import groupby
 
 import attrs
 
-from swarmtui.console.drawing.ink import Line, Span, merged, term_ink
+from swarmtui.console.drawing.ink import Line, Span, merge_spans, term_ink
 
 BARS = " ▁▂▃▄▅▆▇█"
 SCALE_MIN = 3  # the smallest full-scale value, so that a single write does not fill the graph
@@ -37,7 +37,7 @@ def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
                 cells.append((BARS[min(steps, height)], term_ink(second.term)))
             else:
                 cells.append((" ", "") if row else ("·" if second.writes is None else "_", "frame"))
-        lines.append(merged(cells))
+        lines.append(merge_spans(cells))
     return lines
 
 
@@ -50,7 +50,7 @@ def leader_row(seconds: Sequence[Second], width: int) -> Line:
         verb = "leads" if len(cells) + length == width else "led"
         label = next((text for text in (f"{leader} {verb} term {term} ", f"{leader} ") if len(text) <= length), "")
         cells += [(letter, term_ink(term)) for letter in label.ljust(length, "━")] if leader else [(" ", "")] * length
-    return merged(cells)
+    return merge_spans(cells)
 
 
 def _leadership(second: Second) -> tuple[str, int]:

@@ -153,7 +153,7 @@ class Timeline:
 
     # ------------------------------------------------------------------------------------------------------- looking
 
-    def moment_of(self, now: float) -> float:
+    def to_moment(self, now: float) -> float:
         """Convert the current wall-clock time to a moment."""
         return now + self._shift
 

@@ -38,7 +38,7 @@ class Travel:
 
     @property
     def ends(self) -> float:
-        return max(self.timeline.ends, self.timeline.moment_of(self._now()))
+        return max(self.timeline.ends, self.timeline.to_moment(self._now()))
 
     def tick(self) -> None:
         self.timeline.flush(self._now())

@@ -13,7 +13,7 @@ from textual.geometry import Region
 from textual.renderables.background_screen import BackgroundScreen
 from textual.strip import Strip
 
-from swarmtui.console.terminal.textual_internals import SteadyModalScreen, laid_out_size, strips_of
+from swarmtui.console.terminal.textual_internals import SteadyModalScreen, laid_out_size, render_screen_strips
 
 T = TypeVar("T")
 
@@ -27,7 +27,7 @@ class Dialog(SteadyModalScreen[T]):
         if below is None or shade.a == 1 or laid_out_size(below) != self.size:
             return super().render_lines(crop)
         filters = tuple(self.get_line_filters())
-        lines = strips_of(below)[crop.y : crop.bottom]
+        lines = render_screen_strips(below)[crop.y : crop.bottom]
         return [_shaded_line(tuple(line), shade, filters).crop(crop.x, crop.right) for line in lines]
 
 

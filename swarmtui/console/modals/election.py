@@ -14,7 +14,7 @@ from textual.events import Mount, Resize
 from textual.widgets import Static
 
 from swarmtui.console.drawing.ink import Line, to_ascii
-from swarmtui.console.drawing.styles import style_of
+from swarmtui.console.drawing.styles import resolve_style
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import FRAME
 from swarmtui.console.panes.election_rows import election_rows, participants
@@ -58,7 +58,7 @@ class ElectionPage(TextPage):
     def _to_rich_text(self, line: Line) -> Text:
         styled = Text()
         for text, ink in line:
-            style = style_of(ink, self.app.theme_variables) if ink else None
+            style = resolve_style(ink, self.app.theme_variables) if ink else None
             styled.append(to_ascii(text) if self.ascii_only else text, style)
         return styled
 

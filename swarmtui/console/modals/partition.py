@@ -13,7 +13,7 @@ from swarmtui.client.targets import argument_for
 from swarmtui.console.keys.commands import Invocation, Target, describe_partition_side
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.model.picture import Picture
-from swarmtui.console.model.traffic_marks import place_of
+from swarmtui.console.model.traffic_marks import task_place
 from swarmtui.objects.traffic import End, EndKind
 
 FOR_TASKS = [
@@ -108,5 +108,5 @@ def _endpoints(picture: Picture, kind: str) -> dict[str, End]:
     if kind == "service":
         return {service.name: End(EndKind.SERVICE, service.name) for service in picture.services}
     return {
-        task.name: End(EndKind.SERVICE, task.service, place_of(task).slot) for task in picture.tasks if not task.past
+        task.name: End(EndKind.SERVICE, task.service, task_place(task).slot) for task in picture.tasks if not task.past
     }

@@ -69,7 +69,7 @@ def complete_sides(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tup
     return (*named[:-1], named[-1] + rest)
 
 
-def largest_side(alive: Iterable[str], cut_pairs: Collection[frozenset[str]]) -> int:
+def largest_side_size(alive: Iterable[str], cut_pairs: Collection[frozenset[str]]) -> int:
     """Return the largest number of live voters that any one of them can reach, including itself."""
     living = list(alive)
     return max((sum(1 for other in living if frozenset((one, other)) not in cut_pairs) for one in living), default=0)

@@ -20,7 +20,7 @@ from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCo
 from swarmtui.console.model.node_rows import node_rows
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.picture import Banner, Picture
-from swarmtui.console.model.reasons import Reasons, facts_of
+from swarmtui.console.model.reasons import Reasons, collect_facts
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.rollback_banner import prefer_rollback_banner
 from swarmtui.console.model.service_book import ServiceBook
@@ -309,7 +309,7 @@ class Model:
         situation = self.situation(now)
         table = self._service_table(situation)
         connection, connection_since, connection_reason = situation.connection
-        facts = facts_of(situation, self.records.all_records(), faults.slow_motion_factor(self.host))
+        facts = collect_facts(situation, self.records.all_records(), faults.slow_motion_factor(self.host))
         if isinstance(situation, SwarmSituation):
             banner = situation.banner
         else:
@@ -341,7 +341,7 @@ class Model:
             banner=banner,
             facts=facts,
             usage=self.usage,
-            earlier=self.incidents.earlier(banner),
+            earlier=self.incidents.earlier_banners(banner),
             sides=situation.sides,
             writes=self.write_rate.counts,
             outages=tuple(self.incidents.outages.items()),

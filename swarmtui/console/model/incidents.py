@@ -204,7 +204,7 @@ class Incidents:
         ):
             self.outages[current.began] = current.began + current.writes_after_s
 
-    def earlier(self, shown: Banner | None) -> tuple[Banner, ...]:
+    def earlier_banners(self, shown: Banner | None) -> tuple[Banner, ...]:
         """Return the banners that preceded `shown`, oldest first."""
         return tuple(banner for banner in self._banners.values() if shown is None or banner.since < shown.since)
 

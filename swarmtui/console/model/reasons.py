@@ -23,7 +23,7 @@ EVENTS_KEPT = 300
 HEARD_LATE_S = 1.0  # nodes may react to a fault or its healing this long before the host reports it
 
 
-def facts_of(situation: Situation, records: tuple[Record, ...], pace: float) -> Facts:
+def collect_facts(situation: Situation, records: tuple[Record, ...], pace: float) -> Facts:
     """Collect the facts for `explain`. The events are left empty, for the caller to fill in."""
     standings = {}
     for name, node in situation.nodes.items():

@@ -110,7 +110,7 @@ class Situation:
         return frozenset(name for name, condition in self.own_conditions.items() if condition.is_dead)
 
     @property
-    def died(self) -> Mapping[str, float]:
+    def death_times(self) -> Mapping[str, float]:
         """Each dead node's time of death, or 0 if it is unknown."""
         return {name: self.nodes[name].condition_since(self.own_conditions[name]) or 0.0 for name in self.dead}
 
@@ -124,14 +124,14 @@ class Situation:
         unreachable = frozenset(
             name for name, node in self.nodes.items() if node.stored is NodeState.DOWN and name not in self.dead
         )
-        return Outages(self.died, self.paused, unreachable, self.is_down)
+        return Outages(self.death_times, self.paused, unreachable, self.is_down)
 
     @cached_property
     def answering(self) -> frozenset[str]:
         return frozenset(name for name, condition in self.own_conditions.items() if condition.answers)
 
     @cached_property
-    def gone(self) -> frozenset[str]:
+    def halted(self) -> frozenset[str]:
         """The nodes that are dead or paused."""
         return self.dead | self.paused
 
@@ -146,7 +146,7 @@ class Situation:
         lost = {
             name
             for name, member in heard.items()
-            if name in self.gone or self._is_still_cut(name, member, node) or self._has_started_election(name, node)
+            if name in self.halted or self._is_still_cut(name, member, node) or self._has_started_election(name, node)
         }
         return frozenset(name for name in self.voters if name == node.name or (name in heard and name not in lost))
 
@@ -214,8 +214,8 @@ class Situation:
         if self.leader is not None:
             return Quorum(len(self.voters), len(self.reached_by(self.leader)), held=True)
         needed = majority(len(self.voters))
-        answering = faults.largest_side([name for name in self.voters if name in self.answering], self.cut_pairs)
-        living = faults.largest_side([name for name in self.voters if name not in self.gone], self.cut_pairs)
+        answering = faults.largest_side_size([name for name in self.voters if name in self.answering], self.cut_pairs)
+        living = faults.largest_side_size([name for name in self.voters if name not in self.halted], self.cut_pairs)
         # Report "no quorum" or "no leader" only with evidence: a node that the console cannot reach may be working.
         known = living < needed or (answering >= needed and not self.unseen_leader)
         campaigning = (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
@@ -229,7 +229,7 @@ class Situation:
             mark = self.nodes[name].mark if name in self.answering else None
             leader = self.names.get(node_of(mark.leader_id), "") if mark is not None else ""
             follows = mark is not None and mark.leader_id in mark.heard and leader != name
-            if follows and leader not in self.answering and leader not in self.gone:
+            if follows and leader not in self.answering and leader not in self.halted:
                 return leader
         return ""
 

@@ -36,7 +36,7 @@ class SwarmSituation(Situation):
         return {name: self._condition(node) for name, node in self.nodes.items()}
 
     def _condition(self, node: NodeKnowledge) -> NodeCondition:
-        manager = self._managers.of(node.id)
+        manager = self._managers.find_manager(node.id)
         if manager is None:
             return WORKER_CONDITIONS.get(node.stored or NodeState.UNKNOWN, NodeCondition.UNKNOWN)
         if manager.is_leader:
@@ -65,7 +65,7 @@ class SwarmSituation(Situation):
         return self.answering.intersection(self.voters)
 
     @property
-    def died(self) -> Mapping[str, float]:
+    def death_times(self) -> Mapping[str, float]:
         """The nodes that are down. An unreachable manager does not count, because it may still run its tasks."""
         return {node.name: 0.0 for node in self._records if node.status.state is NodeState.DOWN}
 

@@ -27,12 +27,12 @@ def traffic_marks(faults: Iterable[FaultReport], tasks: Sequence[TaskRow]) -> Ma
     for fault in sorted(faults, key=lambda fault: (fault.kind != "link", fault.id)):
         if (rule := fault.traffic) is not None and (word := _rule_label(rule)):
             for task in tasks:
-                if not task.past and _should_label_task(place_of(task), rule, is_partition=fault.kind == "partition"):
+                if not task.past and _should_label_task(task_place(task), rule, is_partition=fault.kind == "partition"):
                     marks[task.id] = TrafficMark(word, rule.is_between_nodes)
     return marks
 
 
-def place_of(task: TaskRow) -> Place:
+def task_place(task: TaskRow) -> Place:
     return Place(task.node, task.service, task.name.rpartition(".")[2])
 
 

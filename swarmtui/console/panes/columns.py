@@ -44,7 +44,7 @@ def write_columns(pen: Pen, columns: Iterable[Column], values: Mapping[str, Span
     return pen.skip()
 
 
-def usage_of(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, float]:
+def sum_usage(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, float]:
     """Return the tasks' total `cpu` in percent and `memory` in bytes, or {} if none was measured."""
     living = (task for task in tasks if not task.state.is_terminal and not task.lost)
     used = [picture.usage[task.id] for task in living if task.id in picture.usage]
@@ -53,9 +53,9 @@ def usage_of(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, float]:
     return {"cpu": sum(one.cpu_percent for one in used), "memory": sum(one.memory_bytes for one in used)}
 
 
-def usage_values(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, Span]:
+def format_usage(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, Span]:
     """Format the tasks' total CPU and memory use for display."""
-    if not (used := usage_of(tasks, picture)):
+    if not (used := sum_usage(tasks, picture)):
         return {}
     percent, megabytes = round(used["cpu"]), used["memory"] / 2**20
     memory = f"{max(1, megabytes):.0f} MB" if megabytes < 999.5 else f"{megabytes / 1024:.1f} GB"

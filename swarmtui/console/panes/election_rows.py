@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 import attrs
 
 from swarmtui.console.panes.sequence_diagram import Row
-from swarmtui.explain.elections import describe_reason, role_of
+from swarmtui.explain.elections import describe_reason, new_role
 from swarmtui.explain.explanation import join_names, natural_order
 from swarmtui.objects.events import Event
 
@@ -79,7 +79,7 @@ def _leader_first(events: Sequence[Event]) -> list[Event]:
 
 
 def _election_step(event: Event) -> str:
-    return role_of(event) or str(event.data.get("what", ""))
+    return new_role(event) or str(event.data.get("what", ""))
 
 
 def _event_to_rows(event: Event) -> list[Row]:
@@ -99,6 +99,6 @@ def _event_to_rows(event: Event) -> list[Row]:
         return [Row(node, "", f"{node} becomes leader", votes, "leader", glyph="◆")]
     if data.get("rule") == "leader-heard" and (leader := data.get("operands", {}).get("leader")):
         return [Row(leader, node, f"{node} hears from leader {leader}", ink="follower")]
-    if role_of(event):
+    if new_role(event):
         return [Row(node, "", f"{node} is a {step}:", describe_reason(event), "follower")]
     return [Row(node, "", event.text, ink="quiet")]

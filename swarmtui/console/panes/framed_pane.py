@@ -8,7 +8,7 @@ from textual import events, on
 from textual.message import Message
 
 from swarmtui.console.drawing.frame import HEAVY, ROUND, framed
-from swarmtui.console.drawing.ink import Line, Span, length_of, shorten
+from swarmtui.console.drawing.ink import Line, Span, line_width, shorten
 from swarmtui.console.panes.line_widget import LineWidget
 
 
@@ -43,7 +43,7 @@ class FramedPane(LineWidget):
         tabs = [span for key, name in self.hidden_tabs for span in ((f" {name} ", "quiet"), (f"<{key}> ", "key"))]
         if self.shows_echo and self.view is not None and self.view.echo:
             footer = [(f" $ {shorten(self.view.echo, max(1, size[0] - 8))} ", self.view.echo_ink)]
-        while tabs and length_of([*footer, *tabs]) + 5 > size[0]:
+        while tabs and line_width([*footer, *tabs]) + 5 > size[0]:
             del tabs[-2:]
         strokes, ink = (HEAVY, "frame-focus") if self.is_current_pane else (ROUND, "frame")
         return framed(rows, *size, heading, detail, footer=footer, footer_detail=tabs, strokes=strokes, ink=ink)

@@ -10,7 +10,7 @@ from textual.widgets import Input
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.caption import CAPTION_ROWS_MIN, caption_frame, paragraph
-from swarmtui.console.drawing.ink import Line, Span, length_of, one_line
+from swarmtui.console.drawing.ink import Line, Span, line_width, one_line
 from swarmtui.console.layouts import TALL
 from swarmtui.console.panes.client_rows import client_rows
 from swarmtui.console.panes.line_widget import LineWidget
@@ -76,7 +76,7 @@ class LessonPanel(Vertical):
         ink = "strong" if page.asks else ""
         rows = paragraph(page.text, width, ink, (page.verdict, "good" if page.is_good else "warn"))
         footer = self._footer()
-        if length_of(footer) + FOOTER_MARGIN > width and not self.is_busy:
+        if line_width(footer) + FOOTER_MARGIN > width and not self.is_busy:
             rows, footer = rows + paragraph(page.commands, width, "key", ("runs:", "quiet")), []
         if self._notes and page.notes:
             rows += paragraph(page.notes, width, "quiet", ("notes:", "title"))

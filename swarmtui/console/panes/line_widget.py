@@ -11,7 +11,7 @@ from textual.strip import Strip
 from textual.widget import Widget
 
 from swarmtui.console.drawing.ink import LITERAL_INK, Line, spans_up_to, to_ascii
-from swarmtui.console.drawing.styles import style_of
+from swarmtui.console.drawing.styles import resolve_style
 from swarmtui.console.theming import has_256_colours
 from swarmtui.console.view import View
 
@@ -124,7 +124,7 @@ class LineWidget(Widget):
     def _style_for(self, name: str) -> Style:
         style = self._inks.get(name)
         if style is None:
-            style = style_of(name, self.app.theme_variables, has_256_colours=has_256_colours(self.app))
+            style = resolve_style(name, self.app.theme_variables, has_256_colours=has_256_colours(self.app))
             if not name.startswith(LITERAL_INK):  # not cached, because task output can use millions of colours
                 self._inks[name] = style
         return style

@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Sequence
 
 from swarmtui.commands.framework.quorum import QuorumHealth
-from swarmtui.console.drawing.ink import Span, length_of, one_line, service_ink, shorten
-from swarmtui.console.drawing.node_card import NEW_ROW, Card, Standing, word_rows
+from swarmtui.console.drawing.ink import Span, line_width, one_line, service_ink, shorten
+from swarmtui.console.drawing.node_card import NEW_ROW, Card, Standing, wrap_words
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import Override, TaskRow
@@ -28,7 +28,7 @@ NOT_RUNNING = {Override.PAUSED: "paused", Override.STOPPED: "stopped"}
 AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tasks"}
 
 
-def card_of(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_selected: bool) -> Card:
+def build_card(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_selected: bool) -> Card:
     """Build a node's card. `room` is the (width, rows) available for its tasks."""
     condition = node.condition
     if condition.answers:
@@ -48,7 +48,7 @@ def card_of(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_select
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
         votes=tuple(name in node.votes for name in picture.voters) if node.votes else (),
         note=_status_note(node, picture),
-        tasks=_card_words(node, picture, *room),
+        tasks=_card_task_spans(node, picture, *room),
         follows="" if source is None else one_line(source.name),
         link_label=f"voted for {one_line(source.name)}"
         if is_recent and source is not None and node.name in source.votes
@@ -105,13 +105,13 @@ def _role_text(node: NodeRow, standing: Standing, picture: Picture, width: int) 
     return word if standing is Standing.FOLLOWER else f"{look.glyph} {word}"
 
 
-def _card_words(node: NodeRow, picture: Picture, width: int, rows: int) -> tuple[Span, ...]:
+def _card_task_spans(node: NodeRow, picture: Picture, width: int, rows: int) -> tuple[Span, ...]:
     """Lay out a card's tasks in rows with headings. If space is short, omit the heading `runs` first."""
-    groups, before = _task_groups(node, picture), [[word] for word in availability_words(node)]
+    groups, before = _task_groups(node, picture), [[word] for word in availability_spans(node)]
     lines = before + [row for heading, names in groups for row in _rows_with_heading(heading, names, width)]
     if len(lines) > rows or any(_width(line) > width for line in lines):
         if len(before) + len(groups) != rows:
-            return *availability_words(node), *task_words(node, picture)
+            return *availability_spans(node), *task_spans(node, picture)
         lines = before + [_fit_on_one_row(heading, names, width) for heading, names in groups]
     return tuple(word for line in lines for word in (NEW_ROW, *line))[1:]
 
@@ -136,24 +136,24 @@ def _fit_on_one_row(heading: Span, names: Sequence[Span], width: int) -> list[Sp
     if _width(words) <= width:
         return words
     if heading == RUNS:
-        return [word for word in word_rows(words, width, 1)[0] if word[0].strip()]
+        return [word for word in wrap_words(words, width, 1)[0] if word[0].strip()]
     text = ", ".join(name for name, _ in names)
     return [heading, (shorten(text, max(1, width - _width([heading]) - 1)), names[0][1])]
 
 
 def _width(words: Sequence[Span]) -> int:
-    return length_of(words) + len(words) - 1
+    return line_width(words) + len(words) - 1
 
 
 def _with_commas(names: Sequence[Span]) -> list[Span]:
     return [*((f"{name},", ink) for name, ink in names[:-1]), names[-1]]
 
 
-def availability_words(node: NodeRow) -> list[Span]:
+def availability_spans(node: NodeRow) -> list[Span]:
     return [(AVAILABILITIES[node.availability], "paused")] if node.availability in AVAILABILITIES else []
 
 
-def task_words(node: NodeRow, picture: Picture, *, with_runs: bool = False) -> list[Span]:
+def task_spans(node: NodeRow, picture: Picture, *, with_runs: bool = False) -> list[Span]:
     """List the node's services, such as `runs db, web`, `lost web`, `still runs web` or `cut web`."""
     words = [word for heading, names in _task_groups(node, picture) for word in (heading, *_with_commas(names))]
     return words if with_runs else [word for word in words if word != RUNS]

@@ -8,14 +8,14 @@ from textual import events
 from textual.geometry import Region
 from textual.message import Message
 
-from swarmtui.console.drawing.cluster import card_places, cluster_rows
-from swarmtui.console.drawing.ink import Line, Pen, Span, length_of, one_line
-from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, text_width, word_rows
+from swarmtui.console.drawing.cluster import cluster_rows, place_cards
+from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line
+from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, text_width, wrap_words
 from swarmtui.console.layouts import TALL
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.panes.framed_pane import FramedPane
-from swarmtui.console.panes.node_cards import availability_words, card_of, side_caption, task_words
+from swarmtui.console.panes.node_cards import availability_spans, build_card, side_caption, task_spans
 from swarmtui.console.panes.node_table import node_table
 from swarmtui.console.view import View
 
@@ -45,7 +45,7 @@ class NodeStrip(FramedPane, can_focus=True):
         self._places: dict[str, Region] = {}
         self._cursor_line: int | None = None
 
-    def rows_wanted(self, picture: Picture, width: int, screen_height: int) -> range:
+    def height_range(self, picture: Picture, width: int, screen_height: int) -> range:
         """Return the range of heights at which cards or a table can be drawn."""
         sides = _nodes_with_cards(picture, width)
         if not sides:
@@ -83,14 +83,14 @@ class NodeStrip(FramedPane, can_focus=True):
         names = [node.name for side in sides for node in side]
         workers = [node for node in picture.nodes if node.name not in names]
         self._names = (*names, *(node.name for node in workers))
-        card_width, columns = card_places(list(map(len, sides)), width)
+        card_width, columns = place_cards(list(map(len, sides)), width)
         spare = max(0, height - CARD_ROWS - 1 - bool(workers))
         room = text_width(card_width), min(spare, TASK_ROWS)
         cards = [
-            [card_of(node, picture, room, is_selected=node.name == self._highlighted_name) for node in side]
+            [build_card(node, picture, room, is_selected=node.name == self._highlighted_name) for node in side]
             for side in sides
         ]
-        wrapped = (word_rows(card.tasks, *room) for side in cards for card in side if card.tasks)
+        wrapped = (wrap_words(card.tasks, *room) for side in cards for card in side if card.tasks)
         task_rows = min(spare, max(map(len, wrapped), default=0))
         top = int(spare > task_rows)
         self._places = {
@@ -126,9 +126,9 @@ class NodeStrip(FramedPane, can_focus=True):
         room = pen.room // len(nodes) if with_tasks else 0
         entries = [_node_spans(node, picture, room, is_selected=node.name == self._highlighted_name) for node in nodes]
         at = next((at for at, node in enumerate(nodes) if node.name == self.chosen), 0)
-        first = at if sum(map(length_of, entries[: at + 1])) > pen.room - len(" +99") else 0
+        first = at if sum(map(line_width, entries[: at + 1])) > pen.room - len(" +99") else 0
         for position in range(first, len(nodes)):
-            left, length = len(nodes) - position, length_of(entries[position])
+            left, length = len(nodes) - position, line_width(entries[position])
             if position > first and length + len(f" +{left}") * (left > 1) > pen.room:
                 return pen.write(f" +{left}", "quiet").line()
             self._places[nodes[position].name] = Region(pen.column, y, length, 1)
@@ -170,7 +170,7 @@ def _nodes_with_cards(picture: Picture, width: int) -> list[list[NodeRow]]:
     """Return the nodes that get a card, grouped by partition side: all nodes, only the managers, or none."""
     if picture.can.shows_raft and 0 < len(picture.managers) <= CARDS_MAX:
         for nodes, least in ((picture.nodes, WORKER_CARD_WIDTH_MIN), (picture.managers, CARD_WIDTH_MIN)):
-            if card_places([len(nodes)], width)[0] >= least:  # as if unpartitioned, to keep the layout stable
+            if place_cards([len(nodes)], width)[0] >= least:  # as if unpartitioned, to keep the layout stable
                 return [found for side in picture.sides if (found := [node for node in nodes if node.name in side])]
     return []
 
@@ -183,7 +183,7 @@ def _node_spans(node: NodeRow, picture: Picture, room: int, *, is_selected: bool
         spans.append((f" {look.glyph} {look.word}", look.ink))
     if node.condition.answers and node.cut_off:
         spans.append((" ╳ cut off", "bad"))
-    spans += [(f" {word}", ink) for word, ink in availability_words(node)]
-    if node.tasks and (left := room - length_of(spans) - 2) >= CARD_WIDTH_MIN:
-        spans += [(" ", ""), *word_rows(task_words(node, picture, with_runs=True), left, 1)[0], (" ", "")]
+    spans += [(f" {word}", ink) for word, ink in availability_spans(node)]
+    if node.tasks and (left := room - line_width(spans) - 2) >= CARD_WIDTH_MIN:
+        spans += [(" ", ""), *wrap_words(task_spans(node, picture, with_runs=True), left, 1)[0], (" ", "")]
     return spans

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, length_of, merged, one_line, term_ink
-from swarmtui.console.drawing.node_card import word_rows
+from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, merge_spans, one_line, term_ink
+from swarmtui.console.drawing.node_card import wrap_words
 from swarmtui.console.model.lanes import LaneCell, lane_cells
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
-from swarmtui.console.panes.node_cards import task_words
+from swarmtui.console.panes.node_cards import task_spans
 from swarmtui.objects.states import Availability, NodeState
 
 ROOMY_WIDTH = 116
@@ -36,9 +36,9 @@ def node_table(nodes: Sequence[NodeRow], picture: Picture, width: int, selected:
         for title, room in columns.items():
             text, ink = values.get(title, ("", ""))
             pen.field(one_line(text), room, ink).skip()
-        words = word_rows(task_words(node, picture), tasks, 1)[0]
-        pen.spans(words).skip(tasks + 1 - length_of(words))
-        lines.append(pen.spans(merged(map(_lane_cell, lane_cells(node.lane, picture.now, lane)))).line())
+        words = wrap_words(task_spans(node, picture), tasks, 1)[0]
+        pen.spans(words).skip(tasks + 1 - line_width(words))
+        lines.append(pen.spans(merge_spans(map(_lane_cell, lane_cells(node.lane, picture.now, lane)))).line())
     return lines
 
 

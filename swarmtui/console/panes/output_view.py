@@ -61,7 +61,7 @@ class OutputView(StreamPane):
         self.rows = [
             (row, number, piece)
             for row in newest
-            for number, piece in enumerate(wrapped(row.text, room) if self.wraps else (self.apply_scroll(row.text),))
+            for number, piece in enumerate(wrap_line(row.text, room) if self.wraps else (self.apply_scroll(row.text),))
         ]
         return len(self.rows)
 
@@ -148,7 +148,7 @@ def _columns(row: OutputRow) -> tuple[str, str]:
 
 
 @lru_cache(maxsize=OUTPUT_LINES_MAX)
-def wrapped(text: str, width: int) -> tuple[str, ...]:
+def wrap_line(text: str, width: int) -> tuple[str, ...]:
     """Split a line into pieces of at most `width` cells. Break at a space if there is one past a piece's middle."""
     pieces: list[str] = []
     start = 0

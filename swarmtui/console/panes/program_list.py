@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import ServiceRow, ServiceState
-from swarmtui.console.panes.columns import usage_values
+from swarmtui.console.panes.columns import format_usage
 
 NAME_WIDTH_MAX = 24
 STATE_WIDTH = 10
@@ -14,7 +14,7 @@ EDGES = 8  # the frame, the cursor, the glyph and the spaces between
 USAGE_FROM_WIDTH = 120
 
 
-def programs_width(picture: Picture, screen_width: int) -> int:
+def program_list_width(picture: Picture, screen_width: int) -> int:
     names = min(NAME_WIDTH_MAX, screen_width // 6, max([7, *(len(service.name) for service in picture.services)]))
     return EDGES + names + STATE_WIDTH + USAGE_WIDTH * (screen_width >= USAGE_FROM_WIDTH)
 
@@ -35,7 +35,7 @@ def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *,
         pen.field(marks, STATE_WIDTH, "warn")
     else:
         pen.field(_state_text(service, picture), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink)
-    if with_usage and (usage := usage_values(picture.tasks_by_service[service.name], picture)):
+    if with_usage and (usage := format_usage(picture.tasks_by_service[service.name], picture)):
         pen.number(usage["cpu"][0], 5, "quiet").number(usage["memory"][0], 7, "quiet")
     return pen.line()
 

@@ -9,7 +9,7 @@ from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, se
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
-from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting_columns, usage_of, usage_values, write_columns
+from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting_columns, format_usage, sum_usage, write_columns
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.program_list import USAGE_FROM_WIDTH, program_header, program_line
 from swarmtui.console.panes.sorting import SortValues
@@ -130,7 +130,7 @@ class ServiceList(ListPane):
         self._write_names(pen, stack, (service.short_name, service_ink(service.ink)))
         values = {
             "tasks": (f"{service.running}/{service.wanted}", ink if service.is_short else ""),
-            **usage_values(picture.tasks_by_service[service.name], picture),
+            **format_usage(picture.tasks_by_service[service.name], picture),
             "restarts": (str(service.restarts), "strong" if service.restarts else "quiet"),
             "age": (elapsed(picture.now - service.created_at) if service.created_at else "", "quiet"),
             "version": (one_line(service.version), "quiet"),
@@ -159,7 +159,7 @@ def _columns(service: ServiceRow) -> tuple[str, ...]:
 
 def _sort_values(service: ServiceRow, picture: Picture) -> SortValues:
     return {
-        **(usage_of(picture.tasks_by_service[service.name], picture) or NOT_MEASURED),
+        **(sum_usage(picture.tasks_by_service[service.name], picture) or NOT_MEASURED),
         "stack": service.stack,
         "service": service.short_name,
         "ports": service.ports,

@@ -8,7 +8,7 @@ from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.commands.query.headline import Cause
 from swarmtui.commands.query.service_health import Kind
 from swarmtui.console.drawing.bars import Clause, header_row
-from swarmtui.console.drawing.ink import Line, Pen, Span, length_of, one_line, shorten, term_ink
+from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten, term_ink
 from swarmtui.console.model.picture import Connection, Picture
 from swarmtui.console.model.services import ServiceState, shorten_error
 from swarmtui.console.panes.badge import badge
@@ -52,7 +52,7 @@ def trouble_badge(view: View, width: int) -> Span | None:
     span = one_line(f" ✗ {text} "), "bad-fill"
     return (
         span
-        if length_of([span, *_corner_spans(view, shows_live=False)]) < _draw_cluster_name(view, width).room
+        if line_width([span, *_corner_spans(view, shows_live=False)]) < _draw_cluster_name(view, width).room
         else None
     )
 

@@ -6,7 +6,7 @@ import textwrap
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
-from swarmtui.console.drawing.ink import Line, Pen, Span, length_of, one_line, shorten
+from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten
 from swarmtui.console.model.picture import Banner, Connection, FaultRow, Picture
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.view import View
@@ -138,7 +138,7 @@ def _fault_row(fault: FaultRow, view: View, width: int, unshown_warnings: int) -
     if unshown_warnings:
         notes.append((f"; +{unshown_warnings} warning{'s' * (unshown_warnings > 1)} (enter)", "warn"))
     pen = Pen(width).write(f" {clock_text(fault.since, utc=view.utc)}  ", "quiet").write(f"{fault.glyph} ", "warn")
-    return pen.write(shorten(one_line(fault.text), max(16, pen.room - length_of(notes))), "strong").spans(notes).line()
+    return pen.write(shorten(one_line(fault.text), max(16, pen.room - line_width(notes))), "strong").spans(notes).line()
 
 
 def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: bool = False) -> list[Line]:

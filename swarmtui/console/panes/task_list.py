@@ -9,7 +9,7 @@ from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, se
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import Override, TaskRow, shorten_error
-from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting_columns, usage_of, usage_values, write_columns
+from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting_columns, format_usage, sum_usage, write_columns
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
@@ -59,12 +59,12 @@ class TaskList(ListPane):
         """Return the task's reason. Docker's errors are not shortened, so that they can be looked up."""
         return one_line(task.why if self._is_swarm else shorten_error(task.why))
 
-    def _columns_of(self, task: TaskRow) -> tuple[str, ...]:
+    def _filter_columns(self, task: TaskRow) -> tuple[str, ...]:
         return task.name, task.node, task.version, task_look(task)[1], self._reason_text(task)
 
     def _filter_and_sort(self, picture: Picture) -> None:
         tasks = (task for task in picture.tasks if self.with_past or not task.past)
-        self.tasks = row_filter(self.filter).select(tasks, self._columns_of)
+        self.tasks = row_filter(self.filter).select(tasks, self._filter_columns)
         spare = self._tasks_to_hide()
         self._left_out = len(spare)
         if spare:
@@ -86,7 +86,7 @@ class TaskList(ListPane):
         return self.tasks[position].id
 
     def fields(self, position: int) -> tuple[str, ...]:
-        return self._columns_of(self.tasks[position])
+        return self._filter_columns(self.tasks[position])
 
     def chosen(self) -> TaskRow | None:
         return self.tasks[self.chosen_row] if self.chosen_row is not None else None
@@ -137,7 +137,7 @@ class TaskList(ListPane):
         service = picture.service(task.service)
         is_outdated = service is not None and service.version != task.version and not task.past
         values = {
-            **usage_values([task], picture),
+            **format_usage([task], picture),
             "version": (one_line(task.version), "strong" if is_outdated else "quiet"),
             "restarts": ("" if task.past else str(task.restarts), "strong" if task.restarts else "quiet"),
             "pid": (str(task.pid) if task.is_running and task.pid else "", "quiet"),
@@ -204,7 +204,7 @@ def task_look(task: TaskRow) -> tuple[str, str, str]:
 
 def _sort_values(task: TaskRow, picture: Picture) -> SortValues:
     return {
-        **(usage_of([task], picture) or NOT_MEASURED),
+        **(sum_usage([task], picture) or NOT_MEASURED),
         "task": task.name,
         "node": task.node,
         "state": task_look(task)[1],

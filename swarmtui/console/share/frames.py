@@ -29,7 +29,7 @@ WAITING = Frame(notice="Waiting for the presenter.")
 HIDDEN = Frame(notice="The presenter has hidden the screen.")
 
 
-def frame_of(columns: int, lines: Iterable[Iterable[Segment]]) -> Frame:
+def encode_screen(columns: int, lines: Iterable[Iterable[Segment]]) -> Frame:
     return Frame(columns, tuple(_encode_row(tuple(line)) for line in lines))
 
 

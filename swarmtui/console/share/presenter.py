@@ -6,9 +6,9 @@ import attrs
 import trio
 from textual.widgets import Static
 
-from swarmtui.console.share.frames import HIDDEN, WAITING, Frame, frame_of
+from swarmtui.console.share.frames import HIDDEN, WAITING, Frame, encode_screen
 from swarmtui.console.share.server import ShareServer
-from swarmtui.console.terminal.textual_internals import laid_out_size, strips_of
+from swarmtui.console.terminal.textual_internals import laid_out_size, render_screen_strips
 
 FRAME_INTERVAL_S = 0.2
 
@@ -62,4 +62,4 @@ class ShareBar(Static):
             share.publish(WAITING)
         elif self.app.screen_stack and (size := laid_out_size(self.app.screen)):  # a new dialog has no layout yet
             # Capture Textual's screen, not the terminal, so that viewers never see a shell opened from the console.
-            share.publish(frame_of(size.width, strips_of(self.app.screen)))
+            share.publish(encode_screen(size.width, render_screen_strips(self.app.screen)))

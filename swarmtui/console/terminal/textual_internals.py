@@ -57,7 +57,7 @@ def laid_out_size(screen: Screen[Any]) -> Size:
     return screen._compositor.size
 
 
-def strips_of(screen: Screen[Any]) -> list[Strip]:
+def render_screen_strips(screen: Screen[Any]) -> list[Strip]:
     return screen._compositor.render_strips()
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.console.drawing.cluster import card_places, cluster_rows
+from swarmtui.console.drawing.cluster import cluster_rows, place_cards
 from swarmtui.console.drawing.ink import CHANGED, PLAIN, Span
 from swarmtui.console.drawing.log_boxes import CHANGE_MARK
 from swarmtui.console.drawing.node_card import Card, Standing
@@ -26,7 +26,7 @@ STANDINGS = {
 def draw_cards(view: View, changes: Changes, width: int) -> Block:
     cluster = view.run.cluster
     sides = partition_sides(cluster)
-    card_width, columns = card_places(list(map(len, sides)), width)
+    card_width, columns = place_cards(list(map(len, sides)), width)
     word_rows = 1 + (bool(cluster.client.requests) and card_width < ONE_ROW_WIDTH_MIN)
     cards = [[_card(view, cluster.nodes[id], changes[id]) for id in side] for side in sides]
     block = Block(width, cluster_rows(cards, width, word_rows, ("", "cut off")))

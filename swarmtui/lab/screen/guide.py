@@ -92,7 +92,7 @@ def _latest_result(view: View, width: int) -> list[Line]:
     if view.notice:
         return paragraph(view.notice, width, "warn")
     for violation in run.violations:
-        if run.move_of(violation) > view.changed_since:
+        if run.violating_move(violation) > view.changed_since:
             return paragraph(violation.detail, width, "bad")
     return paragraph(run.played[-1].sentence, width, "strong") if run.played and not view.is_paging else []
 

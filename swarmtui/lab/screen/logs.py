@@ -6,7 +6,7 @@ from collections import Counter
 from heapq import nlargest
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
-from swarmtui.console.drawing.ink import CHANGED, PLAIN, Line, Pen, Span, length_of, term_ink
+from swarmtui.console.drawing.ink import CHANGED, PLAIN, Line, Pen, Span, line_width, term_ink
 from swarmtui.console.drawing.log_boxes import CHANGE_MARK, Box, BoxRow, Entry, box_width, legend, log_boxes
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.lab.cluster import Cluster
@@ -35,7 +35,7 @@ def draw_logs(cluster: Cluster, changes: Changes, width: int, height: int) -> Bl
     notes = {id: _log_note(node, changes[id]) for id, node in cluster.nodes.items()}
     last = max(len(now.terms) for _, now in changes.values())
     cell = box_width(max(now.terms[-1] for _, now in changes.values()))
-    count = (room - LABEL_WIDTH - 2 - max(length_of([note]) for note in notes.values())) // cell
+    count = (room - LABEL_WIDTH - 2 - max(line_width([note]) for note in notes.values())) // cell
     indexes = range(max(1, last - count + 1), last + 1)
     rows = [
         _row(id, changes[id], indexes, notes[id], is_behind_wall=bool(at) and id == side[0])
@@ -44,7 +44,7 @@ def draw_logs(cluster: Cluster, changes: Changes, width: int, height: int) -> Bl
     ]
     lines = log_boxes(indexes, rows, room, spaced=rows_max > 2 * len(rows) + TEXT_ROWS_MIN)
     lines += [(), *_describe_entries(cluster, changes, indexes.start, room, rows_max - len(lines) - 1)]
-    footer = legend(rows) if length_of(legend(rows)) <= room else SHORT_LEGEND
+    footer = legend(rows) if line_width(legend(rows)) <= room else SHORT_LEGEND
     detail = [(f" {CHANGE_MARK} changed ", CHANGED)] if any(box.is_changed for row in rows for box in row.boxes) else []
     return Block(width, [((" ", PLAIN), *line) for line in lines]).in_frame(height, "Replicated log", detail, footer)
 

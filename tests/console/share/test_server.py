@@ -12,7 +12,7 @@ from rich.segment import Segment
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.options.share import ShareAddress, parse_share_address
 from swarmtui.console.share import server
-from swarmtui.console.share.frames import frame_of
+from swarmtui.console.share.frames import encode_screen
 from swarmtui.console.share.session import sharing
 from tests.cluster.conftest import PATIENCE_S
 from tests.console.share.viewer import changes_until, request
@@ -26,7 +26,7 @@ def share():
 
 
 def frame(*rows: str):
-    return frame_of(80, [[Segment(row)] for row in rows])
+    return encode_screen(80, [[Segment(row)] for row in rows])
 
 
 def status(url: str, method: str = "GET", **headers: str) -> int:
