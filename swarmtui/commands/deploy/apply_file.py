@@ -47,8 +47,8 @@ class Change:
     """A planned write of one service.
 
     `wanted` is the spec to write, `file` the spec in the file, and `before` the stored service, if any. `reverted_keys`
-    lists the manual changes that this write undoes. `reviving` is empty unless the write restarts exited tasks without
-    a rolling update; it then holds all of the service's tasks.
+    lists the manual changes that this write undoes. If the write restarts exited tasks without a rolling update,
+    `reviving` holds all of the service's tasks.
     """
 
     wanted: ServiceSpec
@@ -65,7 +65,7 @@ class Change:
 
     @property
     def operation(self) -> Create | Update:
-        """The store operation for this change. Any change other than the replica count resumes a paused update."""
+        """The store operation for this change. It resumes a paused update, unless only the replica count changes."""
         before = self.before
         if before is None:
             return Create(Service(id=new_id(), spec=self.wanted, file_spec=self.file))
@@ -211,7 +211,7 @@ def plan_changes(
     groups = topological_groups(wanted, dependency_graph(wanted.values()))
     for name in (name for group in groups for name in group):
         file, service = wanted[name], existing.get(name)
-        # Create new services first, but after a changed dependency: its old tasks must not satisfy `depends_on`.
+        # New services are written first, unless a dependency changes: its old tasks must not satisfy `depends_on`.
         new = update if {one.service for one in file.depends_on} & {one.file.name for one in update} else create
         if service is None:
             new.append(Change(with_digest_label(file), file))
@@ -262,7 +262,6 @@ def ended_services(tables: Tables) -> dict[str, Sequence[Task]]:
 
 
 def _completed_services(tables: Tables) -> set[str]:
-    """Return the names of the services whose tasks have all finished successfully."""
     by_service = tables.tasks_by_service()
     standings = (
         compute_convergence(one, by_service[one.id], tables.nodes) for one in tables.services if not one.schedule
@@ -332,8 +331,8 @@ async def apply_services(
 async def _write_changes(context: Context, changes: Sequence[Change]) -> list[str]:
     """Write the changes and return the errors.
 
-    If a port is published, first try a single transaction, so that no task starts before the other services' addresses
-    are known. Otherwise, or if that is rejected, write group by group, so that one bad service does not block the rest.
+    If any service publishes a port, try a single transaction first, so that tasks start with all addresses known. The
+    fallback is one transaction per group, so that a rejected service does not block the rest.
     """
     groups = group_by_shared_ports(changes)
     if len(groups) > 1 and any(change.ports for change in changes):

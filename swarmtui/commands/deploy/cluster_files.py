@@ -200,7 +200,7 @@ def _with_mounted_directories(file: ClusterFile, project: Path) -> ClusterFile:
 
 def _with_mounts(spec: ServiceSpec, directories: Mapping[tuple[str, str], str]) -> ServiceSpec:
     container = spec.task_template.container_spec
-    taken = {mount.target.rstrip("/") for mount in container.mounts}  # skip these targets: in Compose, a volume wins
+    taken = {mount.target.rstrip("/") for mount in container.mounts}  # in Compose, a volume at the same target wins
     mounts = [
         Mount(MountType.BIND, directories[kind, one.name], target_path(kind, one), read_only=True, create_source=False)
         for kind, one in references(container)

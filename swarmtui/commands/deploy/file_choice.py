@@ -1,7 +1,7 @@
 """Records which project files a cluster uses, and offers to switch back to the directory's default files.
 
-A cluster keeps the files of its first `up`. If a later `up` without -f starts it and the directory's default files
-differ, the user is asked or warned. An `up` that names exactly the default files switches the cluster to them.
+A cluster keeps the files of its first `up`. These may differ from the default files, in which case an `up` without -f
+asks or warns when it starts the cluster. Naming exactly the default files with -f switches the cluster to them.
 """
 
 from __future__ import annotations

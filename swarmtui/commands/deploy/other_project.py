@@ -1,7 +1,7 @@
 """Protects a directory's cluster from commands that are meant for another project.
 
-In Compose, `-f test.yaml down -v` leaves the directory's other services and volumes alone. Here all projects of a
-directory would share one cluster.
+In Compose, `-f test.yaml down -v` leaves the directory's other services and volumes alone. In swarmtui a directory has
+only one cluster, so the same command would delete them.
 """
 
 from __future__ import annotations

@@ -78,7 +78,6 @@ class UpPlan:
 
 
 def _is_non_empty_directory(directory: Path) -> bool:
-    """Whether the cluster directory exists and is not empty."""
     try:
         return any(directory.iterdir())
     except (FileNotFoundError, NotADirectoryError):

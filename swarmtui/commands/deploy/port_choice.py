@@ -22,7 +22,7 @@ from swarmtui.project.compose.ports import port_conflicts
 from swarmtui.util import loopback
 
 PRIVILEGED_PORT_MAX = 1023
-PROCESS_PORTS_SPREAD = 2_500  # keeps the first choice below the kernel's ephemeral port range
+PROCESS_PORTS_SPREAD = 2_500  # the most ports that a search skips at random; it stays below the ephemeral range
 
 Probe = Callable[[PortConfig], int]
 """Tries to bind the published port and returns the errno, or 0."""
@@ -51,9 +51,9 @@ def choose_ports(
 ) -> tuple[dict[str, ServiceSpec], list[str]]:
     """Return the services with their ports chosen, and notes for the user.
 
-    An earlier choice is kept, unless the file now gives that port to another service or it is `lost` to another
-    program. The search for a process's `0:auto` skips the first `skip` ports, so that clusters that start at the same
-    moment choose different ones.
+    An earlier choice is kept, unless the file now gives that port to another service or another program holds it
+    (`lost`). For a process with `0:auto`, the search skips the first `skip` ports, so that clusters that start at the
+    same moment choose different ports.
     """
     taken = {_port_key(port) for port in _ports(wanted.values()) if not port.published_range}
     taken |= {(fixed_target_port(port), port.protocol) for port in _ports(wanted.values())}
@@ -70,7 +70,7 @@ def choose_ports(
                     one for one in _candidate_ports(port, skip) if _port_key(one) not in in_cluster and not probe(one)
                 )
                 usable = (one for one in itertools.chain(kept, free) if _port_key(one) not in taken)
-                # If the whole range is taken, its first port is reported like any other port in use.
+                # If the whole range is taken, choose its first port, which is later reported as being in use.
                 choice = next(usable, _with_published_port(port, port.published_port))
                 taken.add(_port_key(choice))
                 if choice.published_range or not port.target_port:

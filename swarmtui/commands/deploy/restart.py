@@ -1,4 +1,4 @@
-"""Restarts services and waits for them. A restart replaces the tasks but keeps their version (`objects.updates`)."""
+"""Restarts services and waits for them. A restart replaces the tasks but not the spec version (`objects.updates`)."""
 
 from __future__ import annotations
 

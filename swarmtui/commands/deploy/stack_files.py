@@ -178,7 +178,7 @@ def _implicit_override_notes(paths: Sequence[Path], asked: Sequence[str]) -> Ite
 def _select_files(
     context: Context, arguments: Arguments, default: tuple[str, ...] = ()
 ) -> tuple[tuple[Path, ...], Choice]:
-    """Return the files of -c, or else `default`, or else the nearest project's."""
+    """Return the files given with -c. Without -c, use `default`, or else the files of the nearest project."""
     names = arguments.texts("compose_file") or default
     if names and not any(names):
         raise CommandFailed("-c requires a file name")

@@ -1,7 +1,7 @@
 """Lists the API fields that swarmtui supports. Other fields are never served, and are reported if posted.
 
-A shape is a type, a list with the shape of its items, or a dict with the shapes of an object's fields. The type `dict`
-is a mapping of strings, and a range is an integer.
+A "shape" describes valid JSON. It is a Python type, a list that holds the shape of its items, or a dict that maps field
+names to shapes. The type `dict` stands for a mapping of strings, and a `range` for an integer in that range.
 """
 
 from __future__ import annotations

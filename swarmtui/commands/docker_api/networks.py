@@ -1,8 +1,8 @@
 """Answers `docker network`, which `docker stack deploy` and `--network` depend on.
 
 The cluster has no network objects: a spec includes the definitions of its networks, and a node creates them in the
-container engine. So `network create` only stores a definition, in the key-value store, for services to refer to. Its
-name is its ID.
+container engine. So `network create` only saves a definition in the key-value store, for services to refer to. A
+network's name is also its ID.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ SHORT_ID_LENGTH = 12
 
 @attrs.frozen
 class Network:
-    """A network as the API shows it. `spec` is valid within `stack`, and `is_stored` means that the API created it."""
+    """A network as the API shows it. `spec` names it as seen from `stack`. `is_stored` is set if the API created it."""
 
     name: str
     spec: NetworkSpec = NetworkSpec()

@@ -1,4 +1,4 @@
-"""Converts a posted service spec to a swarmtui spec, and validates what the store does not."""
+"""Converts a posted service spec to a swarmtui spec, and checks the fields that the store does not validate."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def read_spec(
         raise ApiError("ContainerSpec: image reference must be provided")
     if is_container:
         program = _with_networks(_complete_container_spec(program, fields["TaskTemplate"]), networks, manifest)
-    else:  # A process has one argument list. An SDK posts a new Command together with the old Args.
+    else:  # Join Command and Args for a process. Drop the old Args that an SDK posts along with a new Command.
         args = () if program.command and program.args == old_args else program.args
         program = attrs.evolve(program, command=(), args=program.command + args)
     if any(port.publish_mode is PublishMode.HOST and port.protocol == "tcp" for port in spec.endpoint_spec.ports):

@@ -44,9 +44,9 @@ async def create(kind: str, context: Context, request: Request) -> Response:
 
 
 async def update(kind: str, context: Context, request: Request) -> Response:
-    """Update the data or labels. Docker rejects new data, but here it starts a rolling update.
+    """Update the data or labels. Unlike Docker, accept new data and start a rolling update.
 
-    Unchanged data does nothing, because each `docker stack deploy` posts it again.
+    Unchanged data is ignored, because each `docker stack deploy` posts it again.
     """
     found, values = find(kind, request.name, await _read_newest(kind, context)), value_store(context, kind)
     check_version(request, found)

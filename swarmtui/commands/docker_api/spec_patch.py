@@ -1,8 +1,8 @@
-"""Applies what a Docker client changed to the stored spec.
+"""Applies a Docker client's changes to the stored spec.
 
-A client posts a whole spec, without the fields that Docker cannot express. So the served spec is parsed in the same way
-as the posted one, and only their differences are applied. Clients also sort lists and complete image names. Neither
-counts as a difference, because that would replace every task.
+A client posts a whole spec, which lacks the fields that Docker cannot express. To keep those fields, the posted spec is
+compared with the spec that the client was served, and only the differences are applied. Clients also sort lists and
+expand image names. Such changes are ignored, because they would replace every task.
 """
 
 from __future__ import annotations

@@ -33,7 +33,7 @@ async def confirm(
 ) -> None:
     """Ask for confirmation, and again if the `effects` changed meanwhile. Raises CommandFailed if the user declines.
 
-    Call this once per command, before the first write: the console answers by running the command again.
+    Call this once per command, before the first write: after a "yes", the console runs the whole command again.
     """
     if context.confirm is None or not needs_confirmation(context, arguments):
         return

@@ -183,7 +183,7 @@ async def _build_report(
     networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
     updated = {name: service for name, service in services.items() if name in preview.specs}
     deployed = await read_deployed(context.swarm, updated, networks)
-    known = set(credentials.find_in_pairs(project.variables))  # to be hidden even inside a command line
+    known = set(credentials.find_in_pairs(project.variables))  # redacted even inside a command line
     diffs = [compare(spec, deployed, known) for spec in specs]
     for diff in (diff for diff in diffs if diff.dropped):
         engine = f"Docker Engine {context.swarm.engine_version}"

@@ -1,7 +1,7 @@
 """Finds the settings of a file that a deploy would silently ignore. No I/O.
 
-Docker creates a network or volume once and then ignores changes to it, which causes a warning here. Ignoring a
-restriction would give a container more access than its file allows, so that is an error.
+Docker ignores changes to an existing network or volume; these are reported as warnings. An ignored restriction is
+reported as an error, because the container would get more access than its file allows.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Decides from the Engine's JSON whether a deployed service is healthy, still starting, or has failed. No I/O.
 
-Our records lack fields that make Docker replace a task, so Docker itself is asked which tasks are up to date.
+Docker is asked which tasks are up to date, because it compares some fields that swarmtui's records do not have.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 
-STEADY_MIN_S, STEADY_MAX_S = 1.0, 5.0  # bounds on the `monitor` period for which tasks must stay up
+STEADY_MIN_S, STEADY_MAX_S = 1.0, 5.0  # bounds on how long tasks must stay up (the service's `monitor` period)
 STUCK_S = 15.0  # longer than a removed service normally takes to free its ports and reservations
 CRASH_LOOP_EXITS = 3
 
@@ -60,7 +60,7 @@ def has_ended(task: Mapping[str, Any]) -> bool:
 
 @attrs.frozen
 class _TaskCounts:
-    """The task counts of one poll. `obstacle` is why the service is stuck, if no task is starting or stopping."""
+    """The task counts of one poll. `obstacle` says why the service is stuck; it is "" while tasks start or stop."""
 
     ready: frozenset[str]
     wanted: int
@@ -121,7 +121,7 @@ class ServiceHealth:
     def observe(
         self, service: Mapping[str, Any], tasks: Sequence[TaskReport], now: float, others_healthy_at: float = -math.inf
     ) -> SlotProgress:
-        """Record a poll, with `tasks` oldest first. The result is marked RUNNING if healthy, FAILED if hopeless.
+        """Record a poll, with `tasks` oldest first. The mark is RUNNING if healthy, FAILED if it cannot recover.
 
         Swarm has no `depends_on`, so a service may crash until its database is up. It is in a crash loop only if it
         also exited after `others_healthy_at`.

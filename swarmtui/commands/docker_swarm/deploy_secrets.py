@@ -1,11 +1,11 @@
 """Stores a stack's secrets and configs in a Docker swarm.
 
-Docker cannot change a value, so a changed one gets a new name (`shop_token`, then `shop_token.v2`) and the services are
-updated to use it. Docker never returns a secret either, so a label holds a digest to compare with. Values reach Docker
-through a pipe.
+Docker cannot change a stored value, so a new value gets a new name (`shop_token`, then `shop_token.v2`) and the
+services are updated to use it. Docker never returns a secret's value, so changes are detected through a digest in a
+label. Values reach Docker through a pipe.
 
-A secret that another program created has no digest. Docker accepts an update of its labels only together with the same
-value, so that is how the first deploy compares it.
+A secret that another program created has no digest. To compare it, the first deploy sends a label update together with
+the value: Docker accepts that only if the value equals the stored one.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class NewValue:
 
 @attrs.frozen
 class NewLabels:
-    """New labels for a stored secret or config. With `data`, Docker rejects them unless the stored value is equal."""
+    """New labels for a stored secret or config. If `data` is set, Docker requires it to equal the stored value."""
 
     kind: str
     stored: Mapping[str, Any] = attrs.field(repr=False)

@@ -66,7 +66,7 @@ class StackWatch:
                     if not self._quiet and state not in self._states and state.mark is not SlotMark.FAILED:
                         self._out.show(Line(f"{state.name}: {state.text}"))
                 marks, before = [state.mark for state in states], [state.mark for state in self._states]
-                # Accept a failure only after two polls: a service that just became healthy may fix its cause.
+                # A failure must last for two polls, because the service may recover once another one is healthy.
                 has_failed = {*marks} <= {SlotMark.RUNNING, SlotMark.FAILED} and marks == before
                 self._states, self._outage, answered_at = states, "", trio.current_time()
                 if has_failed or {*marks} == {SlotMark.RUNNING}:
@@ -74,7 +74,7 @@ class StackWatch:
             await trio.sleep(POLL_S)
 
     async def _poll_services(self, services: Sequence[ServiceHealth]) -> list[SlotProgress]:
-        # Services are read last: after a rollback the old tasks are up to date again, and only the service shows why.
+        # Read the services last. After a rollback the old tasks look up to date, and only the service reveals it.
         tasks = await self._swarm.get("/tasks", filters(label=self._label))
         up_to_date = await self._swarm.get(
             "/tasks", {"filters": json.dumps({"label": self._label, "_up-to-date": ["true"]})}

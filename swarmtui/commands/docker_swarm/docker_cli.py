@@ -27,9 +27,9 @@ async def run_docker(
     quiet: bool = False,
     ignore: re.Pattern[str] | None = None,
 ) -> None:
-    """Run docker and show its output, unless `quiet`, and its warnings, except `ignore`. Raises CommandFailed.
+    """Run docker and show its output and warnings. Raises CommandFailed.
 
-    `specs` are the unredacted specs that Docker's messages may quote.
+    `quiet` hides the output, and `ignore` matches warnings to hide. Secret values in `specs` are redacted from errors.
     """
     argv, environment = await context.swarm.docker_command(*words)
     done = await docker_command.run_docker(

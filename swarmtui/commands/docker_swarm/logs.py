@@ -139,7 +139,7 @@ class _LogReader:
         return source, OutputLine(line.time, "stdout" if line.stream == STDOUT else "stderr", line.text)
 
     async def _fetch_task(self, service: Service, line: LogLine) -> None:
-        """Fetch the line's task. If Docker has deleted it, name it after its node, as its slot is unknown."""
+        """Fetch the task that wrote the line. If Docker has deleted the task, use a placeholder without a slot."""
         self._tasks[line.task_id] = Task(
             id=line.task_id,
             service_id=service.id,

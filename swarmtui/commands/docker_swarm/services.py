@@ -1,6 +1,6 @@
 """`service scale | update | rollback` and `restart` on a Docker swarm.
 
-All targets are checked before the question is asked, so one wrong name changes nothing.
+All targets are checked before the confirmation prompt, so a command with one wrong name changes nothing.
 """
 
 from __future__ import annotations

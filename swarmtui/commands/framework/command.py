@@ -64,7 +64,7 @@ class Completes(enum.StrEnum):
 
 @attrs.frozen(kw_only=True)
 class Parameter(Generic[T]):
-    """A command's option, or without `flags` a positional parameter. A `rest` parameter takes all that follows `--`.
+    """An option, or a positional parameter if it has no `flags`. A `rest` parameter takes all arguments after `--`.
 
     `reader` parses an argument, or raises ValueError with a message that describes the valid values.
     """
@@ -285,8 +285,8 @@ class Command:
     """The definition of a command, with a `name` such as ("service", "ls").
 
     `undo` tells the user how to revert the command. `interrupted` is printed after Ctrl-C if the work continues in the
-    cluster. `effect` predicts the loss of the quorum or of a service's last replica. A `brief` command only reads or
-    makes one write, so a preloaded background process may run it, unless it follows a stream. With --docker,
+    cluster. `effect` predicts the loss of the quorum or of a service's last replica. `brief` marks a command that only
+    reads or makes one write; the warm process (`cli.warm`) may run it unless it follows a stream. With --docker,
     `on_docker` runs instead of `run`; a command without `on_docker` is refused.
     """
 

@@ -38,7 +38,7 @@ class View(Names):
 
 @attrs.frozen
 class Voters:
-    """The number of reachable managers before and after a command, the total, and the number that a write needs."""
+    """Manager counts: reachable `before` and `after` a command, in total (`voters`), and `needed` for a write."""
 
     before: int
     after: int
@@ -228,7 +228,7 @@ def _count_reachable_managers(view: View) -> int:
 
 
 def _largest_connected_group(names: Collection[str], cuts: Collection[frozenset[str]]) -> int:
-    """Return the size of the largest group that one of these managers can reach, including itself."""
+    """Return the most managers that any one of `names` can reach, counting itself."""
     return max((sum(frozenset((name, other)) not in cuts for other in names) for name in names), default=0)
 
 

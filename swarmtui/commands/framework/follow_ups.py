@@ -67,7 +67,7 @@ class ListLab(FollowUp):
 
 @attrs.frozen
 class OpenLab(FollowUp):
-    """Open the scene, challenge or file that `word` names. With `check`, only print its verdict."""
+    """Open a scene, challenge or file; `word` is its name. With `check`, only print the verdict."""
 
     word: str | None
     without: str | None
@@ -77,7 +77,7 @@ class OpenLab(FollowUp):
 
 @attrs.frozen
 class OpenLesson(FollowUp):
-    """Play the lesson that `word` names, or the demo tour."""
+    """Play a lesson or the demo tour. `word` is the lesson's number, name or path."""
 
     word: str
     only_read: bool = False

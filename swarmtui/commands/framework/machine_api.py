@@ -1,6 +1,6 @@
 """The interface through which commands use this machine.
 
-It is a protocol because its implementation, `machine.machine.ThisMachine`, is built on this package.
+It is a protocol to avoid an import cycle: the implementation, `machine.machine.ThisMachine`, imports this package.
 """
 
 from __future__ import annotations

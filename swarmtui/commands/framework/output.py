@@ -1,6 +1,6 @@
 """Command output as data, which the CLI renders as a table, JSON or a template, and the console as a pane.
 
-Field names are Docker's own (`ID`, `CurrentState`), since they are the keys of JSON and the names of templates.
+Fields have Docker's names (`ID`, `CurrentState`), because users see them as JSON keys and in templates.
 """
 
 from __future__ import annotations
@@ -114,7 +114,7 @@ class ProgressLine:
 
     name: str
     mark: SlotMark
-    state: str  # such as `starting` or `healthy`; a pipe gets a line whenever this changes
+    state: str  # such as `starting` or `healthy`; piped output shows each change as a new line
     detail: str = ""
 
 

@@ -45,7 +45,7 @@ class Request:
 
 @attrs.define
 class RequestLog:
-    """The latest requests, oldest first. Requests that outlive their command wait for their response in `nursery`."""
+    """The latest requests, oldest first. `nursery` runs the requests that are still pending when their command ends."""
 
     requests: deque[Request] = attrs.field(factory=lambda: deque(maxlen=REQUESTS_MAX))
     nursery: trio.Nursery | None = None

@@ -47,8 +47,7 @@ async def with_built_images(
 ) -> ClusterFile:
     """Build the missing images, and return the file with each image's ID in its services' labels.
 
-    `rebuild` rebuilds all images, and `always` names services to rebuild. `directory` is the project's. Raises
-    CommandFailed.
+    `rebuild` rebuilds all images, and `always` names services to rebuild in any case. Raises CommandFailed.
     """
     services = dict(file.services)
     used = {image_of(spec) for spec in services.values()}

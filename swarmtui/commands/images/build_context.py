@@ -1,7 +1,7 @@
 """Keeps `.swarmtui/` out of the build context, so that `COPY .` cannot put keys and secrets into an image.
 
-The user's files are not changed. BuildKit reads the ignore file beside the Dockerfile, so it gets a copy of both with
-one more pattern. Other builders read only the context's own ignore file, so they get the context as a filtered archive.
+The user's files are not changed. BuildKit gets a copy of the Dockerfile, with an extended ignore file beside it. Other
+builders read only the context's own ignore file, so they get the context as a filtered archive.
 """
 
 from __future__ import annotations

@@ -32,7 +32,7 @@ class DockerIgnore:
         return next((ignores for ignores, pattern in reversed(self._patterns) if pattern.fullmatch(path)), False)
 
     def enters(self, directory: str) -> bool:
-        """Whether the classic builder enters the directory. If it is ignored, a literal `!` pattern must name it."""
+        """Whether the classic builder enters the directory: it is not ignored, or a `!` pattern starts with it."""
         return not self.ignores(directory) or any(f"{one}/".startswith(f"{directory}/") for one in self._exceptions)
 
 

@@ -1,4 +1,4 @@
-"""Finds the services whose image tag has moved since their image was pinned (`objects.image_pins`)."""
+"""Finds the services whose image tag now refers to another image than the pinned one (`objects.image_pins`)."""
 
 from __future__ import annotations
 

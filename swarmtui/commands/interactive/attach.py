@@ -49,7 +49,7 @@ class DetachFilter:
 
 
 class TaskEndpoint(Protocol):
-    """The task's side of an attachment. It accepts input frames, and yields `shown` frames and finally `exit`."""
+    """The task's side of an attachment. It accepts input frames, and yields output (`shown`) frames and then `exit`."""
 
     async def send(self, **frame: Any) -> None: ...
     def frames(self) -> AsyncIterator[dict[str, Any]]: ...

@@ -44,7 +44,7 @@ async def engine_at(address: str) -> AsyncIterator[Engine]:
 
 
 async def remove_stack_network(directory: Path, cluster_id: str, stack: str) -> None:
-    """Remove the networks of a stopped stack, because an engine has addresses for only about 30. Raises NotReached."""
+    """Remove a stopped stack's networks, because an engine has room for only about 30 networks. Raises NotReached."""
     for address in node_engines(directory):
         async with engine_at(address) as engine:
             for network in await engine.networks(network_labels(cluster_id, stack)):

@@ -1,7 +1,7 @@
 """Prepares the one-off process of `run` with the same environment as the service's tasks.
 
-It gets their variables and working directory, a temporary private directory, and a port: the published one if that is
-free. If a cluster exists, it can use `kv` as tasks do. It lacks the variable that marks a task, so no node kills it.
+The process gets the tasks' variables and working directory, a temporary private directory, and a port (the published
+one, if free). If a cluster exists, it can use `kv` as tasks do. It is not marked as a task, so no node kills it.
 """
 
 from __future__ import annotations

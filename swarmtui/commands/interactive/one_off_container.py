@@ -1,8 +1,8 @@
 """Runs the one-off container of `run`, configured like the service's tasks.
 
-It gets their image, variables and named volumes, and their network if the cluster is running. With the service's own
-command it can stand in for a stopped service: it binds the published ports that are free, and then also takes the
-service's network name. It is removed when `run` exits, even by SIGKILL.
+The container gets the tasks' image, variables and named volumes, and their network if the cluster is running. If it
+runs the service's own command, it can stand in for a stopped service: it binds the published ports that are free, and
+then also takes the service's network name. It is removed when `run` exits, even if `run` gets SIGKILL.
 """
 
 from __future__ import annotations

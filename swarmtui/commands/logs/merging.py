@@ -37,7 +37,7 @@ class _Backlog:
     room: trio.Event = attrs.field(factory=trio.Event)
 
     def next_time(self) -> float:
-        """Return the sort time of the first line. It never decreases, so a task's lines keep their order."""
+        """Return the time by which to sort the next line. It never decreases, so a task's lines keep their order."""
         self.latest = max(self.latest, self.lines[0].time)
         return self.latest
 

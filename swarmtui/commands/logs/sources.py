@@ -52,7 +52,7 @@ def resolve_sources(
 
 
 def with_stacks_expanded(words: Sequence[str], view: View, kinds: Collection[Kind] = EVERY_KIND) -> list[str]:
-    """Replace each stack name with its services. Other objects take precedence, unless written as `stack/NAME`."""
+    """Replace each stack name with its services. A node or service of that name wins, except for `stack/NAME`."""
     if Kind.NODE not in kinds:  # `service logs` takes one service or task, as in Docker
         return list(words)
     taken = {*NODE_ROLES, *node_names(view).values(), *(service.name for service in view.services)}

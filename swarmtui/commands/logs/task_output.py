@@ -33,8 +33,8 @@ from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, T
 NEW_TASKS_POLL_S = 0.25
 FIRST_RESPONSE_TIMEOUT_S = 2.0  # for each node's first response; a paused node never sends one
 FOLLOW_FIRST_RESPONSE_TIMEOUT_S = 0.5  # shorter with -f, where late lines are still printed
-UNTIL_GRACE_S = 0.25  # for lines written just before --until to arrive
-RETRY_S = 0.5  # before reconnecting to a node
+UNTIL_GRACE_S = 0.25  # how long to wait for lines that were written just before --until
+RETRY_S = 0.5  # delay before reconnecting to a node
 
 Stream = Callable[[str, TaskOutput], AsyncIterator[OutputLines]]
 """Streams a task's output from the named node."""

@@ -1,4 +1,4 @@
-"""What commands do on this machine without a node: start and stop the host, run child programs, inspect ports.
+"""Acts directly on this machine: starts and stops the host process, runs child programs and inspects ports.
 
 Commands reach most of this through `machine.ThisMachine`, which tests replace with a fake.
 """

@@ -21,7 +21,7 @@ def docker_for_engine(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:
 
 
 def docker_for_shell(shell: Mapping[str, str]) -> tuple[str, ...]:
-    """Return the command prefix for this shell's engine.
+    """Return the start of a docker command line for the container engine that this environment selects.
 
     It omits the address if docker finds the engine itself, because --host would bypass the current context's builder.
     """

@@ -17,7 +17,7 @@ FIRST_TO_KEEP_VOLUMES = "0.6.0"
 
 
 async def hold_anonymous_volumes(directory: Path) -> list[str]:
-    """Protect the volumes. Errors are returned, not raised, because a cluster must be stoppable even on a full disk."""
+    """Protect the volumes and return any errors. They are not raised, so that a cluster stops even on a full disk."""
     host = running_host(directory)
     if host is not None and rank(host.version) >= rank(FIRST_TO_KEEP_VOLUMES):
         return []

@@ -1,8 +1,8 @@
 """Saves and reads the records of a cluster that `up --foreground` has stopped, for `logs` and `ps`.
 
-The file is written before the cluster shuts down, because its presence makes the nodes and the host keep stopped
-containers. Each task's final status is therefore read from the task's own directory. The next start and `down` delete
-the file.
+The file is written before the cluster shuts down, because it tells the nodes and the host to keep stopped containers.
+It therefore lacks each task's final status, which is read from the task's own directory instead. The file is deleted by
+`down` and by the next start.
 """
 
 from __future__ import annotations

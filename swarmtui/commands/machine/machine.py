@@ -215,7 +215,7 @@ class ThisMachine:
         from swarmtui.datadir.host_info import is_held, running_host
         from swarmtui.datadir.layout import Layout
 
-        is_task = not Layout(directory).nodes.is_dir()  # inside a task, the directory has no `nodes`
+        is_task = not Layout(directory).nodes.is_dir()  # a task's SWARMTUI_CLUSTER directory has no `nodes`
         if not is_task and running_host(directory) is None and not is_held(directory):
             # Nodes do not outlive their host, so anything that answers at their addresses belongs to another cluster,
             # such as a copy of this directory in a container that shares the network.

@@ -84,7 +84,6 @@ def explain_lock(directory: Path) -> str:
 
 
 def _last_log_line(layout: Layout) -> str:
-    """Return the last line of the host's log, without its timestamp."""
     return _TIME.sub("", last_line(layout.host_log), count=1)
 
 

@@ -9,7 +9,6 @@ REPLICAS = option("--replicas", "Number of tasks", metavar="N", reader=parse_rep
 
 
 def parse_scale(text: str) -> tuple[str, int]:
-    """Parse `SERVICE=REPLICAS`."""
     name, equals, count = text.rpartition("=")
     if not equals or not name:
         raise ValueError(f"invalid argument {text!r}: expected SERVICE=REPLICAS, such as web=5")

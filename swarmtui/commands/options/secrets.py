@@ -40,7 +40,7 @@ UPDATE_FILES = tuple(one for kind in KINDS for one in (_add_option(kind, f"--{ki
 
 
 def with_secret_options(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
-    """Add and remove secrets and configs. `binding` fills in the IDs later. Raises WrongUsage or CommandFailed."""
+    """Add and remove secrets and configs, without their IDs (see `make_binder`). Raises WrongUsage or CommandFailed."""
     secrets = _edit_references(container.secrets, SECRET, arguments)
     configs = _edit_references(container.configs, CONFIG, arguments)
     changed = attrs.evolve(container, secrets=secrets, configs=configs)

@@ -1,6 +1,6 @@
 """Asks for confirmation before a command loses the quorum or stops a service's last task.
 
-Scripts are never prompted. A prompt requires a terminal for both input and output, and that this process leads the
+Scripts are never prompted. The prompt appears only if input and output are a terminal and this process leads the
 terminal's foreground process group, as it does when started from an interactive shell.
 """
 

@@ -44,7 +44,7 @@ class Convergence:
     updating: bool = False
     queued: int = 0  # slots of a running job that are waiting for their turn
     kept: int = 0  # unplaceable slots whose old task is still running
-    is_restart: bool = False  # the outdated slots await a rolling restart, which a failed slot blocks
+    is_restart: bool = False  # a rolling restart is under way, so a failed slot blocks the outdated ones
 
     @property
     def serving(self) -> int:
@@ -65,7 +65,7 @@ class Convergence:
     def is_settled(self) -> bool:
         """Whether the service has converged or can get no further.
 
-        Each missing slot is then unplaceable, has ended for good, or waits for the update of an unplaceable slot.
+        In the second case, each missing slot is unplaceable, has ended for good, or waits behind an unplaceable slot.
         """
         accounted = self.running + self.unplaceable + self.ended + (self.outdated if self.unplaceable else 0)
         return self.is_reached or (not self.surplus and accounted + self.queued >= self.wanted)
@@ -144,7 +144,7 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
 
 
 def _mark_ended_if_node_lost(task: Task, node: Node | None) -> Task:
-    """Mark a task as ended if its node is down or drained and it is never restarted. No agent reports such an end."""
+    """Mark a task that is never restarted as ended if its node is down or drained, since no agent reports that."""
     is_final = task.desired_state is TaskState.SHUTDOWN and task.spec.restart_policy.condition is RestartCondition.NONE
     if node is None or not task.slot or not is_final:
         return task

@@ -25,7 +25,6 @@ Match = Callable[[T, str], bool]
 
 
 def parse_filter(text: str) -> tuple[str, str]:
-    """Parse `KEY=VALUE`."""
     key, equals, value = text.partition("=")
     if not equals or not key.strip():
         raise ValueError(f"invalid filter {text!r}: expected KEY=VALUE")

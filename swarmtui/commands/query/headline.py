@@ -19,7 +19,7 @@ class Replicas:
     running: int
     wanted: int
     completed: int = 0
-    is_job: bool = False  # a job never counts as missing tasks
+    is_job: bool = False  # a job is never reported as incomplete
 
     @property
     def is_short(self) -> bool:

@@ -150,7 +150,7 @@ def task_listing(
 ) -> Listing:
     """Build the table of `ps`, `service ps` and `node ps`.
 
-    Tasks are sorted by name, then current before finished, then newest first. All but the first of a slot are indented.
+    Tasks are sorted by name, then current before finished, then newest first. A slot's later rows are indented.
     `reasons`, keyed by task ID, fills the ERROR column of current tasks that have no error of their own.
     """
     tasks, nodes = list(tasks), list(nodes)

@@ -1,6 +1,6 @@
 """Suggests the command that restores a lost quorum.
 
-`status` prints the advice, and `with_quorum_advice` appends it to every no-quorum error. It depends on the managers:
+`status` and every no-quorum error (`with_quorum_advice`) show the advice, which depends on the managers' state:
 
     too many are permanently lost          force a new cluster from a survivor, or restore a backup
     killed, paused, cut off or crashed     heal
@@ -57,7 +57,7 @@ async def quorum_advice(cluster: Cluster, status: ClusterStatus | None = None) -
 
 
 async def recovery_advice(cluster: Cluster) -> str:
-    """Return recovery advice if the majority is permanently lost, or else "". It replaces advice about single nodes."""
+    """Return advice on recovering the cluster if the majority is permanently lost, or else ""."""
     states = await _inspect_voters(cluster, None)
     return states.recovery_text if states is not None else ""
 

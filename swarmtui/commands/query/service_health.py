@@ -110,7 +110,7 @@ def find_rollback_since(service: Service, when: float) -> Trouble | None:
 
 
 def find_crash_loop(service: Service, tasks: Iterable[Task], now: float) -> CrashLoop | None:
-    """Return the service's restart loop, if any, even if its tasks exit successfully."""
+    """Return the service's crash loop, if any. Successful exits count too."""
     return crash_loop(list_exits(service, tasks), now)
 
 

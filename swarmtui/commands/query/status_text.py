@@ -61,7 +61,7 @@ def format_status(
     lines += [f"NOTE: {node.disk}" for node in status.nodes if node.disk]
     told = {trouble.text for trouble in troubles}
     lines += [f"NOTE: {text}" for text in status.ports if text not in told]
-    if not advice:  # advice would already say why each node is off
+    if not advice:  # the advice already says why each node is off
         lines += [f"NOTE: {node.name}: {node.why}" for node in status.nodes if node.why]
     hidden = RAFT_HEADINGS if is_plain else () if is_local else LOCAL_HEADINGS
     shown = [heading not in hidden for heading in HEADINGS]

@@ -57,7 +57,7 @@ class FoundFiles:
 
 
 def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None) -> tuple[Path, ...]:
-    """Resolve the arguments of -f. A directory means its default files; `-` gets a path in `piped_in` or `start`."""
+    """Resolve the arguments of -f. A directory means its default files, and `-` becomes a placeholder path."""
     paths: list[Path] = []
     for name in filter(None, names):
         if name == STANDARD_INPUT:
@@ -74,8 +74,8 @@ def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None)
 def locate_file(name: str, start: Path) -> Path:
     """Return the absolute path of an existing file or directory.
 
-    A symbolic link to a file is resolved, unless the link's directory is a separate project. That is the case if it has
-    a cluster or lies below the target's directory.
+    A symbolic link to a file is resolved, unless the link's directory is a separate project: one that has its own
+    cluster, or is a subdirectory of the target's directory.
     """
     path = start / os.path.expanduser(name)
     if not os.path.exists(path):
@@ -101,7 +101,7 @@ def project_file_in(base: Path) -> Path | None:
 
 
 def walk_upward(start: Path, below: Path | None = None) -> Iterator[Path]:
-    """Yield `start` and its parents, stopping before `below`."""
+    """Yield `start` and its parents, up to but excluding the directory `below`."""
     for base in (start, *start.parents):
         if base == below:
             return

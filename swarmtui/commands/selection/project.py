@@ -2,7 +2,7 @@
 
     --cluster, SWARMTUI_CLUSTER   that cluster, with the files that it was created from
     -f, --project-directory       those files, and the cluster beside the first one
-    -p                            the cluster with that name; if the command reads the project, a name for a new one
+    -p                            the cluster with that name; for commands such as `up`, also a new cluster's name
     a nested project              that project, depending on the command's scope (`scopes`)
     a cluster here or above       that cluster, with the files that it was created from
     a project here or above       that project's default files
@@ -206,7 +206,7 @@ class _Selector:
                 named = f"named {name} " if name else ""
                 raise ProjectNotStarted(f"no cluster {named}in {directory.parent}; see: swarmtui ls")
             return directory
-        nearest = discovery.nearest_cluster(self._start)  # first, because a copied cluster shares its name
+        nearest = discovery.nearest_cluster(self._start)  # try it first: a copy has the original's name
         if nearest is not None and self._has_name(nearest):
             return nearest
         found = [one.directory for one in self._machine.clusters() if self._has_name(one.directory)]
@@ -254,7 +254,7 @@ class _Selector:
         return self._require_cluster(project, NoCluster(refusal) if is_above else _not_started_error(project, refusal))
 
     def _require_cluster(self, project: FoundFiles, missing: NoCluster) -> Path:
-        """Return the project's cluster, or raise `missing`. With COMPOSE_FILE, the upward search may have missed it."""
+        """Return the project's cluster, or raise `missing`. With COMPOSE_FILE, it may be outside the searched path."""
         directory = project.base / DIRECTORY_NAME
         discovery.check_trusted(directory)
         if not discovery.holds_cluster(directory):

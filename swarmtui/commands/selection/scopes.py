@@ -1,7 +1,7 @@
 """Defines what each command may select.
 
-The scopes differ in a nested project: a subdirectory that has its own project file but no cluster yet, and that the
-project above it does not include.
+The scopes matter in a "nested project". That is a subdirectory with its own project file, no cluster yet, and no
+`include` or `extends` from the project above it.
 """
 
 from __future__ import annotations

@@ -31,8 +31,8 @@ class Surroundings:
     def cluster_files(self, directory: Path) -> tuple[FoundFiles | None, Mapping[Path, str]]:
         """Return a cluster's project files, and the text of any that came from standard input.
 
-        The directory's default files replace files that no longer exist or were used only by `run`. A cluster that was
-        created without a file adopts only a cluster.toml, because any other file may be meant for another tool.
+        If the recorded files no longer exist or were used only by `run`, return the directory's default files. For a
+        cluster created without a file, only a cluster.toml counts, because other files may be meant for other tools.
         """
         base, kept = directory.parent, read_kept_files(directory, self._context.machine.manifest(directory))
         paths = tuple(base / name for name in kept.names)

@@ -59,7 +59,7 @@ class Player:
         return self.figures
 
     async def play(self, step: Step, cluster: Cluster) -> None:
-        """Play one step, with a time limit that stretches in slow motion. Raises CommandFailed."""
+        """Play one step. Its time limit is extended when the cluster runs in slow motion. Raises CommandFailed."""
         self.doing = "checking the cluster"
         try:
             with cluster.clock.move_on_after(step.within_s):

@@ -1,7 +1,7 @@
 """Creates the directory of a temporary cluster, and deletes it with its processes, containers and volumes.
 
-The directory is locked while it is in use. One that is not locked was left by a program that was killed, and the next
-temporary cluster removes it.
+The directory is locked while it is in use. An unlocked directory was left behind by a killed program, and is removed
+when the next temporary cluster is created.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.datadir.output_directory import remove_output
 from swarmtui.engine.volume_engines import volume_engines
 
-LOCK_NAME = "lesson.lock"  # same name as in swarmtui 0.6.0, whose running lessons must not be deleted
+LOCK_NAME = "lesson.lock"  # swarmtui 0.6.0 uses this name too, so its running lessons are not deleted
 
 
 @contextmanager

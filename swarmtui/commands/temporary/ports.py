@@ -1,10 +1,9 @@
 """Gives a temporary cluster ports that no other cluster uses.
 
-A published port is replaced by a free one. Addresses in the project that lead to the old port are changed with it:
-otherwise a service under test would connect to the development cluster. A port that a program itself listens on cannot
-be replaced.
+Each published port is replaced by a free one. Addresses in the project that refer to the old port are updated too, or a
+service under test would connect to the development cluster. A port that a program itself listens on cannot be replaced.
 
-Temporary clusters reserve their ports, because a port that is free now is only bound a moment later.
+The new ports are reserved, because another temporary cluster could choose the same port before it is bound.
 """
 
 from __future__ import annotations

@@ -50,7 +50,7 @@ async def start_project(context: Context, request: StartRequest, base: Path, res
     context = attrs.evolve(context, out=recorder)
     try:
         deployment = create_deployment(context, options, await prepare_plan(context, options, plan))
-        with trio.CancelScope(shield=True):  # a host process cannot be found and stopped until it holds its lock
+        with trio.CancelScope(shield=True):  # the cleanup can find the host process only once it holds its lock
             await context.machine.ensure_host(plan.directory, options.timeout_s)
         await up_detached(context, deployment)
     except (CommandFailed, ClientError) as error:

@@ -45,8 +45,8 @@ async def apply_and_wait(
 ) -> int:
     """Apply the project once there is a leader, wait until it is healthy, and return the number of failures.
 
-    Raises CommandFailed after --wait-timeout without progress. When `health_timeout_s` runs out, the health wait ends
-    without failing.
+    Raises CommandFailed after --wait-timeout without progress. After `health_timeout_s`, returns without an error even
+    if the project is not healthy yet.
     """
     plan, limit_s = deployment.plan, deployment.options.timeout_s
     progress = UpProgress(context.out, deployment.manifest.name)

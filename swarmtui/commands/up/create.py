@@ -49,8 +49,8 @@ def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Dep
 def _record_skipped_services(options: UpOptions, plan: UpPlan, running: bool, *, existed: bool) -> None:
     """Record, for the cluster's next start, which services must stay stopped and which specs to expect.
 
-    Services that were deleted from the file keep running in a running cluster, even across an upgrade, and in a
-    restored backup.
+    A service that was deleted from the file is not stopped if the cluster is already running (even if `up` then
+    upgrades it) or is being restored from a backup.
     """
     file = plan.file
     others = file.others if file is not None and (options.names or not running) else ()

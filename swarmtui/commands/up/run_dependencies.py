@@ -145,7 +145,7 @@ class _Dependencies:
                 raise CommandFailed(f"the dependencies of {self._name} failed to start; {self._advice}") from None
 
     async def wait(self) -> None:
-        """Wait until every dependency's condition holds. `up` can return while a migration is still running."""
+        """Wait until every dependency's condition holds, because `up` may return while a migration is running."""
         last_note = ""
         async with self._context.machine.connect(self._directory) as cluster:
             context = attrs.evolve(self._context, found=cluster)

@@ -44,7 +44,7 @@ async def report_taken_names(context: Context, deployment: Deployment) -> None:
 
 
 async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, running: bool) -> list[str]:
-    """Warn at every start if a volume lacks its Compose-style name, since a backup script may save the wrong one."""
+    """Warn if a volume lacks its Compose-style name, because a backup script may then save the wrong volume."""
     volume, usual = await find_volume(engine, mount, env.manifest), compose_name(mount.source, env.manifest)
     if running and volume.owner is not None:
         return []

@@ -12,7 +12,7 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.identifiers import new_id
 
 STOP_GRACE_S = 2.0
-NAME_LENGTH = 12  # characters of the ID in the socket's name, whose path is limited to about 100 bytes
+NAME_LENGTH = 12  # characters of the random ID in the socket's name; a socket path holds only about 100 bytes
 CONNECTION_VARIABLES = ("DOCKER_HOST", "DOCKER_CONTEXT", "DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_API_VERSION")
 
 

@@ -56,7 +56,7 @@ async def run_ask(context: Context, arguments: Arguments) -> None:
 
 
 async def _send_request(context: Context, node: str, request: Callable[[], Awaitable[str]], failure: str) -> None:
-    """Send a request and print its state within RESPONSE_WAIT_S. A lesson then keeps waiting for the response."""
+    """Send a request and print its result or, after RESPONSE_WAIT_S, that it is pending. A lesson keeps waiting."""
     # The status request also opens the connection, so that connecting does not count against RESPONSE_WAIT_S.
     if not (await context.cluster.ask(node, GetStatus())).raft_role:
         raise CommandFailed(f"{node} is a worker; name a manager")

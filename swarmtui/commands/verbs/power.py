@@ -123,8 +123,7 @@ async def _try_fetch_view(context: Context) -> View | None:
 async def _start_node(context: Context, name: str, action: PowerAction) -> None:
     """Start or restart a node.
 
-    If that fails and the quorum is permanently lost, advise recovery instead of replacing the node, which needs a
-    quorum.
+    If that fails and the quorum is permanently lost, advise recovering the cluster: replacing the node needs a quorum.
     """
     try:
         await context.cluster.host.power(name, action)

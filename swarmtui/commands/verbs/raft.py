@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 ENTRIES_DEFAULT = 20
 NEW_LEADER_TIMEOUT_S = 1.0  # how long to wait for the new leader to be reported
 POLL_INTERVAL_S = 0.05
-REPORT_TIMEOUT_S = 2.0  # timeout for fetching the last log index for a stale backup
+REPORT_TIMEOUT_S = 2.0  # for `snapshot save --stale` to fetch the manager's last log index
 
 STATE_COLUMNS = (
     Column("NODE", "node"),
@@ -233,8 +233,7 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
 def _stale_warning(manager: str, index: int, last: int) -> str:
     """Format the warning for a stale backup taken at `index` from a manager whose log ends at `last`.
 
-    The manager does not know whether the entries in between are committed, but a lost leader may have acknowledged
-    them.
+    The entries in between are not in the backup, although the lost leader may have acknowledged them.
     """
     content = f"this is what {manager} had applied, up to index {index}"
     line = f"stale: saved without a quorum; {content}, and writes acknowledged later are missing"

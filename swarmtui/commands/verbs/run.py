@@ -137,7 +137,7 @@ def _plan_project(context: Context, options: UpOptions, name: str) -> UpPlan:
 
 
 async def _running_services(context: Context, directory: Path) -> dict[str, Service]:
-    """Return the cluster's services by name, or nothing if the cluster is not running or does not respond."""
+    """Return the cluster's services by name, or {} if the cluster is not running or does not respond."""
     from swarmtui.commands.query.views import fetch
 
     if not context.machine.is_running(directory):

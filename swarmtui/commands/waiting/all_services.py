@@ -21,7 +21,7 @@ async def for_all_services(
     *,
     before_raising: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
-    """Call `act` with each service's ID. Services that `up` left out stay stopped, and no scheduled job runs early."""
+    """Call `act` with each service's ID. Skip services that `up` left out, and never run a scheduled job early."""
     included = (one for one in (await fetch(context, "service")).services if not one.left_out)
     services = {one.name: one for one in included if action == "stop" or one.stopped or not one.schedule}
     exit_codes = []

@@ -1,4 +1,4 @@
-"""Waits for `up` until the cluster is healthy or part of it has definitely failed.
+"""Implements the wait of `up`, which ends when the cluster is healthy or part of it has definitely failed.
 
 The cluster is healthy when every node is ready, every task is running and stable, and every published port is
 listening. A task is stable after STEADY_S, because even a program that exits at once is briefly running. A service that
@@ -290,7 +290,7 @@ class HealthWait:
     def _is_stable(self, states: Sequence[_ServiceState]) -> bool:
         """Whether everything has been running for STEADY_S. Tasks with a health check are stable at once.
 
-        The wall clock can be set back, so time on the monotonic clock is also accepted.
+        The time is measured on both the wall clock and the monotonic clock, because the wall clock can be set back.
         """
         now, wall = trio.current_time(), self._context.wall()
         if self._healthy_since is None:

@@ -53,7 +53,7 @@ def outdated_env_notes(
 
 
 def _changed_variables(text: str, named: Collection[str], pid: int) -> set[str]:
-    """Return the file's variables that are missing or different in the process. Empty if that cannot be read."""
+    """Return the env file's variables that are missing or different in the process, as far as it can be inspected."""
     try:
         given = psutil.Process(pid).environ()
     except UNREADABLE:

@@ -15,8 +15,8 @@ from swarmtui.objects.states import TaskState
 
 POLL_S = 0.1
 BACKOFF = 1.2
-STUCK_S = 5.0  # limit for tasks that no node can run
-STALL_TIMEOUT_S = 60.0  # limit for a wait without any progress
+STUCK_S = 5.0  # how long to wait for tasks that no node can run
+STALL_TIMEOUT_S = 60.0  # how long to wait without any progress
 IMAGE_CHECK_S = 900.0  # time allowed for an image's built-in health check, whose settings are unknown
 
 

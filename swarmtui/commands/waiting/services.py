@@ -97,8 +97,8 @@ async def wait_for_service(
 class UpdateOutcome:
     """Tracks the result of a service's update during a wait.
 
-    `written_version` is the version of the service that the command wrote. A rollback that began after it is the
-    result, even if it has finished before the first poll.
+    `written_version` is the version of the service that the command wrote. Any rollback that began after that version
+    is reported, even if it finished before the first poll.
     """
 
     def __init__(self, written_version: float = math.inf) -> None:
@@ -188,7 +188,7 @@ class _ServiceWait:
 
 
 def _expected_pause_s(service: Service) -> float:
-    """Return how long a pause in progress is normal: the stop grace period plus the update delay."""
+    """Return how long an update may normally show no progress: the stop grace period plus the update delay."""
     return (
         service.spec.task_template.container_spec.stop_grace_period_ns + active_update_config(service).delay_ns
     ) / SECOND_NS

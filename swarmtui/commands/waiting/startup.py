@@ -98,7 +98,7 @@ def is_temporary(context: Context, error: ExpectedError) -> bool:
 
 
 async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) -> None:
-    """Raise CommandFailed if too many managers are refused, exited or paused for a quorum to form.
+    """Raise CommandFailed if no quorum can form, because too many managers refuse to start, exited or are paused.
 
     The quorum size is known only once a manager has reported the voters, because a refused manager may have been
     removed from the cluster. Until then, one manager that can run is enough to keep waiting.

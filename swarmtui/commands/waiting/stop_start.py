@@ -111,7 +111,7 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
 
 
 async def start_or_report_stopped(context: Context, names: Collection[str], by_name: bool) -> None:
-    """Start the stopped services in `names` if `by_name` is set, without waiting. Otherwise only report them."""
+    """If the user named the services (`by_name`), start the stopped ones without waiting. Otherwise report them."""
     services = [service for service in (await fetch(context, "service")).services if service.name in names]
     if not by_name:
         report_stopped(context, services)
@@ -132,7 +132,7 @@ async def start_if_all_stopped(context: Context, names: Collection[str]) -> None
 
 
 async def start_in_order(context: Context, names: Collection[str]) -> None:
-    """Start the stopped services in dependency order, so that an earlier run of a job cannot satisfy a dependent."""
+    """Start the stopped services in dependency order, so that a job's dependents wait for its new run."""
     services = {
         one.name: one for one in (await fetch(context, "service")).services if one.name in names and one.stopped
     }
@@ -142,7 +142,7 @@ async def start_in_order(context: Context, names: Collection[str]) -> None:
 
 
 async def release_held_services(context: Context) -> None:
-    """Start the services that were held back until `up` had applied the file, including after an interrupted `up`."""
+    """Start the services that were waiting for `up` to apply the file, even if an earlier `up` held them."""
     for service in (await fetch(context, "service")).services:
         if service.held:
             await _change_service(context, service, lambda now: attrs.evolve(now, held=False))

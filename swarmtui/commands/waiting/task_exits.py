@@ -77,6 +77,6 @@ def _describe_exit(task: Task, tables: Tables) -> str:
     name, status = task_display_name(task, tables.node_names), task.status
     if status.exit_code is None:
         return f"{name} stopped: {status.error or status.state.word.lower()}"
-    # For a non-zero code, the task's output has the cause.
+    # With a non-zero exit code, omit the error: the task's output already shows the cause.
     why = f": {status.error}" if status.error and not status.exit_code else ""
     return f"{name} exited with code {status.exit_code}{why}"

@@ -135,10 +135,10 @@ class LoopDetector:
 async def _rebuild_and_restart(
     context: Context, name: str, files: Sequence[Path], base: Path, build: Build | None, copied: bool
 ) -> None:
-    """Rebuild the image if needed and restart the service. The leader restarts the dependents that ask for it.
+    """Rebuild the image if needed and restart the service. The leader restarts dependents with `restart: true`.
 
-    Files that were `copied` need no build unless some were deleted, because only a build can remove a file from a
-    container before it starts.
+    If the files were `copied` into the container, rebuild only if some were deleted: only a build can remove a file
+    from a container before it starts.
     """
     with _show_errors_and_continue(context, name):
         is_built = False

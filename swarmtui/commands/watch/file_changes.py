@@ -92,7 +92,7 @@ class _Watcher:
             return names
         is_directory = os.path.isdir(path)
         self.needs_scan |= is_directory or deleted or path.name.endswith(_IGNORE_FILES)
-        # Ignore a directory's own modification: even an ignored file causes one, and all its files would be reported.
+        # Skip "modified" events of directories. Even an ignored file causes one, which would report all the files.
         return set() if is_directory and change is Change.modified else names
 
     async def aclose(self) -> None:

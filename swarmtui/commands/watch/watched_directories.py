@@ -57,7 +57,7 @@ class WatchedDirectories:
         return inside | {path for path, root in self.roots.items() if root.real == real}
 
     def changed_since(self, before: WatchedDirectories) -> set[Path]:
-        """Return the new directories, which may have been filled before they were watched, and the retargeted roots."""
+        """Return the new directories, whose files may have been missed, and the roots whose link target changed."""
         new = {name for real, names in self.names.items() for name in names - before.names.get(real, set())}
         return new | {path for path, root in self.roots.items() if root != before.roots[path]}
 

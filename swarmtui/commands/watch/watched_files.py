@@ -1,8 +1,8 @@
 """Matches files against the rules of `develop.watch`.
 
 Files in a `.gitignore` or the build's `.dockerignore` are skipped, and so are the temporary files and caches of
-editors, Python and Node. An ignore file that matches the rule's own `path`, such as `.env` or `dist`, is disregarded,
-or the rule would never apply.
+editors, Python and Node. If an ignore file excludes the rule's own `path`, such as `.env` or `dist`, that ignore file
+is not used, because the rule could never match.
 """
 
 from __future__ import annotations
@@ -77,8 +77,8 @@ class WatchedFiles:
     def _matches(self, patterns: Sequence[Pattern], path: Path) -> bool:
         """Whether the patterns match the path. The last pattern that matches the path or a parent decides.
 
-        Unlike in Git, `!` can re-include files of an ignored directory, so a directory does not match if a negation
-        follows.
+        Unlike in Git, a later `!` pattern can re-include files of an ignored directory, so that directory does not
+        match.
         """
         name = Path(path.name) if path == self._root else path.relative_to(self._root)
         candidates = [(name, kind) for kind in possible_kinds(path)] + [(parent, True) for parent in name.parents[:-1]]
