@@ -84,7 +84,7 @@ class ClusterFile:
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
     tables: Mapping[str, Any] = attrs.field(default={}, eq=False, repr=False)  # the normalized input
     notes: tuple[str, ...] = ()
-    compose_project: str = ""  # `Manifest` documents this field and the next two
+    compose_project: str = ""  # see `Manifest` for this field and the next two
     uses_compose_volumes: bool = False
     base_directory: str = ".."
 
@@ -178,7 +178,7 @@ def _no_services_message(inactive: Sequence[str]) -> str:
 
 
 def _default_manager_count(root: Located) -> int:
-    """Return the default number of managers: one for a Compose file or Procfile, whose users only want services."""
+    """Return the default number of managers. Compose files and Procfiles get one, as they only describe services."""
     return MANAGERS_DEFAULT if is_cluster_file(root.source.name) else 1
 
 

@@ -1,7 +1,7 @@
 """Loads a project's files and merges them into one table.
 
-Each document goes through Compose's steps in order: its variables are filled in, it is merged over the files that it
-includes, its services are merged over those that they extend, and the result is merged over the earlier documents.
+Each document goes through Compose's steps: interpolate its variables, merge it over the files that it includes, resolve
+`extends`, and merge the result over the earlier documents.
 
 Compose files and Procfiles are converted to the layout of `cluster.toml`, so that one parser validates all three.
 """

@@ -56,7 +56,7 @@ def name_project(
         return Naming(wanted if overrides else "", project)
     if wanted in ("", existing.name, existing.compose_project):
         return Naming(wanted and existing.name, existing.compose_project)
-    # swarmtui 0.5.0 ignored COMPOSE_PROJECT_NAME, so its clusters must still start when it is set.
+    # Accept COMPOSE_PROJECT_NAME for a cluster from swarmtui 0.5.0, which ignored it, so that the cluster still starts.
     if option or (asked and existing.compose_project):
         problem = f"{source} is {asked}, but this directory's cluster is named {existing.name}"
         raise ValueError(f"{problem}; a second project needs its own directory")

@@ -20,13 +20,13 @@ _KEYS = ("context", "dockerfile", "dockerfile_inline", "target", "args")
 
 @attrs.frozen
 class Build:
-    """An image build. `context` is relative to the project, and `dockerfile` to the context ("": the default)."""
+    """An image build. `context` is relative to the project, and `dockerfile`, if set, is relative to `context`."""
 
     image: str
     context: str
     dockerfile: str = ""
     target: str = ""
-    args: Mapping[str, str | None] = {}  # None takes the value from `variables`, keeping it off the command line
+    args: Mapping[str, str | None] = {}  # for None, the value is in `variables` and stays off the command line
     variables: Mapping[str, str] = {}
     dockerfile_inline: str = ""
     flags: tuple[BuildFlag, ...] = ()

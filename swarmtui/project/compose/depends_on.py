@@ -71,7 +71,7 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
 
 
 def convert_awaited_to_jobs(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:
-    """Turn services whose completion is awaited into jobs, which are not restarted after they succeed."""
+    """Turn each service that others wait for to complete into a job, so that it is not restarted after success."""
     dependencies = (one for spec in services.values() for one in spec.depends_on)
     jobs = {one.service for one in dependencies if one.condition is DependencyCondition.COMPLETED}
     return {name: _as_job(spec) if name in jobs else spec for name, spec in services.items()}

@@ -40,7 +40,7 @@ MOUNT_KEYS = (
     Row("volume.nocopy", as_flag, "VolumeOptions.NoCopy"),
     Row("volume.subpath", text, "VolumeOptions.Subpath"),
 )
-"""Maps mount keys to fields: lower-case ones of `Mount`, and capitalized ones of the engine's `HostConfig.Mounts`."""
+"""Maps mount keys to fields. A lower-case field belongs to `Mount`, a capitalized one to `HostConfig.Mounts`."""
 OPTION_KEYS = keys_below(MOUNT_KEYS)
 
 

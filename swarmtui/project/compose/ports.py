@@ -177,8 +177,8 @@ def _parse_port_number(word: str, text: object, hint: str = _PROCESS_PORT_HINT) 
 def normalize_ports(ports: Located, key: str, is_container: bool, reader: ProjectReader) -> list[Located]:
     """Rewrite a Compose file's ports into `cluster.toml` form, expanding ranges and dropping duplicates.
 
-    In a Compose file, `8000` is the port on which the program listens. For a process, a wildcard address is dropped,
-    and so are UDP ports, which need no forwarding.
+    In a Compose file, `8000` is the port on which the program listens. A process's ports lose any wildcard address, and
+    its UDP ports are dropped because they need no forwarding.
     """
     found: list[Located] = []
     for port in ports.value if isinstance(ports.value, list) else [ports]:

@@ -1,6 +1,6 @@
 """Parses `secrets` and `configs`: the source of each value, and the services that receive it.
 
-Their files are not read here, but only when `up` or `stack deploy` stores the values.
+Source files are not read here. They are read when `up` or `stack deploy` stores the values.
 """
 
 from __future__ import annotations

@@ -138,7 +138,7 @@ def _read_container(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
     if not table.text("image", ""):
         table.refuse("image", "is missing", 'a container needs an image, such as "redis:7"')
     from_files = read_env_files(table, attrs.evolve(surroundings, for_all={}))
-    for name in _unset_names(table, surroundings):  # as in Compose, a bare name hides the env file's value
+    for name in _unset_names(table, surroundings):  # as in Compose, a name without a value unsets the variable
         from_files.pop(name, None)
     spec = ContainerSpec(
         image=table.text("image", ""),

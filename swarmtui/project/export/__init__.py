@@ -1,7 +1,7 @@
 """Writes a project as a `cluster.toml` or as a Docker stack file.
 
 cluster_toml                            writes the cluster.toml
-stack_file, translation                 write the stack file, and hold the state of that translation
+stack_file, translation                 write the stack file; `translation` holds the shared state
 stack_service, stack_environment        translate one service
 stack_schema, supported_keys, mounts    the keys and syntax that Docker accepts
 wider_access                            restrictions that must not be dropped silently

@@ -1,4 +1,4 @@
-"""Finds the values that differ from Docker's because the files were loaded by Compose's rules."""
+"""Finds the values that Docker would read differently, because swarmtui loads the files by Compose's rules."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _SENT_KEYS = (*SERVICE, "env_file", "restart", "tmpfs")
 def variable_conversions(
     unlike_docker: Sequence[tuple[str, Located]], root: Located, tables: Mapping[str, Any]
 ) -> Iterator[Conversion]:
-    """Yield a conversion for each value that Docker would interpolate differently, unless it is unused or replaced."""
+    """Yield a conversion for each value that Docker would interpolate differently. Skip unused or overridden ones."""
     for key, value in unlike_docker:
         kind, name, rest = [*key.split(".", 2), "", ""][:3]
         final = root.lookup(key)

@@ -26,7 +26,7 @@ class Reason(enum.StrEnum):
 
 @attrs.frozen
 class Conversion:
-    """A value that differs from Docker's. Secret values are left empty, as is `service` for a top-level key."""
+    """A value that differs from Docker's. `docker` and `ours` are "" if secret; `service` is "" for a top-level key."""
 
     service: str
     key: str

@@ -47,7 +47,7 @@ def has_field(text: str) -> bool:
 
 
 def _is_known(word: str, is_nested: bool) -> bool:
-    """Whether a token is valid in a template. Inside `with` and `range`, or after a variable, fields are relative."""
+    """Whether a token is valid in a template. Field paths are relative in `with` or `range`, or after a variable."""
     if word in (*_KEYWORDS, *_FUNCTIONS) or _OPERAND.fullmatch(word):
         return True
     variable, dot, path = word.partition(".")

@@ -1,7 +1,7 @@
 """Keeps the values that a running service got from swarmtui 0.6, which read some files differently from Docker.
 
-0.6 read `PASSWORD: 010` as `010` where Docker reads `8`, and published the port `5432` under that number. A spec does
-not record which version deployed it, so the earlier value is kept wherever the service already has it.
+For example, 0.6 read `PASSWORD: 010` as `010` where Docker reads `8`, and published the port `5432` as 5432:5432. A
+spec does not record which version deployed it, so the 0.6 value is kept wherever the service already has it.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ Spec = Mapping[str, Any]
 class EarlierReading:
     """The value that swarmtui 0.6 read at `path` in the stack file, or None for a variable that it omitted.
 
-    For a bind mount, the path ends with the target and the value is the source.
+    For a bind mount, `path` ends with the mount's target, and `value` is its source.
     """
 
     path: Path

@@ -41,7 +41,7 @@ def with_environment(name: str, service: Located, table: Table, how: Translation
         elif isinstance(value, str) and not is_docker_template(value):
             how.notes.append(f"{name}: environment {key} is no template of Docker, so its braces are passed as text")
             variables[key] = as_plain_text(value)
-        # Version 0.6 mistook other braces, such as those in a password, for a template.
+        # swarmtui 0.6 treated any braces as a template, even those in a password.
         elif isinstance(value, str) and not has_field(value):
             how.record_earlier_reading(path, value, as_template(value))
     return service.without("env_file").with_keys(environment=variables)

@@ -71,7 +71,7 @@ def swarm_file(
 ) -> SwarmFile:
     """Translate a project into a stack file. `name` is the default project name. Raises InvalidClusterFile.
 
-    With `to_deploy`, the caller stores the secrets and configs in `sources`, checks the images, and reports on both.
+    With `to_deploy`, the caller must store the secrets and configs (`sources`), check the images, and report on both.
     """
     problems, shell = Problems(), shell or Shell(surroundings.environment, directory)
     surroundings = attrs.evolve(surroundings, read_file=surroundings.read_file and cache(surroundings.read_file))
@@ -152,7 +152,6 @@ def _required_version(services: Mapping[str, Any]) -> str:
 
 
 def _resolve_unquoted(value: Any, path: Path, how: Translation) -> Any:
-    """Replace each `Unquoted` value by a plain string."""
     if isinstance(value, dict):
         return {str(key): _resolve_unquoted(item, (*path, key), how) for key, item in value.items()}
     if isinstance(value, list):

@@ -21,7 +21,7 @@ Shape = dict[str, Any] | list[Any] | Callable[[Any], Any]
 
 VERSION = "3.9"  # docker 20.10
 LATER_VERSIONS = {"oom_score_adj": "3.13", "driver_opts": "3.13", "start_interval": "3.12"}
-"""The file version required by a key of a service, its health check or its networks. The newest comes first."""
+"""The minimum file version for each newer key of a service, its health check or its networks, newest first."""
 
 TEXT_TABLES = ("environment", "labels", "sysctls", "options", "driver_opts")
 """Tables in which Docker converts numbers to strings."""

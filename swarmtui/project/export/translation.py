@@ -21,7 +21,7 @@ from swarmtui.project.loader import ProjectReader, is_yaml
 
 @attrs.frozen
 class Shell:
-    """The environment of `docker stack deploy`: no variables from `.env`, and symlinks in `directory` unresolved."""
+    """What `docker stack deploy` would see: the variables without `.env`, and `directory` with its symlinks kept."""
 
     variables: Mapping[str, str] = attrs.field(repr=False)
     directory: str
@@ -83,9 +83,9 @@ class Translation:
             self.earlier.append(EarlierReading(path, earlier))
 
     def choose(self, path: Path, dockers: Any, as_written: Any, advice: str) -> Any:
-        """Return the value as written for an export, or as Docker parses it for a deploy.
+        """Return `as_written` for an export, or Docker's reading of the value (`dockers`) for a deploy.
 
-        A deploy also records the value as written, so that services that already have it can keep it.
+        A deploy also records `as_written`, so that running services that already have that value can keep it.
         """
         if not self.to_deploy or dockers == as_written:
             return as_written

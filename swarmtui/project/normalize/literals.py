@@ -60,7 +60,7 @@ def _escape_environment(environment: Located) -> Located:
 
 
 def _escape_inherited_value(entry: Located) -> Located:
-    """Expand a bare `NAME` whose value in the shell needs escaping."""
+    """Turn `NAME` into `NAME=value` if its value in the shell needs escaping."""
     value = entry.source.environment.get(str(entry.value), "")
     return entry if escape_unknown(value) == value else entry.with_value(f"{entry.value}={value}")
 

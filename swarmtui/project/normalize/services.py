@@ -1,7 +1,7 @@
 """Rewrites a project's merged services into `cluster.toml` form.
 
-It selects the services by profile, collects the images to build, and makes Compose's differing defaults explicit: a
-service is not restarted by default, and the port `8000` is the one on which the program itself listens.
+It selects the services by profile, collects the images to build, and writes out the Compose defaults that differ from
+cluster.toml's: a service is not restarted, and the port `8000` is the one on which the program itself listens.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ def normalize_services(
     reader: ProjectReader,
     is_stack: bool,
 ) -> ProjectServices:
-    """Normalize the services of the active `profiles`, and of the profiles of the `named` services.
+    """Normalize the services of the active `profiles`. Each service in `named` activates its own profiles too.
 
     `project` is used to name built images. As in Docker, the services of a stack restart by default.
     """
@@ -252,7 +252,7 @@ def _relative_to_project(path: Located) -> Located:
 
 
 def with_compose_rules(service: Located) -> Located:
-    """Add the label that enables `objects.compose_containers`, unless the service already has it."""
+    """Label a container as following Compose's rules (`objects.compose_containers`), unless the file sets the label."""
     labels = as_table(service.get("labels") or service.with_value({}), "labels")
     if not service.get("image") or not isinstance(labels.value, dict | None):  # invalid labels are rejected later
         return service
