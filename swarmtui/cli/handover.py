@@ -8,8 +8,8 @@
                                  <-- the exit code, the negated signal number, or NOT_BEGUN
 
 After any failure before GO, this process runs the command itself. A command that has begun is never run a second time.
-Our files are sent only with GO, because a suspended warm process that held our output pipe would block the pipe's
-reader. SIGINT and SIGTSTP are forwarded to the fork; any other signal kills this process, and so the fork.
+Our open files are not sent before GO: a suspended warm process would keep our output pipe open and block its reader.
+SIGINT and SIGTSTP are forwarded to the fork. Any other signal kills this process, which also ends the fork.
 
 Every command starts here, so this module imports very little.
 """
@@ -62,7 +62,7 @@ def hand_over(argv: list[str]) -> int | None:
 
 
 def _warm_sockets() -> list[str]:
-    """Return the sockets of all compatible warm processes. This cluster's comes first, as its certificate is loaded."""
+    """Return the sockets of all compatible warm processes, this cluster's first: it has the certificate loaded."""
     ours = f"-{interpreter_hash()}-"
     paths = [path for path in socket_paths() if ours in path]
     if len(paths) > 1 and os.path.isfile(HOST_INFO):
@@ -146,7 +146,7 @@ def _run_in_fork(connection: socket, pid: int) -> int | None:
         return None
     status = int(answer)
     if status < 0:
-        if -status != signal.SIGKILL:  # Resetting SIGKILL raises OSError, which would rerun the command.
+        if -status != signal.SIGKILL:  # Resetting SIGKILL raises OSError, and the caller would run the command again.
             signal.signal(-status, signal.SIG_DFL)
         os.kill(os.getpid(), -status)
     return status

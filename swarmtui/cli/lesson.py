@@ -81,7 +81,7 @@ def check_command(argv: Sequence[str]) -> None:
 
 
 async def run_command(cluster: Cluster, argv: Sequence[str], request_log: RequestLog) -> str:
-    # Nothing has to stay running after the command, because the cluster ends with the lesson.
+    # `stays_connected` is off because the cluster ends with the lesson, so nothing needs to outlast the command.
     answer = await run_captured(cluster, argv, stays_connected=False, request_log=request_log)
     return (answer.error or f"exit code {answer.exit_code}") if answer.exit_code else ""
 

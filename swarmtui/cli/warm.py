@@ -60,7 +60,7 @@ class Fork(NamedTuple):
 
 
 class Server:
-    """The warm process's main loop. It ends when the pipe `parent` closes. `imported` is its code's fingerprint."""
+    """The warm process's main loop, which ends when the pipe `parent` closes. `imported` identifies the loaded code."""
 
     def __init__(self, listener: socket.socket, parent: int, imported: str) -> None:
         self._listener = listener
@@ -71,7 +71,7 @@ class Server:
         self._signals, self._signal_writer = nonblocking_pipe()
 
     def serve(self, first: socket.socket | None, idle_s: float | None) -> None:
-        """Serve commands until the parent exits or `idle_s` passes without one, then wait for the running commands."""
+        """Serve commands until the parent exits or none arrives for `idle_s`. Then wait for the running commands."""
         signal.set_wakeup_fd(self._signal_writer, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda number, frame: None)
         if first is not None:

@@ -35,7 +35,7 @@ from swarmtui.platforms.linux_calls import limit_of, peer_of
 REQUEST_TIMEOUT_S = 1.0
 PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}
 LIMITS = [getattr(resource, name) for name in dir(resource) if name.startswith("RLIMIT_")]
-# A command could hit these limits, so a fork that cannot copy them from the caller declines it.
+# A command could hit these limits, so the fork declines the command if it cannot copy them from the caller.
 RELEVANT_LIMITS = {resource.RLIMIT_AS, resource.RLIMIT_CPU, resource.RLIMIT_DATA, resource.RLIMIT_FSIZE}
 
 
@@ -81,7 +81,7 @@ def _exit_with(connection: socket.socket, code: int) -> NoReturn:
 def _run_dummy_command() -> None:
     """Run a dummy command that finds no cluster, to trigger copy-on-write before a caller is waiting.
 
-    Copying the pages that a command writes to takes as long as the command's own work.
+    Otherwise, copying the memory pages that a command writes to would double the command's run time.
     """
     streams = sys.stdout, sys.stderr
     with open(os.devnull, "w") as nowhere:
