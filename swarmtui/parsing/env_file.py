@@ -1,9 +1,9 @@
 """Parses env files as Docker Compose does.
 
-    KEY=value   KEY: value   export KEY=value     blanks around the sign and an unquoted value are ignored
+    KEY=value   KEY: value   export KEY=value     blanks around `=`, `:` and an unquoted value are ignored
     KEY=value # why                               a comment begins at ` #`, outside of quotes
     KEY='as it is'                                only `\\'` is replaced
-    KEY="${OTHER}\\n"                              escapes and variables are replaced; unquoted, only variables
+    KEY="${OTHER}\\n"                              escapes and variables are replaced (without quotes, only variables)
     KEY                                           takes its value from the shell, if set
 
 A quoted value may span several lines. In a reference, the shell's value takes precedence over the file's. An invalid
@@ -99,7 +99,6 @@ def _limit_messages(lines: list[str]) -> tuple[str, ...]:
 
 
 def _skip_to_statement(text: str, position: int) -> int:
-    """Return the offset of the next statement."""
     match = _COMMENT_OR_SPACE.match(text, position)
     return match.end() if match else position
 

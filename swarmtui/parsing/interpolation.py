@@ -2,9 +2,9 @@
 
     $VAR  ${VAR}                       the value; if unset, an empty string and a warning
     ${VAR-default}  ${VAR:-default}    a default if unset (with a colon: unset or empty)
-    ${VAR?why}  ${VAR:?why}            an error in the same cases
-    ${VAR+other}  ${VAR:+other}        a replacement in the opposite cases
-    $$                                 a dollar sign, as is a `$` before any other character
+    ${VAR?why}  ${VAR:?why}            an error if unset (with a colon: unset or empty)
+    ${VAR+other}  ${VAR:+other}        `other` if set (with a colon: set and not empty)
+    $$                                 a literal `$`; a `$` that starts no variable is literal too
 
 The text after an operator may contain variables and pairs of braces, and is evaluated only if it is used.
 """
@@ -38,7 +38,7 @@ def interpolate(text: str, environment: Mapping[str, str], missing: set[str], de
         return text
     if depth > NESTING_MAX:
         raise InvalidInterpolation(f"variables are nested more than {NESTING_MAX} deep")
-    # If a default contains an unmatched `{`, the variable ends at the first `}` that closes no nested variable.
+    # A default may contain an unmatched `{`. The variable then ends at the first `}` outside any nested variable.
     closing = _closing_braces(text, _VARIABLE_BRACES) | _closing_braces(text, _ALL_BRACES)
     parts: list[str] = []
     position = expanded = 0

@@ -21,7 +21,7 @@ _INDEX = re.compile(r"\[(\d+)\]")
 class Source:
     """A source file: its name in errors, and the variables available in it.
 
-    `directory` is the base of its relative paths, and is itself relative to the project's directory.
+    Relative paths in the file start from `directory`, which is itself relative to the project's directory.
     """
 
     name: str

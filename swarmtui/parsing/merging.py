@@ -1,8 +1,7 @@
 """Merges a later definition into an earlier one by Compose's rules.
 
 By default, tables are merged key by key, lists are appended, a plain value replaces the earlier one, and null changes
-nothing. `_RULES` has the exceptions, by path. `_IDENTITIES` has the lists in which a later entry replaces an earlier
-one.
+nothing. `_RULES` has the exceptions, by path. In the lists in `_IDENTITIES`, an entry replaces an equivalent one.
 
 `!reset` removes the earlier value and `!override` replaces it. The merge consumes both tags, so a service that extends
 or includes the result does not inherit them.
@@ -126,7 +125,7 @@ def _replace(base: Located, later: Located, path: KeyPath) -> Located:
 
 
 def _merge_pairs(base: Located, later: Located, path: KeyPath) -> Located:
-    """Merge key-value pairs. A name without a value also replaces the earlier value."""
+    """Merge key-value pairs. A later key replaces the earlier value even if it has no value itself."""
     base, later = as_table(base, path[-1]), as_table(later, path[-1])
     if isinstance(base.value, dict) and isinstance(later.value, dict):
         return base.with_value(base.value | later.value)

@@ -52,7 +52,7 @@ def read_toml(text: str) -> dict[str, Any]:
 
 
 def _check_limits(value: Any, depth: int = 0) -> None:
-    """Raise InvalidClusterFile for deep nesting, and ValueError for a huge number, as `tomllib` does."""
+    """Raise InvalidClusterFile for deep nesting. For a huge number, raise ValueError as `tomllib` does."""
     if depth > NESTING_MAX:
         raise InvalidClusterFile("", "is nested too deeply")
     if isinstance(value, dict | list):
