@@ -16,7 +16,7 @@ from swarmtui.interpreter.global_options import DOCKER_OPTIONS, GLOBAL_OPTIONS
 BASH_WORD_BREAKS = "=:"  # bash splits words at these characters and replaces only the last part
 FILE = Completion("", "file")  # tells the shell to complete file names
 NameLookup = Callable[[str, str, str], Iterable[Completion]]
-"""Looks up names by (cluster, kind, prefix). The cluster "" is that of the working directory."""
+"""Looks up names by (cluster, kind, prefix). An empty `cluster` means the cluster of the working directory."""
 
 
 def print_completions(words: Sequence[str]) -> int:

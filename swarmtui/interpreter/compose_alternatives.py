@@ -18,7 +18,7 @@ ARGUMENTS: Mapping[str, str] = {
     "down": "to stop one service: swarmtui stop SERVICE; to remove it: swarmtui rm --stop SERVICE",
     "kill": "to kill all services: swarmtui stop --timeout 0",
 }
-"""Advice for commands whose service name arguments differ from Compose's."""
+"""Advice for the commands that treat service names differently from Compose."""
 
 _ORPHANS = "use: swarmtui up -d --remove-orphans"
 _REPLICA = "name the replica, as in web.2"
@@ -76,7 +76,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         "--quiet": "redirect the build output with 2> FILE",
     },
 }
-"""Advice by command and flags. The command "" holds the global options."""
+"""Advice for unsupported options, by command and then by flags. The global options are under ""."""
 
 
 def find_alternative(command: str, flag: str) -> str | None:

@@ -98,7 +98,6 @@ def escape_non_ascii(text: str) -> str:
 
 
 def to_json(value: Any, ascii_only: bool = False) -> str:
-    """Encode a value as one line of JSON."""
     return json.dumps(value, ensure_ascii=ascii_only, separators=(",", ":"), default=str)
 
 

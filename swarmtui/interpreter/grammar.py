@@ -45,7 +45,7 @@ class UsageProblem(ExpectedError):
 
 
 class Parsed(NamedTuple):
-    """A parsed command line. If `help` is set, it is printed and nothing runs. A bare `swarmtui` has neither field."""
+    """A parsed command line. If `help` is set, it is printed and nothing runs. `name` is empty without a command."""
 
     name: tuple[str, ...] = ()
     values: Mapping[str, Any] = {}
@@ -257,7 +257,7 @@ def _extract_boolean_flags(command: IndexedCommand, words: list[str]) -> tuple[l
 def _split_off_program(command: IndexedCommand, words: list[str]) -> tuple[list[str], tuple[str, ...]]:
     """Split the arguments into the command's own and those of the program to run.
 
-    The program starts after the last positional parameter or, if there is none, at the first unknown argument.
+    The program starts after the command's positional arguments. If it takes none, the first non-option starts it.
     """
     parameters = (*command.parameters, *common_options(command))
     options = {name: parameter for parameter in parameters for name in parameter.flags}

@@ -19,7 +19,7 @@ from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.interpreter.formats import table_lines
 from swarmtui.util.screen_text import one_line
 
-SLOTS_SHOWN_MAX = 20  # as in Docker, only the total is shown for more slots
+SLOTS_SHOWN_MAX = 20  # with more slots, only the total is shown, as in Docker
 DEFAULT_COLUMNS, DEFAULT_ROWS = 80, 24  # used if the terminal does not report its size
 SPINNER_STEP_S = 0.1
 
@@ -98,7 +98,7 @@ class LiveProgress:
         if not self._drawn:
             self._write("".join(f"{self._colourise(row)}\n" for row in rows))
         elif rows != self._drawn:
-            # Clearing first would flicker, and in the top row tmux would copy each frame to its history.
+            # Overwrite instead of clearing first, which would flicker and could fill tmux's history with frames.
             lines = "".join(f"{self._colourise(row)}{_CLEAR_LINE}\n" for row in rows)
             self._write(f"{self._cursor_to_top_sequence()}{lines}{_CLEAR_BELOW}")
         self._drawn = [] if progress.done else rows

@@ -1,7 +1,7 @@
 """Runs `ps`, `logs`, `cp`, `stop` and `rm` while the project's cluster is not running.
 
-`up` in the foreground ends by stopping the cluster. As with Compose, its stopped containers and their output remain
-until `down`.
+`up --foreground` stops the cluster when it exits. As with Compose, the stopped containers and their output remain until
+`down`.
 """
 
 from __future__ import annotations

@@ -190,7 +190,7 @@ class Terminal:
         self.error.flush()
 
     def _sanitise(self, value: Any) -> Any:
-        """Sanitise each string in a template's values separately, so that none can overwrite its neighbour."""
+        """Sanitise each string separately, so that its control characters cannot overwrite another template field."""
         if self.width is None:
             return value
         if isinstance(value, str):
