@@ -4,8 +4,9 @@ A node learns the managers' addresses from the host at startup, from the leader'
 the log. The log is authoritative, but the host's address is newer if a node moved while there was no leader. So the
 host's address is used until the log's address for that node changes.
 
-A worker that was cut off or paused while all managers were replaced knows only the old ones. An old manager that still
-runs redirects it. If none runs, only the leader knows both sides, so the leader dials the nodes that are marked down.
+A worker that was cut off or paused while all managers were replaced knows only the former managers. If one of them
+still runs, it redirects the worker. Otherwise the worker cannot find the leader, so the leader dials every node that is
+marked down.
 """
 
 from __future__ import annotations

@@ -43,7 +43,7 @@ from swarmtui.wire.rpc import CallRejected
 from swarmtui.wire.rules import NO_QUORUM, NOT_A_MANAGER
 from swarmtui.wire.task_calls import EnterTask, SignalTask, TaskOutput
 
-REACHABLE_WITHIN_S = 1.5  # a silent peer still counts as reachable for this long, or two election timeouts
+REACHABLE_WITHIN_S = 1.5  # a silent peer counts as reachable this long, or for two election timeouts if longer
 
 
 @attrs.define
@@ -266,7 +266,7 @@ class Answers:
             # Do not await between these two lines: the attestation and the rows must come from the same state.
             attestation = self._attest(call)
             rows = self._build_key_rows_answer(call, "")
-            # A leader without a quorum, or with unapplied entries, knows that the client would reject its attestation.
+            # If this leader knows that its attestation would be rejected (no quorum, unapplied entries), confirm below.
             if attestation.leader != attestation.member or (attestation.quorum and rows.index >= attestation.commit):
                 rows.attestation = attestation
                 return rows

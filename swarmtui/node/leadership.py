@@ -88,7 +88,7 @@ class NodeLeadership:
 
 
 class ConsensusMembers:
-    """Implements the manager's MembershipPort on this node's Raft core.
+    """Gives the manager's loops access to this node's Raft membership (implements MembershipPort).
 
     `is_connected_manager` returns whether the node with a given ID is connected with a manager's certificate.
     """

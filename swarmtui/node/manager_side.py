@@ -43,7 +43,7 @@ from swarmtui.store import Frozen, Store
 from swarmtui.store.snapshot import MalformedSnapshot, read_snapshot
 from swarmtui.stretched_clock import NODE_CLOCK
 
-READ_ONLY_RESERVE_SHARE = 1 / 8  # the part of the last log segment that is kept for votes on a read-only disk
+READ_ONLY_RESERVE_SHARE = 1 / 8  # on a read-only disk, this share of the last log segment is reserved for votes
 DISK_CHECK_INTERVAL_S = 5.0
 GENESIS_LAST_INDEX = 1
 CLIENTS_FIRST_S = 0.02  # how long a new leader serves waiting clients before it starts its control loops

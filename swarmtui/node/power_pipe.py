@@ -1,4 +1,4 @@
-"""The pipe from the host: it delivers startup data, and closing it kills the node.
+"""The "power" pipe from the host. It delivers startup data, and closing it kills the node like a power cut.
 
 The host holds the write end, so the pipe closes however the host exits. The first line is a `Handover` in JSON.
 """

@@ -43,7 +43,7 @@ class RoleSwitch:
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Follow the node's role until cancelled. An exception from the manager propagates and must end the process."""
         async with open_disk_worker("log") as log_worker, open_disk_worker("snapshots") as snapshot_worker:
-            # A worker starts these threads too, because the system might refuse new threads when it is promoted.
+            # Start these threads even on a worker, because the system might refuse new threads at promotion.
             while True:
                 await self._delete_old_logs()
                 if self._wanted_member_id():

@@ -18,8 +18,8 @@ class _Unavailable(Exception):
 def provide_value(store: Store, directory: Path, node_id: str, wanted: ValueWanted) -> ValueGiven | None:
     """Return the requested secret or config, decrypted with the key in this manager's `directory`.
 
-    Return None rather than a refusal if the node is not entitled to it: a deposed leader may not know the task yet, and
-    must not make it fail.
+    If the node is not entitled to it, return None. A refusal would make the task fail, and this manager may be a
+    deposed leader that does not know the task yet.
     """
     task = store.get(Task, wanted.task_id)
     if task is None or task.node_id != node_id or task.status.state.is_terminal:

@@ -54,7 +54,7 @@ class LeaderPort:
         self._to_agent(key, message)
 
     async def probe(self, node_id: str, address: str) -> bool:
-        """Return whether the node refuses connections. If its session also broke, the node is dead."""
+        """Return whether the node refuses connections. Together with a broken session, that shows it is dead."""
         return await self._probe(node_id, address)
 
     def receive(self, key: SessionKey, message: DispatchMessage) -> None:

@@ -1,9 +1,9 @@
 """Decides when a snapshot is due and takes it in the background.
 
-A snapshot is due after `snapshot_every` transactions, once the log has also grown by 32 MiB (about etcd's 100,000
-entries), or after 64 MiB regardless of the count. The log must also have outgrown the last snapshot. If the user set
-`snapshot_every`, that count alone is enough. All managers apply the same entries, so each adds a different margin;
-otherwise they would all be slowed down at the same time.
+A snapshot is due once the log has grown by 64 MiB, or by 32 MiB (about etcd's 100,000 entries) and `snapshot_every`
+transactions. The growth must also exceed the last snapshot's size. If the user set `snapshot_every`, that count alone
+is enough. Each manager adds a different margin to the size limits, so that the managers do not all slow down for a
+snapshot at the same time.
 
 The store is frozen, which is cheap, and then encoded and written on a separate thread, so that neither the event loop
 nor the log's thread waits. Afterwards the core decides which entries to drop. The replaced files, rows and entries are
@@ -138,8 +138,8 @@ class Compaction:
 def throttled(steps: Iterator[T]) -> Iterator[T]:
     """Throttle work in a background thread: after each step, sleep for as long as the step computed.
 
-    This leaves the GIL free at least half of the time. Otherwise the event loop could wait 5 ms for it after each
-    system call, and a write makes a dozen.
+    This leaves the GIL free at least half of the time. Otherwise the event loop could wait 5 ms for the GIL after each
+    system call, and handling one client write takes a dozen system calls.
     """
     worked_until = time.thread_time()
     for step in steps:
@@ -176,7 +176,7 @@ def _ignore_result(result: Outcome[None]) -> None:
 
 
 def trim_heap() -> None:
-    """Return freed memory to the system. After a snapshot, the C library could keep as much as the store uses.
+    """Return freed memory to the system. After a snapshot, the C library might otherwise keep a store's worth.
 
     Call this in a background thread. It locks the heap, which delays allocations over 1 kB by about 0.15 ms per MB.
     """

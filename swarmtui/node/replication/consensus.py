@@ -57,8 +57,8 @@ from swarmtui.raft.status import Status
 from swarmtui.store import Frozen, Store
 from swarmtui.stretched_clock import NODE_CLOCK
 
-# Applying yields to other tasks after this many entries, bytes or seconds. Size alone is no guide: a small entry that
-# changes 200 tasks takes longer than a large one that puts keys.
+# Applying pauses for other tasks after this many entries, bytes or seconds. The time limit is needed because a small
+# entry that changes 200 tasks takes longer than a large one that puts keys.
 APPLY_SLICE_ENTRIES = 64
 APPLY_SLICE_BYTES = 256 * 1024
 APPLY_SLICE_S = 0.01

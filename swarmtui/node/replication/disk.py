@@ -32,7 +32,7 @@ Arguments = TypeVarTuple("Arguments")
 
 RETRY_FIRST_S, RETRY_MAX_S = 0.01, 1.0  # the retry delay doubles between these limits
 BLOCK_MAX_S = 0.002  # the longest that the event loop blocks on a write; about ten times a fast disk's latency
-NO_BLOCK_AFTER_SLOW_S = 10 * BLOCK_MAX_S  # no blocking for this long after a slow write, to limit stalls to 10 %
+NO_BLOCK_AFTER_SLOW_S = 10 * BLOCK_MAX_S  # after a slow write, do not block for this long; caps stalls at 10 %
 
 MayBlock = Callable[[], bool]
 """A callback that returns whether the event loop is idle and may block on a write."""
@@ -43,9 +43,9 @@ DiskEffect = Write | Compact | ReadChunk | WriteChunk | InstallSnapshot
 class Disk:
     """The queue of a manager's disk effects.
 
-    `written` is called when Writes are durable. `discarded` is called after old segments and snapshots were unlinked,
-    with the entries that were dropped from memory. `on_refusal` reports each new temporary error, and the recovery.
-    `refusal` is the current temporary error, or "".
+    `written` is called when Writes are durable. `discarded` is called with the entries dropped from memory, after old
+    files were unlinked. `on_refusal` is called for each new temporary error, and when the disk works again. `refusal`
+    is the current temporary error, or "".
     """
 
     def __init__(

@@ -131,7 +131,7 @@ class Proposals:
 
     @property
     def has_full_round(self) -> bool:
-        """Whether enough transactions are queued to flush now: FULL_ROUND_TRANSACTIONS, or as many as are in flight."""
+        """Whether the queued transactions number at least FULL_ROUND_TRANSACTIONS, or as many as are in flight."""
         pending = sum([entry.count for open_entries in self._open.values() for entry in open_entries])
         return pending >= min(FULL_ROUND_TRANSACTIONS, self._count - pending)
 

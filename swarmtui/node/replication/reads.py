@@ -54,7 +54,7 @@ class Reads:
         self._feed(ReadAsked(self._ticket))
 
     def close_ticket(self) -> None:
-        """Give later reads a new ticket (request ID), because the quorum request for this one may already be sent."""
+        """Make later reads use a new ticket (request ID). The quorum check for the current one may have begun."""
         self._open_batch = None
 
     def settle(self, effect: ReadReady | ReadRefused) -> None:

@@ -29,7 +29,7 @@ EVENT_MARKS_MAX = 100
 RECORDS_INTERVAL_S = 0.02  # the minimum time for which record changes are batched
 TASK_INTERVAL_S = 0.001  # each task change in a batch delays the next batch by this much
 RECORDS_INTERVAL_MAX_S = 0.3
-PROGRESS_S = 1.0  # how often a watcher of every change (`each`) is sent the current index while idle
+PROGRESS_S = 1.0  # with `WatchRecords.each`, how often an idle stream reports the current index
 
 
 def _batch_interval_s(changes: list[Change]) -> float:
