@@ -4,9 +4,9 @@ Only three fields of a certificate are trusted: O is the cluster ID, OU the role
 SAN, which the dialling side checks). The admin, the observer and the host use their role as their ID. Keys are ECDSA
 P-256.
 
-A wrong clock must not make the cluster unreachable, so OpenSSL's date checks are off. The only date check is that a
-listener refuses an expired client certificate (`Identity.until`), which limits the use of a stolen copy. The other
-dates add no security: "not yet valid" only indicates a wrong clock, the authority is distributed by hand, and a
+A wrong clock must not make the cluster unreachable, so OpenSSL's date checks are off. Only one date is checked: a
+listener refuses an expired client certificate (`Identity.until`), which limits the use of a stolen copy. Other date
+checks would add no security. "Not yet valid" only indicates a wrong clock, the authority is distributed by hand, and a
 listener that failed to renew its certificate is still the right node.
 """
 
@@ -173,7 +173,7 @@ def _file_stamp(file: Path) -> Stamp | None:
 def server_context(certificate: Path, authority: Path) -> ssl.SSLContext:
     """Build a TLS 1.3 server context that requires a client certificate from this authority."""
     context = _context(ssl.PROTOCOL_TLS_SERVER, certificate, authority)
-    context.num_tickets = 0  # connections are long-lived, so session resumption is not worth its two records
+    context.num_tickets = 0  # no session resumption: connections are long-lived, so it would save little
     return context
 
 
@@ -201,8 +201,8 @@ def _context(protocol: int, certificate: Path, authority: Path) -> ssl.SSLContex
 def read_identity(certificate: Path) -> Identity:
     """Return the identity in a file that holds a certificate and its key. Raises NotCertified, ssl.SSLError.
 
-    The ssl module decodes only a peer's certificate, so this starts a handshake with itself in memory. Parsing the file
-    with `cryptography` would add a tenth to the time of every command, just for the import.
+    The ssl module decodes only a peer's certificate, so this function runs an in-memory handshake with itself. Just
+    importing `cryptography` to parse the file would make every command 10 % slower.
     """
     server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     server.load_cert_chain(certificate)

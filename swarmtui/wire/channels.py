@@ -55,7 +55,7 @@ _CHANNELS_BY_ROLE: Mapping[PeerRole, frozenset[Channel]] = {
     PeerRole.HOST: _AS_CLIENT,
     PeerRole.TASK: _AS_CLIENT,
 }
-"""The channels on which each role may send. CLIENT is open to all, because `calls.ALLOWED` checks each call."""
+"""The channels on which each role may send. Any role may use CLIENT, because `calls.ALLOWED` checks each call."""
 
 
 _CLIENTS = frozenset({PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST, PeerRole.TASK})

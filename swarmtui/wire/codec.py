@@ -188,7 +188,7 @@ def _key_rows_codec() -> _Codec:
 
 
 def _attestation_codec() -> _Codec:
-    """Return the codec of Attestation, a compact tuple because every quorum read sends some."""
+    """Return the codec of Attestation. It uses a compact tuple, because every quorum read sends attestations."""
 
     def read_fields(fields: Any, blob: bytes) -> Attestation:
         if blob:

@@ -68,7 +68,7 @@ class Connection:
         clients: Budget | None = None,
         throttle: Throttle | None = None,
     ) -> None:
-        """The client connections of a listener share the queue budget `clients` and the `throttle`."""
+        """`clients` (a queue budget) and `throttle` are shared by all client connections of one listener."""
         self.local = local
         self.identity = identity
         self.address = address
@@ -91,7 +91,7 @@ class Connection:
         self._writer_wakeup = trio.lowlevel.ParkingLot()
         self._closing = False
         self._needs_drain = False  # part of the last write is still unsent
-        self._write_error: Exception | None = None  # the error from the last write
+        self._write_error: Exception | None = None
         self._closes_socket = False  # this side is closing because frames were lost
         self._writer_done = trio.Event()  # the writer task has exited
         self._ended_event = trio.Event()
@@ -167,7 +167,7 @@ class Connection:
     async def greet(self) -> None:
         """Send Hello and wait for the peer's Hello, which shows that it accepts the connection. Raises ConnectionEnded.
 
-        Call this before entering the connection.
+        Call this before `async with connection`.
         """
         try:
             await self._send_directly(Hello())

@@ -4,9 +4,9 @@ Nodes and the host are always admitted: they are few, and the cluster depends on
 number of slots. When none is free, the identity with the most connections loses the one that has been idle longest. So
 a program that leaks connections loses only its own, and reconnects when it needs to.
 
-If none of that identity's connections is idle, one of its newest is closed, so that long-lived ones survive. If the
-newcomer has that same identity, it is refused instead. The admin is never refused, because `status`, `heal` and `down`
-must always work.
+If none of that identity's connections is idle, one of its newest is closed, so that long-lived ones survive. But if the
+new connection also has that identity, the new one is refused. The admin is never refused, because `status`, `heal` and
+`down` must always work.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from swarmtui.wire.rules import TOO_MANY
 SLOTS_MAX = 2048  # on a node; a connection takes about 50 kB
 HOST_SLOTS_MAX = 256  # the host needs its descriptors for published ports
 IDLE_S = 1.0  # a connection is idle after this long without input, if it has no call in progress
-LATE_COMERS = 32  # only this many of an identity's newest connections can be evicted while busy
+LATE_COMERS = 32  # a busy connection is evicted only if it is among this many newest of its identity
 
 
 def slots_for(role: PeerRole) -> int:

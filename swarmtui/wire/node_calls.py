@@ -187,7 +187,7 @@ class LogRange:
 
 @attrs.frozen
 class LogLine:
-    """One log entry, for display. `text` is a one-line summary, and `committed` is this node's view."""
+    """One log entry, for display. `text` is a summary, and `committed` whether this node knows it is committed."""
 
     index: int
     term: int
@@ -265,15 +265,15 @@ class WatchRecords:
 class RecordsChanged:
     """One item of a WatchRecords stream, as of `index`.
 
-    With `reset`, `records` replaces everything received before. In a stream with `each`, the removals happened after
-    the changes in `records`, at the indexes `removed_at`.
+    With `reset`, `records` replaces everything received before. With `WatchRecords.each`, `removed_at` has the index of
+    each removal, and the removals come after the changes in `records`.
     """
 
     index: int
     reset: bool
     records: tuple[AnyRecord, ...]
     removed: tuple[tuple[str, str], ...] = ()  # (table, id)
-    more: bool = False  # more parts follow, so a record missing from this part of a reset may still exist
+    more: bool = False  # more parts follow; a record that is missing here may be in one of them
     removed_at: tuple[int, ...] = ()
 
 

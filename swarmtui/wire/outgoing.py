@@ -20,7 +20,7 @@ RETRANSMIT_S = 0.2  # on a reliable channel, loss becomes this delay, like a TCP
 
 
 class Outgoing:
-    """The sending state of a connection. `lost_frames` means that a reliable channel lost a frame, so it must close."""
+    """The sending state of a connection. `lost_frames` is set if it must close because a fault dropped a frame."""
 
     def __init__(self, faults: LinkFaults | None, peer: Identity, clients: Budget | None = None) -> None:
         self.queues = make_queues(clients)

@@ -1,6 +1,6 @@
 """A connection's send queues, one bounded queue per channel.
 
-The client queues of a listener also share a `Budget`. A queue may hold no more than is still free in it, so clients
+The client queues of a listener also share a `Budget`. No queue may hold more bytes than the budget has left, so clients
 that do not read their answers always leave room for the others.
 """
 

@@ -26,7 +26,7 @@ from swarmtui.wire.rules import INTERNAL, TOO_LARGE
 from swarmtui.wire.task_calls import TaskOutput
 
 REQUESTS_MAX = 2048  # in progress on one connection
-# A client that reads nothing of its response for this long is disconnected, because the response keeps old state alive.
+# Disconnect a client that stops reading a response for this long, because the response keeps old records in memory.
 UNREAD_LIMIT_S = 60.0
 
 log = logging.getLogger("swarmtui.wire")

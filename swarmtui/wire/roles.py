@@ -11,7 +11,7 @@ class PeerRole(enum.StrEnum):
     MANAGER = "manager"
     WORKER = "worker"
     ADMIN = "admin"
-    OBSERVER = "observer"  # read-only, and sees no passwords (see `rights`)
+    OBSERVER = "observer"  # read-only, without environment values or config data (see `rights`)
     HOST = "host"
     TASK = "task"  # any task that runs on a node
 

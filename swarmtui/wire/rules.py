@@ -7,7 +7,7 @@ branches on are listed here. Each store verdict (`objects.operations.Verdict`) i
 from __future__ import annotations
 
 # `raft.reasons` uses the same names. It cannot import them from here, so a test checks that they match.
-NO_QUORUM = "no-quorum"  # this manager can reach too few others
+NO_QUORUM = "no-quorum"  # this manager cannot reach a majority
 NO_LEADER = "no-leader"
 NOT_LEADER = "not-leader"
 WRONG_TERM = "wrong-term"  # the node is the leader, but not in the requested term

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import trio
 
-WORK_MAX = 128  # messages per pass of the event loop; each BYTES_PER_UNIT of data counts as one more
+WORK_MAX = 128  # messages per pass of the event loop; every BYTES_PER_UNIT bytes count as a message too
 BYTES_PER_UNIT = 256
 
 
