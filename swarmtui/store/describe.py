@@ -43,9 +43,7 @@ def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
 
 
 def describe(transaction: Transaction, store: Store | None = None, more: int = 0) -> str:
-    """Describe a transaction that has `more` undecoded operations. Preconditions are shown only if it writes
-    nothing.
-    """
+    """Describe a transaction's writes, or its guards if it has none. `more` counts operations left undecoded."""
     writes: list[Operation] = [operation for operation in transaction.operations if not isinstance(operation, Require)]
     shown = writes or list(transaction.operations)
     try:

@@ -3,8 +3,8 @@
 The strings are stored in consecutive sorted blocks of at most BLOCK_MAX. Adding or removing one rebuilds only its
 block, which takes microseconds. A frozen copy shares the blocks, which are copied on write.
 
-A block is a dict without values, because the garbage collector does not track dicts of strings. Scanning lists of a
-million strings would take it a tenth of a second.
+A block is a dict without values, because the garbage collector does not track dicts of strings. With lists, each full
+collection would take a tenth of a second per million strings.
 """
 
 from __future__ import annotations

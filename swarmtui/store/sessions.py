@@ -6,12 +6,12 @@ entries change them and snapshots include them, so they survive leader changes a
 
 **Opening.** The first request to arrive opens its session, whatever its serial. But a request of an expired session
 must not reopen it, or it could be applied twice. So every request carries `since`, a log index that the client had seen
-when it created the session, and the table keeps `floor`, the highest `since` of any expired session. Only a `since`
-above the floor opens a session. A client that is refused after sending a request only once knows that it was not
-applied, and starts a new session.
+when it created the session. The table keeps `floor`, the highest `since` of any expired session. Only a `since` above
+the floor opens a session. If the first attempt at a request is refused, the client knows that it was not applied, and
+starts a new session.
 
 **Expiry** depends only on the log: the clock is the highest timestamp in any entry so far. A session expires after
-SESSION_IDLE_S without use, and the least recently used expire early beyond SESSIONS_MAX or RESULTS_MAX. A session that
+SESSION_IDLE_S without use. Above SESSIONS_MAX or RESULTS_MAX, the least recently used expire early. A session that
 exceeds its own limits loses the older half of its results, as if the client had acknowledged them.
 """
 

@@ -68,7 +68,7 @@ class FrozenShards(Mapping[str, KeyValue]):
         ]
 
     def thaw(self) -> Shards:
-        """Return a mutable map of these rows. Reuse the underlying map if its owner gave it up, or else copy it."""
+        """Return a mutable map of these rows: the original one if this view came from `finish`, or else a copy."""
         spare, self.spare = self.spare, None
         if spare is None:
             spare = Shards()

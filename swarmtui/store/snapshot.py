@@ -129,8 +129,8 @@ def _key_blocks(rows: Mapping[str, KeyValue]) -> Iterator[list[KeyValue]]:
 def read_snapshot(chunks: Iterable[bytes], beside: Frozen | None = None) -> Frozen:
     """Parse the output of `Frozen.chunks`, in any thread. Raises MalformedSnapshot.
 
-    Rows of `kv` that are equal in `beside` are shared with it. A lagging follower already has most of the leader's
-    keys, and would otherwise hold each of them twice.
+    If `beside` has an equal `kv` row, the result reuses that object. A lagging follower already has most of the
+    leader's keys, and would otherwise hold each of them twice.
     """
     blocks = _blocks(chunks)
     head = _read_header(next(blocks, None))

@@ -105,8 +105,7 @@ class ValueTable(Table[V]):
 class ServiceTable(NamedTable[Service]):
     """Services, indexed by published port.
 
-    Docker accepts a second service on the same port and never starts it. Here it is refused, with Docker's error
-    message.
+    A second service on the same port is refused with Docker's message. Docker would accept it but never start it.
     """
 
     def __init__(self, name: str) -> None:

@@ -80,7 +80,7 @@ class Draft:
     def _check_references(self, before: Record | None, after: Service) -> None:
         """Refuse a service that starts using a secret or config that does not exist.
 
-        An automatic rollback, which leaves no previous spec, is exempt, because no user would see the error.
+        An automatic rollback (recognized by its missing previous spec) is exempt, because no user would see the error.
         """
         known = set()
         if isinstance(before, Service):

@@ -3,8 +3,8 @@
 Changes are published once their whole entry is applied, so a watcher always sees a store that includes them. `History`
 retains recent changes, so that a watch can start at the index of an earlier read.
 
-A watcher that falls behind or starts too far back, or whose store is replaced by a snapshot, gets one `Resync` instead
-of changes. It must then reread the store before any further entry is applied, and can continue with `take`.
+A watcher gets one `Resync` instead of changes if it falls behind, starts too far back, or a snapshot replaces the
+store. It must then reread the store before any further entry is applied, and can continue with `take`.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ class Watch:
     def wake(self) -> Callable[[], None]:
         """The callback for new changes. It is called at most once between two calls of `take`.
 
-        Setting it while changes are queued calls it at once.
+        If changes are already queued, setting the callback calls it immediately.
         """
         return self._wake
 
