@@ -13,9 +13,9 @@ into transactions, and `manager` combines all loops. `loop` runs that `Manager` 
 virtual time.
 
 - A loop can rebuild all its state from the store, so nothing is lost when the leader changes.
-- At most one transaction is pending per service, slot, node or task. An unknown outcome is not retried: the loop
-  reads the store again.
-- If nothing has changed, a second step proposes nothing.
+- At most one transaction is pending per service, slot, node or task. If its outcome is unknown, the loop reads the
+  store again instead of retrying.
+- Running a loop again proposes nothing if nothing has changed.
 - Loops communicate only through the store.
 
 `roles` promotes and demotes nodes, `leases` expires locks, and `genesis` creates a new cluster's records. `leadership`

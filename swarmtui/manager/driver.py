@@ -1,4 +1,4 @@
-"""Steps one control loop: merges its decisions into transactions and reports their outcomes back to it.
+"""Runs one control loop: merges its decisions into transactions and reports their outcomes back to it.
 
 Decisions are independent, so they can share a transaction: the fifty services of a dead node take one consensus round.
 If a shared transaction fails, each of its keys is reconciled again in a transaction of its own, so that one failing
@@ -16,7 +16,7 @@ from swarmtui.manager.sizes import ESTIMATED_BYTES_MAX, estimate_bytes
 from swarmtui.objects.operations import OPERATIONS_MAX, Operation, Require, Transaction, Verdict
 
 IN_FLIGHT_MAX = 16
-"""The most pending transactions per loop. Beyond this, work accumulates into larger batches."""
+"""The maximum number of pending transactions per loop. At the limit, new work waits and forms larger batches."""
 
 
 @attrs.frozen(eq=False)
@@ -42,7 +42,7 @@ class Driver:
     def step(self, moment: Moment) -> Iterator[Batch | None]:
         """Yield the batches to propose now, and None wherever the caller may pause."""
         if self._in_flight >= IN_FLIGHT_MAX:
-            return  # dirty keys stay dirty until an outcome triggers the next step
+            return  # the next outcome triggers another step, which handles the waiting keys
         decisions: list[Decision] = []
         for decision in self.reconciler.step(moment):
             if decision is None:
@@ -89,7 +89,7 @@ class Driver:
 
 
 def _merge_operations(decisions: list[Decision]) -> tuple[Operation, ...]:
-    """Concatenate the decisions' operations, without duplicate guards."""
+    """Concatenate the decisions' operations, dropping duplicate `Require` conditions."""
     guards: set[Require] = set()
     operations: list[Operation] = []
     for decision in decisions:

@@ -14,7 +14,7 @@ from swarmtui.store import Store
 def genesis(store: Store, manifest: Manifest) -> list[Transaction]:
     """Return the transactions that create the missing records.
 
-    The Cluster record comes last, so that the next leader finishes the work if this one dies between transactions.
+    The Cluster record comes last, so that if this leader dies between transactions, the next one finishes the work.
     """
     if store.get(Cluster, manifest.id) is not None:
         return []

@@ -26,7 +26,7 @@ class OutcomeUnknown(Exception):
 
 
 class Leadership(Protocol):
-    """One term in which this node leads. Every proposal is appended in exactly this term, or refused."""
+    """This node's leadership for one Raft term. A proposal is either appended in that term or refused."""
 
     @property
     def term(self) -> int: ...
@@ -37,7 +37,7 @@ class Leadership(Protocol):
         ...
 
     async def confirm_leadership(self) -> None:
-        """Wait until a quorum has confirmed this leadership in a round that began after the call."""
+        """Wait until a quorum confirms that this node still leads. Replies to earlier heartbeats do not count."""
         ...
 
     @property
@@ -75,5 +75,5 @@ class SessionPort(Protocol):
         ...
 
     async def probe(self, node_id: str, address: str) -> bool:
-        """Connect to a node and return whether the connection was refused. Only a refusal is evidence of death."""
+        """Connect to a node and return whether the connection was refused. Only that shows that it is dead."""
         ...

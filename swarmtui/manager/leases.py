@@ -2,8 +2,8 @@
 
 The removal is conditional on the lease's version, so a renewal that commits first wins. The leader measures the TTL on
 its monotonic clock, from when it saw the last renewal. It restarts every TTL after an election or a suspension, and
-during a cluster shutdown. A lease can therefore expire late but never early. Its holder counts from when it requested
-the renewal, so the holder is always the first to consider the lease expired.
+during a cluster shutdown. A lease can therefore expire late but never early. The holder measures the TTL from when it
+requested the renewal, so it always considers the lease expired before the leader does.
 """
 
 from __future__ import annotations

@@ -31,7 +31,7 @@ TIME_SLICE_S = 0.005
 MESSAGE_BATCH_MAX = 500
 
 PROBE_TIMEOUT_S = 1.0
-"""A probe that times out is not evidence of death. It is repeated later."""
+"""How long to wait for a probe. A timeout does not show that the node is dead, so the probe is repeated later."""
 
 
 async def run_manager(
@@ -45,8 +45,8 @@ async def run_manager(
 ) -> None:
     """Run the leader's control loops until cancelled.
 
-    `gaps` delivers the monotonic time after each suspension of this process. `manifest` provides the initial records of
-    a new cluster. See `Manager` for the other arguments.
+    `gaps` delivers the monotonic time whenever this process resumes after being suspended. `manifest` provides the
+    initial records of a new cluster. See `Manager` for the other arguments.
     """
     if manifest is not None:
         await _create_initial_records(leadership, manifest)
@@ -143,7 +143,7 @@ class _ManagerRunner:
                 await self._wakeup.wait()
 
     async def _reconcile(self, nursery: trio.Nursery) -> None:
-        """Step the control loops and propose their batches.
+        """Run the control loops and propose their batches.
 
         With 10,000 tasks this takes a second, so it yields regularly to let heartbeats through.
         """

@@ -1,7 +1,7 @@
 """Combines a leader's control loops. It does no I/O: `loop` drives it in trio, and the simulator in virtual time.
 
 - `reconcile` returns the transactions to propose, and `on_outcome` receives the outcome of each.
-- `feed` receives the agents' messages, and `effects` returns the messages, probes and confirmations to perform.
+- `feed` receives the agents' messages, and `effects` returns the messages, probes and leadership checks now due.
 - `take_membership_requests` returns changes to the Raft membership, and `on_membership_result` receives the result of
   each.
 - `deadline` is when to call `reconcile` again even if nothing else happens.
@@ -38,9 +38,9 @@ from swarmtui.store import Resync, Store
 class Manager:
     """All control loops of one leadership.
 
-    `wake` is called when the store changes; the caller should then call `reconcile` soon. Before the monotonic time
-    `trust_refusals_from`, a node that has not yet registered is not marked Down for refusing connections: after a
-    cluster start, it may not be listening yet. Without `members`, roles are not managed.
+    `wake` is called when the store changes; the caller should then call `reconcile` soon. Just after the cluster
+    starts, a node may not be listening yet. Refused connections to an unregistered node are therefore ignored until the
+    monotonic time `trust_refusals_from`. Without `members`, roles are not managed.
     """
 
     def __init__(

@@ -15,7 +15,7 @@ from swarmtui.objects.membership import node_of
 
 @attrs.frozen
 class Membership:
-    """One Raft member: a voter if `votes`, or else a learner."""
+    """One Raft member. It is a voter if `votes` is true, and otherwise a learner."""
 
     id: str
     name: str
@@ -99,7 +99,7 @@ class MembershipPort(MembersView, Protocol):
     """Read and write access to the Raft membership."""
 
     def watch(self, callback: Callable[[], None] | None) -> None:
-        """Set the callback for possible changes of membership or readiness. None removes it."""
+        """Set the function to call when the membership or a node's readiness may have changed. None removes it."""
         ...
 
     async def change(self, request: MembershipRequest) -> Refusal | None:

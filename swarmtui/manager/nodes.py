@@ -1,4 +1,4 @@
-"""Node predicates for orchestrators, and the orphaning of tasks whose node stays down.
+"""Checks a node's state for the orchestrators, and marks tasks as ORPHANED when their node stays down.
 
 An *invalid* node is removed, Down or drained, and the orchestrators restart its tasks elsewhere. If the node returns,
 its agent learns that the old tasks should be shut down and stops them. A paused, unknown or disconnected node keeps its
@@ -39,7 +39,7 @@ def is_paused(node: Node) -> bool:
 
 
 def end_task(task: Task, status: TaskStatus) -> tuple[Require, Advance]:
-    """Return the operations that end a task on its agent's behalf, unless the agent's own report commits first."""
+    """Return the operations that mark a task as ended. They fail if the task has changed in the meantime."""
     return Require(Task.TABLE, task.id, version=task.version), Advance(task.id, status=status)
 
 

@@ -137,9 +137,9 @@ class ControlLoop(abc.ABC):
     def on_outcome(self, decision: Decision, verdict: Verdict | None, moment: Moment) -> None:
         """Handle a decision's outcome, which the store already reflects.
 
-        `verdict` is None if the proposal was refused, or if its result was lost but it can no longer be applied later.
-        After a failure the keys are reconciled again: at once after a first rejection by the store, and otherwise with
-        backoff.
+        `verdict` is None if the proposal was refused or its result was lost. In both cases it is no longer in flight.
+        After a failure the keys are reconciled again with backoff, except that the store's first rejection is retried
+        at once.
         """
         done = verdict is Verdict.DONE
         self._pending_keys.difference_update(decision.keys)

@@ -10,8 +10,8 @@
 This order is swarmkit's (role_manager.go), and safety depends on it: no voter deletes its log, and no member is added
 before it can communicate. A node that is promoted again joins under a new member ID.
 
-Like Raft, this loop makes one change at a time. A refusal is logged once and retried with backoff. So is a failed
-leadership handover, with longer delays, because each attempt blocks writes.
+Like Raft, this loop makes one change at a time. A refused request is logged once and retried with backoff. A failed
+leadership handover is retried with longer delays, because each attempt blocks writes.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from swarmtui.store import Change, Store
 
 RETRY_FIRST_S = 0.1
 RETRY_MAX_S = 5.0  # the same as in swarmkit's role manager
-HANDOVER_PAUSE_FIRST_S = 5.0  # after the second failed handover; doubles with each further one
+HANDOVER_PAUSE_FIRST_S = 5.0  # the pause after the second failed handover; doubles with each further failure
 HANDOVER_PAUSE_MAX_S = 30.0
 POLL_INTERVAL_S = 1.0  # how often to recheck a change in progress or a node that is not ready
 TRANSIENT_RULES = frozenset({"own-term", "in-flight", "transfer", "leader-leaves", "wrong-term", "not-leader"})

@@ -1,7 +1,7 @@
 """PENDING -> ASSIGNED: chooses a node for each unassigned task, and validates preassigned nodes.
 
 Tasks with the same service and spec are placed as a group (swarmkit manager/scheduler); `placement` chooses the nodes.
-Each assignment is guarded by its node's version, so a concurrent drain makes it fail and the tasks are scheduled again.
+An assignment fails if its node has changed meanwhile, for example by a drain, and the tasks are then scheduled again.
 A task counts towards its node's usage as soon as its assignment is proposed. A task that fits no node stays PENDING
 with the reason in its status, and is retried only when a node or the cluster changes, or a task frees room.
 """
@@ -36,7 +36,7 @@ TASKS_PER_DECISION = OPERATIONS_MAX // 2
 """Each task takes up to two operations: its assignment and a check of its node's version."""
 
 TaskCounts = Mapping[str, tuple[int, int]]
-"""Maps a task ID to its node's load when it was chosen: (tasks of the same service, all tasks)."""
+"""Maps a task ID to the task counts of its node at the time of placement: (same service, all services)."""
 
 
 class Scheduler(ControlLoop):

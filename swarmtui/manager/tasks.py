@@ -23,7 +23,7 @@ ENDED_BY_ITSELF = frozenset({TaskState.COMPLETE, TaskState.FAILED, TaskState.REJ
 
 
 FAILURE_RESET_S = 10.0
-"""A task that was healthy for this long resets its slot's count of consecutive failures."""
+"""Once a task has been healthy for this long, its slot's count of consecutive failures is reset."""
 
 
 def is_runnable(task: Task) -> bool:
@@ -36,7 +36,7 @@ def has_ended(task: Task) -> bool:
 
 
 def died_with_its_node(task: Task) -> bool:
-    """Whether the task was lost because its node restarted before being marked Down."""
+    """Whether the task was lost in a restart of its node that was too quick for the node to be marked Down."""
     return task.status.state is TaskState.FAILED and task.status.error == NODE_WAS_RESTARTED
 
 

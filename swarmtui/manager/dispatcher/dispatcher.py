@@ -1,4 +1,4 @@
-"""The leader's end of every agent session. The caller feeds it messages, drains its effects and honours its deadline.
+"""The leader's end of every agent session. The caller passes messages to `feed`, and calls `drain` for the responses.
 
     message         response
     Register        Registered; all the node's tasks once a quorum has confirmed this leader; then each change
@@ -36,11 +36,11 @@ from swarmtui.objects.records import Node, Record, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.store import Change, Store
 
-# A token bucket limits Assignment messages. Above its rate, changes accumulate into larger messages: one more task per
-# message costs far less than another message, report and acknowledgement.
+# A token bucket limits the rate of Assignment messages. Above this rate, changes are combined into larger messages,
+# because an extra task in a message costs far less than an extra message with its report and acknowledgement.
 ASSIGNMENTS_PER_SECOND = 150
 ASSIGNMENT_BURST_S = 3.0  # the token bucket's capacity, in seconds of refill
-ASSIGNMENT_DELAY_S = 0.05  # how long an empty bucket refills before sending resumes
+ASSIGNMENT_DELAY_S = 0.05  # how long sending pauses once the token bucket is empty
 
 STOPPING = "stopping"
 """The prefix of `SessionEnded.reason` when the agent's node is shutting down gracefully."""
@@ -92,7 +92,7 @@ class Dispatcher:
     # ---- feed
 
     def feed(self, key: SessionKey, message: DispatchMessage | SessionBroken, moment: Moment) -> bool:
-        """Handle a session's message. Return whether the control loops must run; a heartbeat only needs `drain`."""
+        """Handle an agent's message, and return whether the control loops must run. Call `drain` in either case."""
         if isinstance(message, Register):
             self._register(key, message, moment)
             return True
@@ -228,8 +228,7 @@ class Dispatcher:
     def _detect_node_stopping(self, session: Session, report: StatusReport) -> None:
         """Detect that a node is being stopped: it reports SHUTDOWN for a task that should be running.
 
-        Only tasks that were alive during this session count. An earlier SHUTDOWN comes from a node that has since
-        restarted.
+        Only tasks that were alive during this session count. Any other task was shut down before the node last started.
         """
         node_id = session.key.node_id
         for task_id, status in report.statuses:

@@ -5,9 +5,9 @@ A node is marked Down on one of two kinds of evidence:
     death     its session ended and its address refuses connections   at once, if the cluster has `death_is_down`
     silence   no message has arrived from it for `node_timeout`       after that timeout
 
-A new leader has no sessions yet. It probes every node that was Ready and has not registered, and allows twice the
-timeout, counted from its election. A node that has had no session for `UNKNOWN_AFTER_S` is marked Unknown, so that no
-new tasks are placed on it. No node is marked Down or Unknown while the cluster is shutting down.
+A new leader has no sessions yet. It probes every Ready node that has not registered, and gives nodes twice the timeout
+to register, counted from the election. A node that has had no session for `UNKNOWN_AFTER_S` is marked Unknown, so that
+no new tasks are placed on it. No node is marked Down or Unknown while the cluster is shutting down.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class _MissingNode:
 class NodeHealthMonitor(Reconciler):
     """Writes each node's status to the store. Keys are node IDs.
 
-    A verdict (Down or Disconnected) takes precedence. Without one, a node that has a session is Ready.
+    A node that has a session is Ready, unless this monitor has decided that it is Down or Disconnected.
     """
 
     name: ClassVar[str] = "health"
@@ -187,7 +187,7 @@ class NodeHealthMonitor(Reconciler):
         return node_id in self._registered or node_id in self._missing or node_id in self._verdicts
 
     def _expect_registration(self, nodes: Iterable[Node], moment: Moment) -> None:
-        """Start the longer initial timeout for nodes that have not registered, and probe those that were connected."""
+        """Give unregistered nodes extra time to register with this new leader, and probe those that were connected."""
         timeout_s = NEW_LEADER_PATIENCE * cluster_of(self.store).node_timeout_s
         for node in nodes:
             if node.status.state is NodeState.DOWN:
@@ -236,5 +236,5 @@ class NodeHealthMonitor(Reconciler):
         return self._write(attrs.evolve(node, status=status), node)
 
     def _write(self, record: Node, node: Node) -> Decision:
-        """Return the decision to update a node. `store_events` logs the change."""
+        """Return the decision to update a node's record. It needs no event, because `store_events` logs the change."""
         return Decision((node.id,), (Update(record, version=node.version),))

@@ -21,10 +21,10 @@ from swarmtui.objects.states import TaskState
 from swarmtui.store import Change, Store
 
 BATCH_INTERVAL_S = 0.004
-"""The minimum interval between batches. The first batch after an idle period is not delayed."""
+"""The minimum interval between batches. After an idle period, a batch is written immediately."""
 
 BATCHES_IN_FLIGHT_MAX = 2
-RETRY_S = 0.1  # after a refused proposal (no quorum, or a full disk)
+RETRY_S = 0.1  # the delay after a proposal was refused (no quorum, or a full disk)
 TEXT_LENGTH_MAX = 1000  # in characters, for a status's message and for its error
 
 
@@ -57,7 +57,7 @@ class Reports(ControlLoop):
         self._in_flight: dict[str, dict[str, _PendingStatus]] = {}
         self._batches = 0
         self._not_before = 0.0
-        self._write_singly = False  # after an invalid batch, statuses are written singly to find the bad one
+        self._write_singly = False  # set after an invalid batch, to find the bad status by writing one at a time
         self.to_acknowledge: list[tuple[SessionKey, int]] = []
         """The session and serial number of each report to acknowledge. The dispatcher clears the list."""
 
@@ -129,7 +129,7 @@ class Reports(ControlLoop):
             waiting = self._waiting.pop(task_id)
             task = self.store.get(Task, task_id)
             if task is not None and _is_newer_status(waiting.status, task.status):
-                if task.status.passed_monitor:  # a restarted agent forgets this flag
+                if task.status.passed_monitor:  # keep the flag, which an agent forgets when it restarts
                     waiting.status = attrs.evolve(waiting.status, passed_monitor=True)
                 batch[task_id] = waiting
             else:
@@ -161,7 +161,7 @@ class Reports(ControlLoop):
 
 
 def _is_newer_status(status: TaskStatus, than: TaskStatus) -> bool:
-    """Whether `status` is newer, by the same rule that the store applies to an Advance."""
+    """Whether `status` is newer than `than`. The store uses the same rule for an `Advance` operation."""
     return status.state > than.state or (status.state == than.state and status.timestamp > than.timestamp)
 
 

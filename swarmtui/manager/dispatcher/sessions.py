@@ -1,9 +1,9 @@
 """One agent's session and the assignments still to be sent to it.
 
 A session's first assignment is the complete set of the node's tasks; later ones contain only changes. The agent stops
-any task that is missing from the complete set, so it is sent only after a quorum has confirmed this leader: a deposed
-leader must not stop tasks. Ended tasks are included, so that the node keeps their output as long as the store keeps
-them.
+any task that is missing from the complete set. A deposed leader must not stop tasks, so the set is sent only after a
+quorum has confirmed this leader. Ended tasks are included, so that the node keeps their output as long as the store
+keeps them.
 """
 
 from __future__ import annotations

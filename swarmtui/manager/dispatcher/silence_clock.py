@@ -25,7 +25,7 @@ class _Timeout:
 class SilenceClock:
     def __init__(self) -> None:
         self._nodes: dict[str, _Timeout] = {}
-        self._check_at: float | None = None  # the next check; may be too early, but never too late
+        self._check_at: float | None = None  # when to check next; never later than the earliest timeout
 
     def start(self, node_id: str, now: float, timeout_s: float) -> None:
         self._nodes[node_id] = _Timeout(now, timeout_s)

@@ -65,7 +65,7 @@ class GlobalOrchestrator(Orchestrator):
 
 
 def step_for_node(slots: Slots, slot: Slot, node: Node) -> Step | None:
-    """Return the step that the node's state requires, or None if the node has its task and may keep it."""
+    """Return the step that a node's slot needs, or None if the node already has a task and may keep it."""
     if is_invalid(node) or not satisfies(node, slots.service.spec.task_template.placement):
         return slots.vacate(slot)
     if is_paused(node):

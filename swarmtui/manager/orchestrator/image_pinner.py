@@ -41,7 +41,7 @@ class ImagePinner(Reconciler):
 
 
 def _runs_other_image(task: Task, service: Service | None) -> bool:
-    """Whether an up-to-date task runs an unpinned image, because nothing is pinned yet or the pinned image is gone."""
+    """Whether an up-to-date task reports an image ID other than the one pinned in its service, if any."""
     if service is None or task.status.image_id in ("", service.image_id):
         return False
     return task.image_id == service.image_id and task.spec == service.spec.task_template

@@ -3,7 +3,7 @@ schedules.
 
 A run begins and ends with a write of the service's `JobStatus`. Its progress is derived from its tasks, so a new leader
 can continue it. A slot is done when its task has succeeded or the restart policy allows no more attempts. Tasks of an
-earlier run are stopped before any new one is created, and a scheduled time that falls during a run is skipped.
+earlier run are stopped before any new task is created. A scheduled time that falls during a run is skipped.
 
 Unlike in swarmkit, slots count from 1 and their history is pruned, as for any service. A global job without a schedule
 also runs on nodes that join later, as Docker's manual promises.
@@ -104,7 +104,7 @@ class JobOrchestrator(Orchestrator):
     def _write_status(
         self, service: Service, status: JobStatus, text: str = "", *, is_update: bool = False
     ) -> Decision | None:
-        """Return the decision to store a job's status, if it changed. `is_update` also restarts dependents."""
+        """Return the decision to store a job's status, if it changed. With `is_update`, also restart dependents."""
         if status == job_status_of(service):
             return None
         narration = Narration("service", f"job {service.name}: {text}", service.id, {"name": service.name})

@@ -2,9 +2,9 @@
 neither.
 
 Like an update, a move ignores the restart condition. With start-first, the old task is shut down only once its
-successor is healthy; in a drain, it keeps running while the successor has no node or is being retried. A rebalance
-follows the service's update config (order, parallelism, delay). It is aborted if a successor fails or fits no node, or
-if the service is updated. All progress is derived from the store, so a new leader can continue.
+successor is healthy. In a drain, the old task also keeps running while the successor has no node or is being retried. A
+rebalance follows the service's update config (order, parallelism, delay). It is aborted if a successor fails or fits no
+node, or if the service is updated. All progress is derived from the store, so a new leader can continue.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ REBALANCED = "rebalanced"
 
 
 def drain_step(slots: Slots, slot: Slot) -> Step | None:
-    """Return the next step to move a slot off its node, or None unless that node is being drained start-first."""
+    """Return the next step to move a slot off a drained node with start-first, or None if that does not apply."""
     if not slot.runnable:
         return None
     old, successors = slot.runnable[0], slot.runnable[1:]
@@ -91,13 +91,13 @@ def _begin_move(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, caus
 
 @attrs.frozen
 class Rebalance:
-    """The next steps of a rebalance, keyed by slot number. `ends` is the reason why it has ended, or ""."""
+    """The next steps of a rebalance, keyed by slot number. Once it is over, `ends` says why."""
 
     steps: Mapping[int, Step] = {}
     ends: str = ""
 
     def merge_into(self, plan: UpdatePlan, slots: Slots) -> UpdatePlan:
-        """Add the end of the rebalance to the update plan, because a transaction can write the service only once."""
+        """If the rebalance is over, record that in `plan`, because a transaction can write the service only once."""
         if not self.ends:
             return plan
         service = attrs.evolve(plan.service or slots.service, moves=())

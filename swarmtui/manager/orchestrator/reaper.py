@@ -127,12 +127,12 @@ def is_removable(task: Task) -> bool:
 
 
 def _is_past_task(task: Task) -> bool:
-    """Whether the task will never run again and its orchestrator has already handled its end."""
+    """Whether the task will never run again, and its orchestrator has already shut it down or removed it."""
     return not is_runnable(task) and (has_ended(task) or task.status.state < TaskState.ASSIGNED)
 
 
 def _adds_history(before: object, task: Task) -> bool:
-    """Whether the change may require pruning the slot's history: the task is new, or has just ended for good."""
+    """Whether the task is new or has just become a past task, so that its slot's history may need pruning."""
     return not isinstance(before, Task) or (_is_past_task(task) and not _is_past_task(before))
 
 

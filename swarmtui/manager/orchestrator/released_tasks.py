@@ -3,9 +3,9 @@
 A task that has to wait is created with desired state READY: it is scheduled and prepared, but not started. It is
 *released* once all of these hold:
 
-- Its restart delay is over. The delay counts from the end of the previous task, by that node's clock, or from when
-  this leader first saw the new task, if that is earlier.
-- Every other task of its slot that should stop has stopped, has lost its node, or has exceeded `STOP_WAIT_S`.
+- Its restart delay is over. The delay starts when the previous task ended (by its node's clock) or when this leader
+  first saw the new task, whichever is earlier.
+- Each old task in its slot has stopped, has lost its node, or has taken more than `STOP_WAIT_S` to stop.
 - Its service's dependencies are met (`objects.dependencies`).
 """
 

@@ -80,7 +80,7 @@ class Orchestrator(Reconciler):
         return has_open_update(service) or service.restarted or may_have_late_nodes
 
     def _may_end_a_move(self, task: Task) -> bool:
-        """Whether the task replaces a task on another node (see `moves`), and is now running or has an error."""
+        """Whether the task may be the replacement in a move (see `moves`), and is now running or has an error."""
         if task.status.state is not TaskState.RUNNING and not task.status.error:
             return False
         return bool(task.node_hint) or sum(map(is_runnable, slot_tasks(self.store, slot_key(task)))) > 1
@@ -105,11 +105,11 @@ class Orchestrator(Reconciler):
         return self.decision(service, steps, idle_plan(service))
 
     def decision(self, service: Service, steps: Iterable[Step], plan: UpdatePlan) -> Decision | None:
-        """Combine as many whole steps as fit into one transaction, guarded by the service's spec version."""
+        """Combine as many whole steps as fit into one transaction, which fails if the service's spec has changed."""
         if plan.fails and plan.service is not None:
             return Decision((service.id,), (Update(plan.service, version=service.version),))
         steps = (*steps, *plan.steps)
-        only_adds = all(len(step.operations) == 1 for step in steps)  # no task is replaced, so more steps fit
+        only_adds = all(len(step.operations) == 1 for step in steps)  # adding a task takes one operation, replacing two
         creates_max = tasks_per_transaction(service.spec.task_template, 1 if only_adds else OPERATIONS_PER_TASK)
         operations: list[Operation] = []
         narrations: list[Narration] = []
@@ -181,7 +181,7 @@ class ReplicatedOrchestrator(Orchestrator):
         vacant = (slot for slot in grouped.values() if slot.tasks and not slot.occupied)
         steps += [slots.remove(slot) for slot in vacant if slot.number not in filled]
         moves = rebalance(slots, kept)
-        present: list[Slot] = []  # slots left unchanged so far; only these are offered to the rolling update
+        present: list[Slot] = []  # slots that need no step so far; the rolling update may change only these
         restarting = list(filled.values())  # slots that are being filled, restarted or moved
         operation_count = sum(len(step.operations) for step in steps)
         for number, slot in enumerate(kept, start=1):
@@ -224,8 +224,8 @@ def _split_surplus(
 ) -> Generator[None, None, tuple[list[Slot], list[Slot]]]:
     """Split the occupied slots into those to keep and those to remove.
 
-    The slots are ordered running first, then by number. Each is then ranked as the n-th on its node, and the lowest
-    ranks are kept, so the fullest nodes lose slots first. A slot with several live tasks or no node ranks last.
+    Each node's slots are ranked 1, 2, 3 and so on: running slots first, then by slot number. The lowest ranks are kept,
+    so the fullest nodes lose slots first. A slot with several live tasks or no node ranks last.
     """
     by_number = sorted(occupied, key=lambda slot: slot.number)
     if len(occupied) <= wanted:

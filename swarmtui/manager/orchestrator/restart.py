@@ -14,7 +14,7 @@ Attempts are counted from the slot's retained tasks, not in memory, so a new lea
 Deliberate differences from swarmkit:
 
 - Moving to another node does not count as an attempt.
-- Delays do not count towards the window. Otherwise a window shorter than the delay never trips (swarmkit#2936).
+- Delays do not count towards the window. Otherwise a window shorter than the delay is never exceeded (swarmkit#2936).
 - If the service sets no delay, the delay doubles with each consecutive failure, up to `restart_delay_max_s`.
 - The delay after a failure is at least `FAILURE_DELAY_MIN_S`.
 """
@@ -86,7 +86,7 @@ def may_restart(task: Task, cause: Cause, slot_tasks: Iterable[Task], service: S
 
 
 def attempts_before(task: Task, slot_tasks: Iterable[Task], service: Service, cluster: Cluster) -> int:
-    """Count the slot's restarts: its earlier up-to-date tasks that exited within the restart policy's window."""
+    """Count the slot's restart attempts: earlier up-to-date tasks that exited within the restart policy's window."""
     policy = service.spec.task_template.restart_policy
     since, until = float("-inf"), float("inf")
     if policy.window_ns:

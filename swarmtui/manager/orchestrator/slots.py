@@ -49,8 +49,8 @@ MONITOR_MIN_S = 0.1  # the shortest monitor period for a task with a health chec
 class Slot:
     """One slot's tasks, oldest first. Those marked for removal are in `leaving` instead of `tasks`.
 
-    `finished` is the newest task if none is runnable and the policy allows no restart. It occupies the slot until an
-    update replaces it.
+    `finished` is set when no task is runnable and the restart policy allows no restart. It holds the newest task, which
+    occupies the slot until an update replaces it.
     """
 
     number: int
@@ -171,7 +171,7 @@ class Slots:
         return Step(tuple(operations), tuple(narrations), deadline)
 
     def _is_new_attempt(self, task: Task, slot: Slot) -> bool:
-        """Whether this is the slot's only up-to-date runnable task, which is retried even while an old task runs."""
+        """Whether this is the slot's only up-to-date runnable task. If so, it is retried even if an old task runs."""
         return self.matches_spec(task) and not any(
             self.matches_spec(other) for other in slot.runnable if other.id != task.id
         )
@@ -185,8 +185,8 @@ class Slots:
     def _throttled_until(self, task: Task, cause: Cause) -> float:
         """Return when the task may be replaced.
 
-        If it ended while still READY (rejected, for example), so might its replacement. To avoid a tight loop, the
-        restart delay then comes before the replacement is created.
+        If the task ended before it was told to start (it was rejected, for example), its replacement may end the same
+        way. To avoid a tight loop, the replacement is created only after the restart delay.
         """
         if cause is not Cause.ENDED or task.desired_state is not TaskState.READY:
             return self.moment.now
@@ -196,9 +196,9 @@ class Slots:
     def next_task(self, slot: Slot, *, delay_s: float = 0.0, start_first: bool = False, overlaps: bool = False) -> Task:
         """Build the slot's next task.
 
-        Its desired state is RUNNING if it has no delay, predecessor or dependency to wait for. Otherwise it is READY,
-        and `released_tasks` starts it later. `start_first` skips the wait for the predecessor. `overlaps` marks a retry
-        while the old task still runs.
+        A task that must wait for a delay, a predecessor or a dependency gets the desired state READY, and
+        `released_tasks` starts it later. Any other task gets RUNNING. `start_first` skips the wait for the predecessor.
+        `overlaps` means that the old task is still running during this retry.
         """
         others_stopped = all(is_stopped(task, is_down(self.node(task.node_id))) for task in slot.all_tasks)
         can_start = not self.service.spec.depends_on and (start_first or (others_stopped and not delay_s))
@@ -221,7 +221,7 @@ class Slots:
     @cached_property
     def _data_owner(self) -> DataOwner:
         spec = self.service.spec
-        if spec.update_config.order is UpdateOrder.START_FIRST:  # the user allows two tasks to share a slot's data
+        if spec.update_config.order is UpdateOrder.START_FIRST:  # with start-first, old and new task share the data
             return DataOwner.ANYONE
         return DataOwner.SERVICE if has_one_task(spec) else DataOwner.SLOT
 
@@ -231,7 +231,7 @@ class Slots:
 
     @cached_property
     def skips_monitoring(self) -> bool:
-        """Whether new tasks skip the monitor period, as in a restart or on a node that missed an update."""
+        """Whether new tasks skip the monitor period. They do in a restart, and on a node that missed an update."""
         service, status = self.service, self.service.update_status
         if is_only_restarted(service):
             return True

@@ -17,9 +17,9 @@ from swarmtui.objects.records import JobStatus
 from swarmtui.objects.schedules import has_time_of_day, next_time
 from swarmtui.objects.specs import JobMode
 
-CORRECTION_S = 3 * 3600.0  # if the clock is set back by more, the next run is planned again, as in cron
+CORRECTION_S = 3 * 3600.0  # as in cron, the next run is planned again if the clock is set back by more than this
 FREQUENT_CORRECTION_S = 60.0  # replaces CORRECTION_S for schedules without a time of day, which run often
-POLL_INTERVAL_S = 10.0  # the wall clock is polled, because nothing announces a jump
+POLL_INTERVAL_S = 10.0  # the wall clock is polled, because there is no notification when it jumps
 
 
 def is_due(status: JobStatus, mode: JobMode, wall: float) -> bool:

@@ -10,8 +10,8 @@ slot's stage, `update_outcomes` whether it has passed, and `update_status` the s
     has too many failed slots    pause, or restore the previous spec, which is then rolled out in the same way
     has outdated slots           replace slots in turn; complete when each has an outcome and no old task runs
 
-A service may have more replicas than fit. As many slots as had no node before the update may therefore stay without
-one, and they do not block it.
+A service may have more replicas than fit on the nodes. If N slots had no node before the update, up to N slots may stay
+without a node and the update still proceeds.
 """
 
 from __future__ import annotations
@@ -85,7 +85,7 @@ class Updater:
         self._finished_at: dict[str, dict[str, float]] = {}  # keyed by service ID, then task ID
 
     def forget(self, service_id: str) -> None:
-        """Drop a service's timings. Call this only once the store shows that its update is over."""
+        """Drop the times recorded for a service. Call this only once the store shows that its update is over."""
         self._finished_at.pop(service_id, None)
 
     def plan(self, slots: Slots, present: Iterable[Slot], restarting: Sequence[Slot]) -> UpdatePlan:
@@ -111,7 +111,7 @@ class Updater:
 
 
 class _Rollout:
-    """One planning pass over a service's slots. `finished_at` holds the updater's timings for this service."""
+    """Plans the next steps of one service's update. `finished_at` holds when each new task started or ended."""
 
     def __init__(
         self, slots: Slots, present: Sequence[Slot], restarting: Sequence[Slot], finished_at: dict[str, float]
@@ -166,7 +166,7 @@ class _Rollout:
         busy = len(self._busy) - min(sum(map(fits_nowhere, self._busy)), spare)
         busy += sum(_is_interrupted(slots, slot) for slot in self._restarting)
         outdated = len(self._next) + len(self._replaced)
-        # An update that supersedes another may have nothing to replace but still have tasks to monitor.
+        # An update that supersedes another may have no tasks to replace, but may still have tasks to monitor.
         concerned = outdated or len(outcomes.pending) + len(outcomes.failed)
         beginning = begin_update(slots, self.status, concerned, placed) if concerned else None
         is_in_progress = bool(not self.is_all_new or busy or self._steps or beginning)
@@ -183,7 +183,7 @@ class _Rollout:
     # ---- steps
 
     def _hand_over(self, slot: Slot) -> Step:
-        """Shut down the tasks that the slot's new task supersedes; with start-first, only once it is healthy."""
+        """Shut down the slot's old tasks. With start-first, wait until the new task is healthy."""
         slots, new = self._slots, new_task_of(self._slots, slot)
         assert new is not None
         is_on_trial = self.config.order is UpdateOrder.START_FIRST and not self._is_proven
@@ -193,11 +193,11 @@ class _Rollout:
         return Step(set_all_desired(surplus, TaskState.SHUTDOWN)) if surplus else NO_STEP
 
     def _start_replacements(self, busy: int) -> tuple[tuple[Step, ...], float | None]:
-        """Start as many replacements as `parallelism` allows. Return all steps, and when more may start."""
+        """Start as many replacements as `parallelism` allows. Return all steps and the time to start more, if any."""
         delayed = self._delay_deadlines()
         free = max(0, self.config.parallelism - busy - len(delayed)) if self.config.parallelism else len(self._next)
-        # Tasks that wait for a dependency are replaced out of turn: they serve nothing yet, and would otherwise start
-        # with the old version.
+        # Tasks that wait for a dependency are replaced at once, regardless of `parallelism`. They are not running yet,
+        # and would otherwise start with the old version.
         taken = (
             slot for place, slot in enumerate(self._next) if place < free or waits_for_dependency(self._slots, slot)
         )
@@ -213,7 +213,7 @@ class _Rollout:
         return is_risky and self.config.failure_action is not FailureAction.CONTINUE
 
     def _delay_deadlines(self) -> list[float]:
-        """Return when the delay ends for each recently replaced slot. Until then the slot counts against `parallelism`.
+        """Return when the update delay ends for each recently replaced slot. Until then, the slot counts as busy.
 
         Until one new task has proved healthy, the delay is at least `HEALTHY_AFTER_S`. Otherwise a version that crashes
         at once would replace every slot before its failure is noticed.
@@ -240,7 +240,7 @@ class _Rollout:
         return is_healthy and is_up(task) and not slots.is_lost(task) and slots.matches_spec(task)
 
     def _healthy_at(self, task: Task) -> float:
-        """Return when a running task without a health check counts as healthy, or 0 for any other task."""
+        """Return the time from which a running task without a health check counts as healthy; 0 for other tasks."""
         if task.status.state is not TaskState.RUNNING or enabled_health_check(task.spec.container_spec):
             return 0.0
         return self._finish_time(task) + HEALTHY_AFTER_S
@@ -267,7 +267,7 @@ def _task_that_fails_update(status: UpdateStatus, config: UpdateConfig, failed: 
 
 
 def _awaits_outcomes(pending: Sequence[Slot], spare: int, wanted: int) -> bool:
-    """Whether the update must wait for the pending slots. If any slot runs, `spare` of them may lack a node."""
+    """Whether the update must wait for the pending slots. Up to `spare` slots may lack a node, but not all slots."""
     return bool(pending) and (len(pending) > min(spare, wanted - 1) or not all(map(fits_nowhere, pending)))
 
 
@@ -286,7 +286,7 @@ def _is_interrupted(slots: Slots, slot: Slot) -> bool:
 
 
 def _count_placed_slots(service: Service, occupied: Iterable[Slot]) -> int:
-    """Count the slots that had a node before this update and any unfinished update that it supersedes."""
+    """Count the slots that had a node before this update, or before the unfinished update that it supersedes."""
     status = service.update_status
     if status is not None and status.state.is_under_way and status.placed is not None:
         return status.placed

@@ -38,7 +38,7 @@ class Outcome(enum.Enum):
 
 @attrs.frozen
 class Outcomes:
-    """The slots that have neither passed nor failed an update yet, and the tasks that made slots fail."""
+    """An update's results so far: the slots that have not passed or failed yet, and the tasks that failed."""
 
     pending: Sequence[Slot] = ()
     failed: Sequence[Task] = ()

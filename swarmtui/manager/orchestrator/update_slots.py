@@ -87,7 +87,7 @@ def is_up(task: Task) -> bool:
 
 
 def is_outdated(slots: Slots, slot: Slot) -> bool:
-    """Whether the slot has an outdated task. An empty slot counts if the service changed while its node was away."""
+    """Whether the slot has an outdated task. Until an update starts, an empty slot is judged by its last task."""
     tasks = _current_tasks(slot) or (slot.tasks[-1:] if slot.tasks and awaits_update(slots.service) else ())
     return not all(map(slots.matches_spec, tasks))
 
@@ -157,7 +157,7 @@ def _is_out_of_restarts(slots: Slots, slot: Slot) -> bool:
 
 
 def _needs_retry(slots: Slots, slot: Slot) -> bool:
-    """Whether a resumed update must retry this slot, whose new task failed and was not restarted."""
+    """Whether a resumed update must retry this slot, because its new task failed and was not restarted."""
     last = slot.tasks[-1]
     if not is_under_way(slots.service) or last.version > start_version(slots.service):
         return False

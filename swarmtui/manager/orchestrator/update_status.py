@@ -1,4 +1,4 @@
-"""The leader's transitions of an update's status: it begins, and then completes, pauses or is rolled back.
+"""The changes that the leader makes to an update's status: begin, complete, pause and roll back.
 
 Each transition returns the service record to write. See `objects.updates` for the transitions that users cause.
 """
@@ -41,14 +41,14 @@ def is_under_way(service: Service) -> bool:
 
 
 def start_version(service: Service) -> int:
-    """Return the store version at which the update starts. If it supersedes another, use that update's start."""
+    """Return the store version at which the update began. An update that supersedes another inherits its start."""
     status = service.update_status
     has_begun = status is not None and status.state.is_under_way and (status.slots > 0 or status.placed is not None)
     return status.since if status is not None and has_begun else service.version
 
 
 def begin_update(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int) -> Service | None:
-    """Return the service with its update begun and its slots counted, or None if that has already happened.
+    """Return the service with the update's start and slot counts recorded, or None if they already are.
 
     A user's command may open the update earlier, before the number of outdated slots is known.
     """
