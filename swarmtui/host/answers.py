@@ -1,4 +1,4 @@
-"""Handles the calls that the host serves; `wire.calls.ALLOWED` says who may make each one."""
+"""Handles the calls that the host serves; `wire.calls.ALLOWED` says which callers may make each call."""
 
 from __future__ import annotations
 

@@ -4,7 +4,8 @@
 
 The bridges are the host's only addresses besides loopback. It forwards only the `ports` of process services, and only
 for callers on the bridge's own network; each stack has its own networks. It opens a port only once a program listens on
-that port on loopback: a program that binds 0.0.0.0 needs no forwarder, and could not bind beside one.
+that port on loopback. A program that binds 0.0.0.0 needs no forwarding, and its bind would fail if the host held the
+port.
 
 `engine/hosts_file` records the bridge addresses and adds the service names to the containers' hosts files.
 """
@@ -36,7 +37,7 @@ POLL_INTERVAL_S = 1.0
 
 
 def listening_ports() -> dict[int, str]:
-    """Map each listening port to its loopback address, or to "" if it has none. This opens no connection."""
+    """Map each listening port to the loopback address it is bound to, or "" for other addresses. Does not connect."""
     found: dict[int, str] = {}
     for one in linux_listeners():
         found[one.port] = found.get(one.port) or (one.address if one.address in loopback.ADDRESSES else "")

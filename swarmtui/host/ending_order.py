@@ -1,7 +1,7 @@
 """Stops services before their dependencies during `down`, so an API can still reach its database while it exits.
 
-A service is stopped as soon as all its dependents have exited; a service without dependencies stops with its node. This
-requires that the shutdown was committed by a quorum, or the managers would restart the stopped tasks. Tasks that still
+A service is stopped as soon as all its dependents have exited; a service without dependencies stops with its node. A
+quorum must have committed the shutdown first; otherwise the managers would restart the stopped tasks. Tasks that still
 run after STOP_TIMEOUT_S also stop with their nodes.
 """
 
@@ -32,10 +32,10 @@ async def stop_dependents(
 ) -> bool:
     """Stop all services that depend on others, dependents first, and return whether they exited within the timeout.
 
-    `usable` returns whether the node with an ID is running. `on_ended` is called with the name of each stopped service.
+    `usable(node_id)` returns whether a node is running. `on_ended` is called with the name of each stopped service.
     """
     depends_on = dependency_graph(service.spec for service in view().services.values())
-    # Use ranks instead of the graph, so that a dependency cycle cannot block the shutdown.
+    # Rank the services instead of walking the graph, so that a dependency cycle cannot block the shutdown.
     rank = {name: index for index, names in enumerate(topological_groups(depends_on, depends_on)) for name in names}
     waiting = {name for name in rank if rank[name]}
     stopping = set[str]()

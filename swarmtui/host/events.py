@@ -17,7 +17,7 @@ YOU = "you"  # the source of events that the user caused, such as faults
 
 
 class EventRing:
-    """A buffer of recent events. `emit` never blocks; a slow reader is told of missed events by a "gap" event."""
+    """A buffer of recent events. `emit` never blocks. A reader that falls behind gets an event of kind "gap"."""
 
     def __init__(
         self, *, wall: Callable[[], float] = wall_time, on_event: Callable[[Event], None] | None = None
@@ -31,7 +31,7 @@ class EventRing:
     def emit(
         self, kind: str, text: str, *, by: str = HOST_NAME, about: str = "", data: Mapping[str, Any] = {}
     ) -> Event:
-        """Record an event and wake the readers. `by` is HOST_NAME or YOU; both share one sequence of numbers."""
+        """Record an event and wake the readers. `by` is the event's source: HOST_NAME or YOU."""
         self._last_seq += 1
         event = Event(self._wall(), by, self._last_seq, kind, text, object=about, data=dict(data))
         self._events.append(event)
@@ -48,8 +48,8 @@ class EventRing:
     async def read(self, after_seq: int = 0, *, follow: bool = True) -> AsyncIterator[Event]:
         """Yield the events after `after_seq`, and with `follow` keep waiting for new ones.
 
-        0 means only new events, and -1 all buffered events. A number that has not been issued yet must come from an
-        earlier host process, and is treated like -1.
+        Pass 0 for only new events, or -1 for all buffered events. A number above the latest one comes from an earlier
+        host process, and is treated like -1.
         """
         explicit = 0 <= after_seq <= self._last_seq
         seen = (after_seq or self._last_seq) if explicit else 0

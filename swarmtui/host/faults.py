@@ -7,7 +7,8 @@ A power fault (kill, pause, stop) names one node. A link fault lists what each n
 cut, and the sender enforces delay and loss. Faults on the same link combine: the link is cut if any fault cuts it, and
 has the delay, jitter and loss of the latest fault that sets them.
 
-Every network fault also has a `TrafficRule`, which the host applies to tasks. A fault between services has only that.
+Every network fault also has a `TrafficRule`, which the host applies to tasks. A fault between services has only a
+`TrafficRule`.
 
 The caller supplies all times, in seconds since the epoch.
 """
@@ -72,7 +73,7 @@ class Fault:
     nodes: tuple[str, ...]
     wires: tuple[Wire, ...] = ()
     groups: tuple[tuple[str, ...], ...] = ()
-    """The sides of a partition, without healed nodes. Nodes that the command did not name are on the last side."""
+    """The sides of a partition. Healed nodes are omitted; nodes that the command did not name are on the last side."""
     pace: float = 1.0
     order: str = ""
     between_services: TrafficRule | None = None
@@ -96,7 +97,7 @@ class Fault:
         return None if self.limit_s is None else self.since + self.limit_s
 
     def without(self, healed: Iterable[str]) -> Fault | None:
-        """Return what remains of this fault after healing these nodes, or None if nothing does."""
+        """Return what remains of this fault after healing these nodes, or None if nothing remains."""
         gone = set(healed)
         if not gone & set(self.nodes):
             return self
@@ -330,7 +331,7 @@ class FaultTable:
     def links(self, ids: Mapping[str, str]) -> dict[str, tuple[LinkFault, ...]]:
         """Return the link faults that each node must enforce, by node ID. `ids` maps node names to IDs.
 
-        Combined faults carry the latest of their deadlines. The host sends an update when an earlier one expires.
+        Faults on one link are merged and get the latest deadline. The host sends an update whenever one expires.
         """
         enforced: dict[str, list[LinkFault]] = {ids[name]: [] for name in self.nodes}
         sums: dict[tuple[str, str], LinkFault] = {}

@@ -61,7 +61,7 @@ from swarmtui.wire.node_calls import SetLinkFaults
 from swarmtui.wire.responder import answer_calls
 
 POLL_INTERVAL_S = 0.5  # between checks of the cluster directory
-POLLS_PER_LOG_CHECK = 20  # the sizes of the nodes' logs are checked on every nth poll
+POLLS_PER_LOG_CHECK = 20  # the sizes of the nodes' logs are checked once per this many polls
 LAST_RESPONSE_DELAY_S = 0.02  # time to send the response to ShutDown and the last events
 
 
@@ -345,7 +345,7 @@ class Host:
         return attrs.evolve(table, nodes=names).clamp_start_times(now).without_power_faults().expire(now)
 
     def _save_faults(self, table: FaultTable) -> None:
-        # No fsync: a kill must not wait for the disk, and losing the faults in a machine crash only heals the links.
+        # No fsync, because `kill` must not wait for the disk. If a machine crash loses the file, the links just heal.
         self._try_write(lambda: replace_file(self.layout.faults, encode_json(table).encode(), durable=False))
 
     def _try_write(self, write: Callable[[], None]) -> None:

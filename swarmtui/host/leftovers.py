@@ -18,7 +18,7 @@ from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host import processes
 from swarmtui.storage.files import replace_file
 
-EXIT_TIMEOUT_S = 0.5  # how long a node gets to notice its closed power pipe and exit by itself
+EXIT_TIMEOUT_S = 0.5  # how long a node gets to notice that its power pipe has closed, and exit
 
 
 def write_processes(layout: Layout, running: Mapping[str, ProcessName]) -> None:

@@ -26,7 +26,7 @@ PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}  # Python ignores these itself
 LOCK_TIMEOUT_S = 1.0  # a killed host keeps its lock until the kernel has cleaned it up
 
 Command = Callable[[Path], Sequence[str]]
-"""Builds the command line that runs the node of a directory in a fresh interpreter."""
+"""A function that returns the command line to run a node in a fresh interpreter, given the node's directory."""
 
 
 def node_command(directory: Path) -> Sequence[str]:

@@ -32,7 +32,7 @@ STOP_MARGIN_S = 2.0  # for the node's own shutdown, added to its tasks' longest 
 
 ACTIONS = {"kill": FaultKind.KILL, "stop": FaultKind.STOP, "pause": FaultKind.PAUSE}
 DOWN_WITHOUT_FAULT = (host_calls.Power.EXITED, host_calls.Power.REFUSED)
-"""The states of a node that is down without a fault: it exited or failed to start. `heal` starts such nodes too."""
+"""The power states of a node that exited or failed to start without an injected fault. `heal` starts these too."""
 CLOCK_JUMP_S = 0.5  # a wall clock jump larger than this means that the clock was set
 
 
@@ -85,7 +85,7 @@ class NodeControl:
         return tuple(map(self._tasks.with_traffic_findings, self._table.reports()))
 
     def _now(self) -> float:
-        """Return the wall time. If the clock was set, first shift the faults so that `--for 30s` still lasts 30 s."""
+        """Return the wall time. If the clock was set, shift the faults' start times so that their durations hold."""
         now = self._wall()
         moved = now - self._elapsed() - self._offset
         if abs(moved) > CLOCK_JUMP_S:
@@ -339,7 +339,7 @@ class NodeControl:
         return table.faults[-1].text
 
     async def _end_faults(self, table: FaultTable) -> tuple[list[str], list[str]]:
-        """Install a table with fewer faults. Return the ended faults' texts, and the errors of failed node starts."""
+        """Install a table with fewer faults. Return descriptions of the ended faults, and any node start errors."""
         ended = self._set_table(table)
         refused = await self._undo_effects(ended)
         return [fault.text for fault in ended], refused

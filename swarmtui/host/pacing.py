@@ -1,4 +1,4 @@
-"""Moves the nodes step by step to a slow-motion pace, and ends slow motion when the requesting command exits."""
+"""Slows the nodes down gradually for slow motion, and ends it when the command that requested it exits."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class Pacing:
                 self._reached = trio.Event()
 
     def set_holder(self, holder: str) -> None:
-        """Make slow motion last only while the command `holder` keeps renewing it. "" means no renewal is needed."""
+        """Make slow motion last only while the command `holder` calls `renew`. With "", it lasts indefinitely."""
         self._holder, self._held_until = holder, math.inf
         if self.renew(holder):
             self._changed.set()

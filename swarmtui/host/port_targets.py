@@ -33,9 +33,9 @@ def is_forwarded(config: PortConfig) -> bool:
 
 
 def targets_of(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
-    """Return the healthy tasks in a stable order. A Compose service with none falls back to its running containers.
+    """Return the healthy tasks in a stable order. If a Compose service has none, return its running containers.
 
-    The fallback matches Compose: the health check may be broken, or pass only after a setup through this port.
+    Compose does the same, because a health check may be broken, or may pass only after setup through this port.
     """
     healthy, others = list[Target](), list[Target]()
     for task in sorted(tasks, key=lambda task: (task.slot, task.id)):

@@ -8,9 +8,9 @@ hang. A connection that finds no task waits briefly, so replacing a task causes 
 drains a task here before stopping it. A connection that a network fault cuts off from every task waits until the fault
 ends (`network.proxy`).
 
-Connections have no idle timeout, and each costs two descriptors. A port accepts a connection only while it has fewer
-than the number of slots still free, so one busy port cannot starve the others. Further clients wait at that port, and
-an event reports it.
+Connections have no idle timeout, and each costs two descriptors. All ports share a pool of connection slots. A port
+accepts a connection only while it uses fewer slots than remain free, so one busy port cannot starve the others. Further
+clients wait at that port, and an event reports it.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ WAIT_REPORT_INTERVAL_S = 60.0
 CONNECT_TIMEOUT_S = 1.0  # a task that neither accepts nor refuses is skipped after this
 TARGET_TIMEOUT_S = 5.0  # how long a connection waits for a task that accepts it
 TARGET_RETRY_S = 0.05
-LISTENING_AFTER_S = 1.5  # longer than an engine's 1 s delay before it retries connecting to a new container
+LISTENING_AFTER_S = 1.5  # must exceed the 1 s that an engine waits before it redials a new container
 LISTEN_RETRY_S = 1.0  # the retry delay when the port is in use
 ACCEPT_RETRY_S = 0.1  # the retry delay when the system is out of file descriptors
 
@@ -272,7 +272,7 @@ class PublishedPorts:
             first = next(published.turn)
             for offset in range(len(targets)):
                 if await self._forward_to(targets[(first + offset) % len(targets)], connection, published):
-                    # Hold the connection open during a network cut, so that the client cannot tell that the node died.
+                    # During a network cut, keep the connection open: the client must not see that the node died.
                     await connection.relay.wait_open()
                     return
                 if trio.current_time() >= deadline:
@@ -324,7 +324,7 @@ class PublishedPorts:
         return any(id in tasks and tasks[id].service_id == service.id for _, id in draining)
 
     def _report_not_listening(self, published: _Published) -> None:
-        """Emit an event that no task accepts connections. It is not repeated until a task has accepted one."""
+        """Emit an event saying that no task accepts connections. Repeat it only after a task has accepted one."""
         targets = [target for target in self._usable_targets(published) if not target.is_starting]
         if not targets or published.unresponsive_task in [target.task.id for target in targets]:
             return

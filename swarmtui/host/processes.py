@@ -1,7 +1,7 @@
 """Sends a signal to a whole node: its process, its launcher and all its tasks.
 
-A node's processes are its descendants, plus processes that left the tree but carry its mark (`agent.task.sweep`).
-psutil compares the pid and start time before each signal, so a reused pid is never signalled.
+A node's processes are its descendants, plus processes that left the tree but have its SWARMTUI_TASK variable
+(`agent.task.sweep`). psutil compares the pid and start time before each signal, so a reused pid is never signalled.
 """
 
 from __future__ import annotations

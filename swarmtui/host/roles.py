@@ -3,9 +3,9 @@
    promotion   empty log, manager's certificate, node.json  ->  ReadRole  ->  the node starts its manager side
    demotion    worker's certificate, node.json              ->  ReadRole  ->  it stops that side and deletes its log
 
-The leader decides by setting the role in the node's record, which becomes "worker" only once the member has left the
-Raft configuration. The host carries the change out because it holds the certificate authority's key. It ignores older
-record versions, so a lagging follower cannot bring back a past role. A stopped node finds its new files when it starts.
+The leader sets the role in the node's record. It sets "worker" only once the node has left the Raft configuration. The
+host carries the change out because it holds the certificate authority's key. It ignores older record versions, so a
+lagging follower cannot bring back a past role. A stopped node finds its new files when it starts.
 """
 
 from __future__ import annotations

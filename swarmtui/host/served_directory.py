@@ -1,4 +1,4 @@
-"""Detects a renamed or deleted cluster directory, and restores the files by which commands find the host."""
+"""Detects a renamed or deleted cluster directory, and restores the files that commands use to find the host."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from swarmtui.platforms.files import path_of
 
 
 class ServedDirectory:
-    """An open descriptor of the cluster directory, which can distinguish a rename from a deletion.
+    """Keeps the cluster directory open, in order to tell a rename from a deletion.
 
-    Nodes and tasks are started with paths, which a rename invalidates. Another cluster may even take the old path.
+    A rename invalidates the paths that nodes and tasks were started with. Another cluster may even take the old path.
     """
 
     def __init__(self, path: Path) -> None:

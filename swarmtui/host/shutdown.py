@@ -135,10 +135,10 @@ class Shutdown:
             await trio.sleep(CLEAR_RETRY_S)
 
     async def _clear_stopped_flags(self) -> None:
-        """Clear the services' `stopped` flags, so that the next `up` starts them. Nothing starts during a shutdown."""
+        """Clear the services' `stopped` flags, so that the next `up` starts them. They stay down until then."""
         with trio.move_on_after(COMMIT_TIMEOUT_S):
             for service in list(self._feed.best.services.values()):
-                if service.stopped and not service.left_out:  # `left_out`: the last `up` named only other services
+                if service.stopped and not service.left_out:  # `left_out`: the last `up` did not include this service
                     change = Transaction((Update(started(service), version=service.version),))
                     await self._node_client.propose(self._powered_managers(), change, COMMIT_TIMEOUT_S)
 

@@ -6,8 +6,8 @@
    pause, resume  SIGSTOP or SIGCONT to the node and its tasks
 
 Only the host holds the write end of the power pipe, so the pipe closes however the host exits, and the node treats that
-as a power failure. A node is not restarted automatically, with one exception: a node exits after a failed disk write so
-that a new process can reread the disk, and it is then restarted a few times.
+as a power failure. A node is restarted automatically only if it exited after a failed disk write, so that a new process
+can reread the disk. It is restarted only a few times.
 
 Operations on one node are idempotent and run one at a time, except that a kill never waits.
 """
@@ -44,7 +44,7 @@ STOP_GRACE_S = 10.0  # Docker's default stop_grace_period
 START_TIMEOUT_S = 5.0  # the timeout for sending the first line on the power pipe
 STOP_REQUEST_TIMEOUT_S = 3.0  # an unreachable node is killed after this, however long its grace period
 STOP_REQUEST_RETRY_S = 0.1
-SWEEP_DELAY_S = 1.0  # before scanning for a dead node's processes; lets its launcher and an election finish
+SWEEP_DELAY_S = 1.0  # delays the scan for a dead node's processes, so that its launcher and any election can finish
 RESTART_DELAYS_S = (1.0, 2.0, 4.0, 8.0, 16.0)  # the delays before restarting a node whose disk failed
 RESTART_RESET_S = 600.0  # the restart count is reset after a run of this length
 UP = (Power.RUNNING, Power.PAUSED)

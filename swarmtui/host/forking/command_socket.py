@@ -1,7 +1,7 @@
 """The socket on which commands reach the warm process (`cli.warm`), which the fork server starts on demand.
 
-A warm process takes 25 MB, a third as much as a one-node cluster. In such a cluster it starts with the first command
-and exits after IDLE_S without one. In a larger cluster it starts after the nodes and keeps running.
+A warm process takes 25 MB, a third of the memory of a one-node cluster. With one node, it therefore starts at the first
+command and exits after IDLE_S without a command. In a larger cluster it starts after the nodes and keeps running.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class CommandSocket:
 
     @property
     def unserved_listeners(self) -> list[int]:
-        """The listener's descriptor while no warm process accepts on it, otherwise an empty list."""
+        """Return the listening socket's descriptor in a list, or [] if a warm process is already accepting on it."""
         return [self._listener.fileno()] if self._listener is not None and self._warm is None else []
 
     def maintain(self) -> None:

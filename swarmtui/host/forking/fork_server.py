@@ -42,7 +42,7 @@ MESSAGE_BYTES_MAX = 64 * 1024
 NODE_PROGRAM = "swarmtui.node.__main__"
 POLL_INTERVAL_MS = 60_000  # the interval between checks of the command socket
 QUIET_MS = 2_000  # idle time before the warm process starts, so that it does not slow down starting nodes
-CHILD_EXIT_TIMEOUT_MS = 100  # the wait for each child's exit, once the host is gone
+CHILD_EXIT_TIMEOUT_MS = 100  # how long to wait for each child to exit once the host is gone
 WARM = ("swarmtui.node.run", "swarmtui.host.process", "swarmtui.host.forking.preload")
 """Modules to preload for the nodes and the host. If a module defines `warm_up()`, that is called too."""
 
@@ -92,7 +92,7 @@ def _become_fork_server(control: socket.socket, prepared: Prepared) -> NoReturn:
     try:
         for number in ENDING_SIGNALS:
             signal.signal(number, signal.SIG_IGN)
-        close_files(control.fileno())  # This drops the host's lock file too.
+        close_files(control.fileno())  # this also closes the inherited descriptor of host.lock
         set_title(f"{sys.executable} -m swarmtui.host.forking.fork_server")
         _ForkServer(control, *prepared).serve()
     except BaseException:

@@ -47,7 +47,7 @@ def set_title(title: str) -> None:
     fields = Path("/proc/self/stat").read_text().rpartition(")")[2].split()
     if len(fields) < 47:
         return  # this kernel does not report the command line's address
-    start, end = int(fields[45]), int(fields[46])  # arg_start and arg_end (proc(5), 48 and 49)
+    start, end = int(fields[45]), int(fields[46])  # arg_start and arg_end: fields 48 and 49 in proc(5)
     text = title.encode()
     if not start or len(text) + 2 > end - start:
         return

@@ -87,7 +87,7 @@ class FreshProcess:
 
     async def wait(self) -> int | None:
         await ProcessHandle(self.pid).wait()
-        # On macOS, setting the clock shifts psutil's start times, so the handle may mistake a live process for gone.
+        # Confirm the exit. On macOS, setting the clock changes psutil's start times, so the wait above can end early.
         while (status := self.process.poll()) is None:  # noqa: ASYNC110
             await trio.sleep(POLL_INTERVAL_S)
         return status

@@ -13,13 +13,13 @@ from swarmtui.objects.traffic import Place
 from swarmtui.platforms.connections import HIDDEN, Ends, find_owners
 from swarmtui.util.threads import run_in_thread
 
-RECENT_MAX = 32  # this many recent callers are searched before all other processes
+RECENT_MAX = 32  # the number of recent callers to remember; they are searched before other processes
 
 Caller = Place | NoTask
 
 
 class Callers:
-    """Finds the task that opened each accepted stream, a batch at a time. Callers that have exited are omitted."""
+    """Finds the task that opened each of a batch of connections. Callers that have exited are omitted."""
 
     def __init__(
         self, index: Callable[[], TaskIndex], containers: Callable[[TaskIndex], Awaitable[list[Container]]]

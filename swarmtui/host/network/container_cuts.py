@@ -3,9 +3,9 @@
 Each container is made to drop its packets to the tasks across a cut (`engine.blocked_peers`). The addresses are
 recomputed whenever faults or tasks change, and every second, because the engine may restart a container on its own.
 
-A new container starts without any blocked addresses. So peers keep blocking a stopped container's address until it is
-reassigned: the replacement usually gets it, and is then cut off from its first packet. A replacement with a new address
-can exchange traffic until the next poll, which an event reports.
+A new container blocks nothing at first, so its peers must do the blocking. They keep blocking a stopped container's
+address, because the replacement usually gets the same one. A replacement with a new address can exchange traffic until
+the next poll; an event reports this.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ class ContainerCuts:
         self._owners: dict[Address, Place] = {}
         # The addresses that each container blocks, keyed by `Container.run`; None while unknown.
         self._blocked: dict[str, frozenset[str] | None] = {}
-        self._seen: set[str] | None = None  # each `Container.run` at the last poll; None without a network cut
+        self._seen: set[str] | None = None  # the `Container.run` values at the last poll; None if no cut is active
         self._may_pull = False  # the helper image is pulled at most once per change of the faults
         self._lock = trio.StrictFIFOLock()
         self._changed = trio.Event()

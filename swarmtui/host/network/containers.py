@@ -34,8 +34,8 @@ class Address:
 class Container:
     """A running container. `task` is None if it belongs to no task that the host knows of.
 
-    `addresses` holds its IPv4 addresses by network ID. `run` changes whenever it gets new network interfaces, as at
-    each start.
+    `addresses` holds its IPv4 addresses by network ID. `run` identifies its current network interfaces, so it changes
+    at each start.
     """
 
     id: str

@@ -61,7 +61,7 @@ class Coverage:
         return rule.delay is None and any(_service_networks(one) & _service_networks(other) for one, other in pairs)
 
     def gaps(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
-        """Yield a warning for each kind of traffic that the rule misses. `listening` are services with open ports."""
+        """Yield a warning for each kind of traffic that the rule misses. `listening` names services with open ports."""
         pairs = self._separated_service_pairs(rule, places)
         yield from filter(None, [_container_delay_warning(rule, pairs), self._unbridged_warning(pairs)])
         if rule.delay is None:

@@ -1,7 +1,7 @@
 """Applies the network faults between caller and target to every forwarded connection.
 
-A caller is looked up only if a fault affects the target. A caller that cannot be identified, usually because it has
-already sent its data and closed, is treated as being across the fault. Otherwise a task's data could pass a cut.
+A caller is looked up only if a fault affects the target. The lookup can fail, usually because the caller has already
+sent its data and closed. The fault is then applied anyway, so that no task's data can pass a cut.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class Connection:
 
 
 class Proxy:
-    """Applies network faults to connections: `accept` one, dial a task from `filter_reachable`, then `forward`."""
+    """Applies network faults to connections. Call `accept`, dial a task from `filter_reachable`, then `forward`."""
 
     def __init__(self, callers: Callers, place_of: Callable[[Task], Place]) -> None:
         self._callers, self._place_of = callers, place_of
@@ -107,7 +107,7 @@ class Proxy:
         return any(rule.side_of(place) is not None for rule in self._rules for place in places)
 
     async def _identify_callers(self, connections: Collection[Connection]) -> None:
-        """Look up the callers of these connections. One lookup runs at a time, and serves all that are waiting."""
+        """Look up the callers of these connections. Concurrent requests share one lookup."""
         self._unidentified.update(connections)
         async with self._lookup:
             if self._unidentified.isdisjoint(connections):

@@ -1,7 +1,8 @@
 """Copies the bytes of one connection in both directions, and holds or delays them as the faults demand.
 
-No byte is dropped or reordered: what a cut holds is delivered when it ends, and an end-of-file or a reset follows the
-data before it. Memory is bounded, because a relay that cannot deliver stops reading, and TCP then stops the sender.
+No byte is dropped or reordered: data held during a cut is delivered when the cut ends, and an end-of-file or a reset
+follows the data before it. Memory is bounded, because a relay that cannot deliver stops reading, and TCP then stops the
+sender.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ class _Direction:
 
 
 class Relay:
-    """Copies one connection's bytes. It exists before the backend is dialled, so a network cut can block that too."""
+    """Copies one connection's bytes. It is created before the backend is dialled, so that a cut can delay dialling."""
 
     def __init__(self, client: trio.SocketStream) -> None:
         self.client = client

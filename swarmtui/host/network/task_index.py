@@ -1,6 +1,6 @@
-"""A snapshot of the cluster's tasks that finds the task of a process. It can be used from any thread.
+"""Finds the task that a process belongs to, using a snapshot of the tasks. Safe to use from any thread.
 
-A process is matched by its session, the mark in its environment, or its label (see `agent.launcher.trees`). A process
+A process is matched by its session, its SWARMTUI_TASK variable, or its label (see `agent.launcher.trees`). A process
 with none of these belongs to the same task as its parent.
 """
 
@@ -54,7 +54,7 @@ class TaskIndex:
             if pid in self._node_pids:  # a node's child is the launcher, whose descendants are tasks
                 return NoTask.UNKNOWN if generation > 1 else NoTask.OUTSIDER
             found = self._task_by_mark_or_label(pid)
-            process = read_process(pid)  # read last, to detect an exit that has erased the mark and label
+            process = read_process(pid)  # read last: if the process has exited, the lookup above was unreliable
             if process is not None and process.session in self._by_session:
                 return self._by_session[process.session]
             if found is not None:

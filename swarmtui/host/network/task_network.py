@@ -71,7 +71,7 @@ class TaskNetwork:
         self._is_released = False
         self._changed = trio.Event()
         self._survey_at = math.inf
-        self._unsettled: list[trio.Event] = []  # one per fault change that `run` has not finished applying
+        self._unsettled: list[trio.Event] = []  # one event per change of the faults that `run` is still applying
 
     # -------------------------------------------------------------------------------------------------------- faults
 

@@ -2,10 +2,10 @@
 
    .swarmtui.new/ (written and synced)  --rename-->  .swarmtui/
 
-A cluster that is being replaced, as when a copy becomes a cluster of its own, is first renamed to `.swarmtui.old/`. Its
-volumes move to the new cluster before it is deleted. If a crash leaves only the old directory, the next `up` renames it
-back. The parent directory is locked throughout, so two concurrent `up` commands create one cluster, and any
-`.swarmtui.new` found under the lock is left over from a crash.
+An existing cluster can be replaced, for example to make a copied directory independent. It is first renamed to
+`.swarmtui.old/`, and deleted once its volumes have moved to the new cluster. If a crash leaves only the old directory,
+the next `up` renames it back. The parent directory is locked throughout, so two concurrent `up` commands create only
+one cluster. Any `.swarmtui.new` that already exists is left over from a crash.
 
 Every manager's log begins with the same configuration entry at index 1. Services are created later, through the client,
 once there is a leader.
@@ -46,7 +46,7 @@ from swarmtui.storage.log import RaftStorage
 from swarmtui.wire.authority import Authority, create_authority
 from swarmtui.wire.roles import CLIENT_ROLES, PeerRole
 
-if TYPE_CHECKING:  # the host never reads a cluster file, and starts sooner without this import
+if TYPE_CHECKING:  # importing this at run time would slow down the start of the host
     from swarmtui.project.cluster_file import ClusterFile
 
 FIRST_SEGMENT_BYTES = 256 * 1024  # small, because a node reads its whole newest log segment at each start
@@ -124,7 +124,7 @@ def create_cluster(
 
 
 def _refuse_without_permissions(directory: Path) -> None:
-    """Refuse a file system without permissions: the directory holds keys, and is trusted only if it is private."""
+    """Raise CreationFailed if the file system cannot keep the directory private, because it will hold keys."""
     if not is_writable_only_by_us(directory):
         raise CreationFailed(
             f"the file system of {directory.parent} does not support owners and permissions, "

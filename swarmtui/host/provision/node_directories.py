@@ -9,8 +9,8 @@
 `cluster.json` lists the nodes, but each node's own `node.json` is authoritative. After a crash between two steps, the
 next host updates the list from the nodes' files (`reconcile_manifest`).
 
-A Raft log is created before `node.json` refers to it, and never afterwards: a log that is missing later was lost along
-with its vote. A node that is promoted a second time therefore gets a new log and a new member ID.
+A Raft log is always created before `node.json` refers to it. A log that goes missing later is never recreated, because
+its vote was lost with it. A node that is promoted a second time therefore gets a new log and a new member ID.
 """
 
 from __future__ import annotations
@@ -156,7 +156,7 @@ def _save_entry(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifes
 
 
 def _has_role_on_disk(own: NodeLayout, entry: NodeEntry) -> bool:
-    """Whether `node.json` already has this role, written before a crash. If so, the Raft log may hold a vote."""
+    """Whether this role was already written to `node.json` before a crash. If so, the Raft log may hold a vote."""
     known = read_node_entry(own)
     return known is not None and (known.role, known.promotions) == (entry.role, entry.promotions)
 

@@ -7,9 +7,9 @@
    dropped    client sessions, leases and the keys attached to them, such as locks, since their holders had the old
               cluster's certificates
 
-The new log starts `INDEXES_SKIPPED` above the backup's index, and above any index that a log could have reached by now
-(`index_and_term_bounds`). The old cluster, or another one restored from the same backup, may have kept running, and a
-version that a client read there must not reappear here with different content. Every manager starts with the same
+The old cluster, or another one restored from the same backup, may have kept running. A version that a client read there
+must not reappear here with different content. The new log therefore starts `INDEXES_SKIPPED` above the backup's index,
+and above any index that a log could have reached by now (`index_and_term_bounds`). Every manager starts with the same
 snapshot, and terms start over.
 """
 
@@ -221,7 +221,7 @@ class Planter:
 
 
 def with_relative_paths(backup: Backup) -> Backup:
-    """Turn absolute paths inside the original project into relative ones, so that they follow the new cluster."""
+    """Turn absolute paths inside the original project into relative ones, which resolve in the new project."""
     projects = sorted(backup.head.manifest.project_directories, reverse=True)  # a subdirectory before its parent
 
     def rewrite(path: str) -> str:
