@@ -19,7 +19,7 @@ from swarmtui.commands.framework.follow_ups import OpenLesson
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged_lessons
-from swarmtui.commands.teaching.own_cluster import own_cluster, with_check_timings
+from swarmtui.commands.teaching.own_cluster import lesson_cluster, with_check_timings
 from swarmtui.commands.teaching.player import Player
 from swarmtui.interpreter.captured_run import run_captured
 from swarmtui.interpreter.exit_codes import DONE
@@ -48,7 +48,7 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
     while code is None:  # the user asked for a restart
         player = Player(run_command)
         context.out.show(Line(f"{lesson.title}: starting a cluster of {counted(len(lesson.cluster.nodes), 'node')}"))
-        with _interrupt_on_signals(), own_cluster(context, lesson, player) as directory:
+        with _interrupt_on_signals(), lesson_cluster(context, lesson, player) as directory:
             if request.check:
                 trio.run(_check_lesson, context, directory, lesson, player)
                 return DONE

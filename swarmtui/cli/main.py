@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED, USAGE
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
-from swarmtui.interpreter.streams import open_missing_streams, replace_unencodable, silence
+from swarmtui.interpreter.streams import open_missing_streams, redirect_to_null, replace_unencodable
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -37,12 +37,12 @@ def run_parsed(parsed: Parsed, when_done: Callable[[], None] | None = None) -> i
         sys.stdout.flush()
         return code
     except BrokenPipeError:
-        silence(sys.stdout)
+        redirect_to_null(sys.stdout)
         return DONE  # the reader closed the pipe early, as `| head` does
     except OSError as error:  # writing the output failed; `run_command` reports other errors
         from swarmtui.interpreter.terminal import OutputLost
 
-        silence(sys.stdout)
+        redirect_to_null(sys.stdout)
         sys.stderr.write(f"swarmtui: {OutputLost.of(error)}\n")
         return FAILED
     except KeyboardInterrupt:

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from swarmtui.cli.handover import GO
-from swarmtui.cli.warm_fork import become_command
+from swarmtui.cli.warm_fork import run_command_and_exit
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.datadir.layout import Layout
 from swarmtui.interpreter.grammar import parse
@@ -126,7 +126,7 @@ class Server:
         with theirs:
             pid = os.fork()
             if pid == 0:
-                become_command(theirs, self._imported, early=early)
+                run_command_and_exit(theirs, self._imported, early=early)
         return Fork(pid, ours)
 
     def _reap_forks(self) -> None:

@@ -43,7 +43,7 @@ class Declined(Exception):
     """The caller must run this command itself."""
 
 
-def become_command(channel: socket.socket, imported: str, *, early: bool) -> NoReturn:
+def run_command_and_exit(channel: socket.socket, imported: str, *, early: bool) -> NoReturn:
     """Receive a caller's connection on `channel`, run its command and exit."""
     try:
         _reset_signals()

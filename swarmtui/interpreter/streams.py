@@ -20,7 +20,7 @@ def open_missing_streams() -> None:
     sys.stderr = sys.stderr or open(2, "w", encoding="utf-8", closefd=False)  # noqa: SIM115
 
 
-def silence(stream: IO[str]) -> None:
+def redirect_to_null(stream: IO[str]) -> None:
     """Redirect a stream to the null device after a broken pipe, so that Python's final flush does not fail."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
 

@@ -26,7 +26,7 @@ from swarmtui.objects.quantities import format_duration_ns, parse_duration_s, pa
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import NodeRole
 from swarmtui.parsing.located import Located, Source
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_text, describe_value, join_names, nearest
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_text, describe_value, join_names, suggest
 from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.depends_on import check_dependencies, convert_awaited_to_jobs
@@ -266,7 +266,7 @@ def bare_cluster_file(name: str, managers: int | None, workers: int | None) -> C
 def _parse_profile_name(value: Any) -> str:
     name = as_text(value).strip().lower()
     if name not in PROFILES:
-        raise ValueError(f"unknown timing profile {value!r}; {nearest(name, list(PROFILES))}")
+        raise ValueError(f"unknown timing profile {value!r}; {suggest(name, list(PROFILES))}")
     return name
 
 

@@ -20,7 +20,7 @@ from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
 from swarmtui.parsing.located import Located, Merge, Source, locate
 from swarmtui.parsing.merging import OWN_KEY, merged, without_duplicates, without_overridden, without_tags
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, describe_value, error_at, nearest
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, describe_value, error_at, suggest
 from swarmtui.parsing.text_files import invalid_utf8_message
 from swarmtui.parsing.toml import read_located_toml
 from swarmtui.parsing.yaml import read_yaml
@@ -126,7 +126,7 @@ class ProjectReader:
             raise error_at(root, "", f"must be a table with keys such as services, not {describe_value(root.plain())}")
         for key, item in root.table().items():
             if key not in _COMPOSE_KEYS and not key.startswith("x-"):
-                self.refuse(item, key, "unknown key", nearest(key, sorted(_COMPOSE_KEYS)))
+                self.refuse(item, key, "unknown key", suggest(key, sorted(_COMPOSE_KEYS)))
         own = root.get(OWN_KEY) or locate({}, root.source)
         if not isinstance(own.value, dict):
             self.refuse(own, OWN_KEY, f"must be a table such as {{managers: 3}}, not {describe_value(own.plain())}")

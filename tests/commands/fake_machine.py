@@ -63,7 +63,7 @@ class FakeMachine:
     def default_base(self) -> Path:
         return self.base / "state"
 
-    def default_text(self) -> str:
+    def default_project_text(self) -> str:
         return self.text
 
     def create(self, cluster_file: ClusterFile, base: Path, files: Sequence[Path], backup: Any = None) -> Manifest:
@@ -132,7 +132,7 @@ class FakeMachine:
     def cluster_at_port(self, port: int) -> Path | None:
         return None
 
-    def holder_of(self, port: int) -> str:
+    def describe_port_holder(self, port: int) -> str:
         return self.holders.get(port, "")
 
     def connect(self, directory: Path) -> AbstractAsyncContextManager[FakeCluster]:

@@ -42,7 +42,7 @@ def test_a_process_that_psutil_cannot_read_is_passed_over(error: type[Exception]
     sweep._kill([process])
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]
-        assert (port_holders.holder_of(port), port_holders.cluster_at_port(port)) == ("", None)
+        assert (port_holders.describe_port_holder(port), port_holders.cluster_at_port(port)) == ("", None)
         assert TaskListeners(process.pid, "").find(port), "a task that cannot be examined is assumed to listen"
 
 

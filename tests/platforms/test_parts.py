@@ -82,13 +82,13 @@ def test_macos_finds_a_listener_without_binding(server: socket.socket, monkeypat
 
 def test_a_ports_holder_is_named_without_root(server: socket.socket, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(psutil, "net_connections", Mock(side_effect=psutil.AccessDenied))
-    assert f"process {os.getpid()}," in port_holders.holder_of(server.getsockname()[1])
+    assert f"process {os.getpid()}," in port_holders.describe_port_holder(server.getsockname()[1])
 
 
 def test_the_port_of_airplay_gets_a_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(port_holders, "IS_MACOS", True)
     monkeypatch.setattr(port_holders, "listener_of", lambda port: SimpleNamespace(name=lambda: "ControlCenter"))
-    assert "AirPlay Receiver" in port_holders.holder_of(5000)
+    assert "AirPlay Receiver" in port_holders.describe_port_holder(5000)
 
 
 def test_fsync_is_used_only_where_a_full_sync_is_unsupported(monkeypatch: pytest.MonkeyPatch) -> None:

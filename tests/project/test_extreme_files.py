@@ -16,7 +16,7 @@ from swarmtui.console.theming import BrokenTheme, parse_theme
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.objects.codec import encode
 from swarmtui.parsing.tables import InvalidClusterFile
-from swarmtui.project.export.stack_file import swarm_file
+from swarmtui.project.export.stack_file import build_swarm_file
 from tests.objects.project_files import env, project, refusal
 
 DIGITS = "1" + "0" * 5000
@@ -46,7 +46,7 @@ def read(path: Path, text: str) -> None:
             encode(spec)
     with contextlib.suppress(InvalidClusterFile):
         texts = project_texts([path], Choice(), path.parent, {})
-        swarm_file(texts.files, texts.surroundings, name="shop", directory=str(path.parent))
+        build_swarm_file(texts.files, texts.surroundings, name="shop", directory=str(path.parent))
 
 
 def variants(toml: str) -> list[str]:

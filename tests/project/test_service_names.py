@@ -10,7 +10,7 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import in_stack
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.cluster_toml import as_toml
-from swarmtui.project.export.stack_file import swarm_file
+from swarmtui.project.export.stack_file import build_swarm_file
 from swarmtui.project.loader import FileText
 from swarmtui.store.validation import check
 from tests.objects.project_files import project, refusal
@@ -48,5 +48,5 @@ def test_the_etc_hosts_hint_includes_names_with_dots(tmp_path: Path) -> None:
 
 def test_the_stack_export_warns_that_docker_rejects_a_name_with_a_dot() -> None:
     files = [FileText("compose.yaml", "services: {a.b: {image: x}}")]
-    (note,) = swarm_file(files, ServiceInputs({}, pytest.fail), name="shop", directory="/").notes[:1]
+    (note,) = build_swarm_file(files, ServiceInputs({}, pytest.fail), name="shop", directory="/").notes[:1]
     assert note.startswith("a.b: rename it")

@@ -110,7 +110,9 @@ async def store_values(
             context.out.show(Line(f"updated {service.name}"))
 
 
-def local_files(context: Context, service: ServiceSpec, sources: Sequence[ValueSource]) -> list[tuple[TaskFile, bytes]]:
+def read_task_files(
+    context: Context, service: ServiceSpec, sources: Sequence[ValueSource]
+) -> list[tuple[TaskFile, bytes]]:
     """Read the secrets and configs for `run` from their local sources. The cluster delivers them only to tasks."""
     known = {(source.kind, source.name): source for source in sources if not source.external}
     files = []

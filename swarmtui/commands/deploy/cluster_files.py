@@ -17,7 +17,7 @@ from swarmtui.objects.project_paths import relative_if_inside
 from swarmtui.objects.secret_references import CONFIG, SECRET, references, target_path, with_references
 from swarmtui.objects.specs import FileReference, Mount, ServiceSpec
 from swarmtui.objects.states import MountType
-from swarmtui.parsing.tables import nearest
+from swarmtui.parsing.tables import suggest
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.cluster_file import PROFILES, ClusterFile, InvalidClusterFile, parse_project
@@ -57,15 +57,15 @@ class ProjectTexts:
     notes: Sequence[str]
     read: Sequence[Path] = ()
 
-    def refusal(self, error: InvalidClusterFile) -> CommandFailed:
-        return refusal(error, "" if error.file else f"{self.files[0].name}: ")
+    def to_command_error(self, error: InvalidClusterFile) -> CommandFailed:
+        return to_command_error(error, "" if error.file else f"{self.files[0].name}: ")
 
 
 def project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Mapping[str, str]) -> ProjectTexts:
     """Read the files and the `.env` beside the first one. The shell's variables override `.env`, as in Compose."""
     directory = paths[0].parent
     env_files, is_compose = EnvFiles(choice.env_files, start, shell), is_yaml(paths[0].name)
-    named = env_files.named(is_compose=is_compose)
+    named = env_files.replacement_variables(is_compose=is_compose)
     read = env_files.paths(is_compose=is_compose)
     read += [directory / ".env"] if named is None and os.path.isfile(directory / ".env") else []
     beside, notes = read_dot_env(directory, shell) if named is None else (named, [])
@@ -117,7 +117,7 @@ def read_project_files(
             is_stack=choice.is_stack,
         )
     except InvalidClusterFile as error:
-        raise texts.refusal(error) from None
+        raise texts.to_command_error(error) from None
     sources = [
         attrs.evolve(one, file=one.file and str(directory / os.path.expanduser(one.file))) for one in file.sources
     ]
@@ -139,7 +139,7 @@ def _select_services(file: ClusterFile, choice: Choice) -> ClusterFile:
         return file
     for name in choice.services:
         if name not in file.services:
-            raise CommandFailed(f"no such service: {name}; {nearest(name, [*file.services, *file.others])}")
+            raise CommandFailed(f"no such service: {name}; {suggest(name, [*file.services, *file.others])}")
     services = select_services(file.services, choice.services, choice.alone)
     left = [name for name in file.services if name not in services]
     return attrs.evolve(file, services=services, others=(*file.others, *left))
@@ -152,7 +152,7 @@ def _read_file(path: Path, directory: Path) -> FileText:
         raise CommandFailed(f"cannot read {path}: {error.strerror}") from None
 
 
-def refusal(error: InvalidClusterFile, source: str) -> CommandFailed:
+def to_command_error(error: InvalidClusterFile, source: str) -> CommandFailed:
     """Convert a parse error to a command error: a usage error if an option caused it, otherwise a failure."""
     return WrongUsage(str(error)) if error.key.startswith("--") else CommandFailed(f"{source}{error}")
 

@@ -17,7 +17,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.all_services import for_all_services
 from swarmtui.commands.waiting.stop_start import stop_service
-from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
+from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.util.errors import ExpectedError
 
@@ -48,7 +48,7 @@ async def _stop_services(context: Context, timeout_s: float) -> None:
 
     async def stop(id: str) -> None:
         if id in services:
-            await with_stop_timeout(context, timeout_s, partial(stop_service, context, services[id]), id)
+            await stop_with_timeout(context, timeout_s, partial(stop_service, context, services[id]), id)
 
     await for_all_services(context, "stop", stop)
 

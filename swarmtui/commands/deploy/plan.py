@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.client.discovery import DEFAULT_NAME, check_trusted
-from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, refusal
+from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, to_command_error
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
@@ -127,7 +127,7 @@ def _plan_copy(context: Context, plan: UpPlan) -> UpPlan:
     if original is None:
         return plan
     backup = context.machine.read_backup(plan.directory)
-    file = context.machine.file_of_backup(backup)
+    file = context.machine.cluster_file_from_backup(backup)
     name = file.name
     if plan.file is not None:
         name = plan.file.name
@@ -148,7 +148,7 @@ def _plan_restore(context: Context, options: UpOptions, backup_path: str) -> UpP
     if has_files or _has_node_counts(options):
         plan = _plan_selected_project(context, options)
     else:
-        file = context.machine.file_of_backup(backup)
+        file = context.machine.cluster_file_from_backup(backup)
         plan = UpPlan(start, file, (), f"{NO_PROJECT}: using the backup's nodes and settings")
     if plan.cluster_exists:
         advice = "restore the backup in another directory, or delete this cluster's data with: swarmtui down --volumes"
@@ -176,7 +176,7 @@ def _plan_selected_project(context: Context, options: UpOptions) -> UpPlan:
             name = wanted.name or _default_name(context, base)
             return UpPlan(base, bare_cluster_file(name, options.managers, options.workers))
         except InvalidClusterFile as error:
-            raise refusal(error, "") from None
+            raise to_command_error(error, "") from None
     if unused := project_file_in(base):
         named = shlex.quote(os.path.relpath(unused, context.place.start))
         without = f"using the cluster in {base}, which was created without a file"
@@ -217,10 +217,10 @@ def short_path(path: Path, start: Path) -> str:
 
 def _plan_default_cluster(context: Context, base: Path) -> UpPlan:
     try:
-        text = context.machine.default_text()
+        text = context.machine.default_project_text()
         file = parse_cluster_file(text, environment=context.place.environment, name=DEFAULT_NAME)
     except InvalidClusterFile as error:
-        raise refusal(error, "packaged ") from None
+        raise to_command_error(error, "packaged ") from None
     introduction = f"{NO_PROJECT}: using the built-in default cluster {file.name!r}, with data in {base}"
     return UpPlan(base, file, (), introduction, is_packaged=True)
 

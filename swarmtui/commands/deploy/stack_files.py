@@ -33,9 +33,9 @@ from swarmtui.objects.file_labels import DEPLOYED_LABEL
 from swarmtui.objects.project_paths import rebase_paths
 from swarmtui.objects.stacks import STACK_LABEL, in_stack, prefix_of
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile
-from swarmtui.project.compose.secrets import in_namespace
+from swarmtui.project.compose.secrets import with_stack_prefix
 from swarmtui.project.export.conversions import Conversion, Reason
-from swarmtui.project.export.stack_file import SwarmFile, as_yaml, swarm_file
+from swarmtui.project.export.stack_file import SwarmFile, as_yaml, build_swarm_file
 from swarmtui.project.export.translation import Shell
 
 
@@ -104,7 +104,7 @@ def _mark_deployed(file: ClusterFile) -> ClusterFile:
 
 def _as_stack(file: ClusterFile, stack: str) -> ClusterFile:
     prefix = prefix_of(stack)
-    services, sources = in_namespace(file.services, file.sources, prefix, {STACK_LABEL: stack})
+    services, sources = with_stack_prefix(file.services, file.sources, prefix, {STACK_LABEL: stack})
     try:
         services = {prefix + name: in_stack(spec, stack) for name, spec in services.items()}
     except ValueError as error:
@@ -135,7 +135,7 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     typed = _directory_as_typed(context, arguments)
     is_same = Path(os.path.realpath(typed)) == directory
     try:
-        converted = swarm_file(
+        converted = build_swarm_file(
             texts.files,
             texts.surroundings,
             name=cluster_name_for(directory),
@@ -145,7 +145,7 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
             shell=Shell(context.place.environment, typed if is_same else str(directory)),
         )
     except InvalidClusterFile as error:
-        raise texts.refusal(error) from None
+        raise texts.to_command_error(error) from None
     if not is_same and any(os.path.islink(context.place.start / name) for name in arguments.texts("compose_file")[:1]):
         moved = Conversion("", "directory", Reason.LINKED_FILE, typed, str(directory))
         converted = attrs.evolve(converted, conversions=(moved, *converted.conversions))

@@ -9,7 +9,7 @@ import attrs
 from swarmtui.client.status import ClusterStatus
 from swarmtui.commands.docker_api.fields import NODE, known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
-from swarmtui.commands.docker_api.reads import check_version, find, read, select, versioned
+from swarmtui.commands.docker_api.reads import check_version, find, read, select, versioned_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import NODE_FILTERS
 from swarmtui.commands.query.inspect_json import manager_fields
@@ -75,6 +75,6 @@ def _posted_spec(request: Request, node: Node) -> NodeSpec:
 
 
 def _node_json(node: Node, status: ClusterStatus) -> Json:
-    shown = versioned(node) | manager_fields(node, manager_status(node, status))
+    shown = versioned_json(node) | manager_fields(node, manager_status(node, status))
     shown["Status"]["Addr"] = node_ip_address(node)
     return shown

@@ -23,7 +23,7 @@ from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import FailureAction, MountType, PublishMode, Runtime
 from swarmtui.objects.templates import check_template
 from swarmtui.project.compose.container_options import check_container_signal
-from swarmtui.project.compose.deploy import check_constraint, check_spread
+from swarmtui.project.compose.deploy import check_constraint, check_spread_label
 
 RUNTIME_LABEL = "swarmtui.runtime"
 RESTRICTING_FIELDS = ("readonly", "capabilitydrop", "privileges", "readonlyforcerecursive")
@@ -125,7 +125,7 @@ def check_spec(spec: ServiceSpec, kept_mounts: Sequence[Mount] = ()) -> None:
         for constraint in task.placement.constraints:
             check_constraint(constraint)
         for preference in task.placement.preferences:
-            check_spread(preference)
+            check_spread_label(preference)
     except ValueError as error:
         raise ApiError(str(error)) from None
     if not all(0 <= config.max_failure_ratio <= 1 for config in (spec.update_config, spec.rollback_config)):

@@ -12,7 +12,7 @@ import trio
 from swarmtui.client.errors import Conflict, NoLeader, NoQuorum
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.filters import Match, filtered
+from swarmtui.commands.query.filters import Match, apply_filters
 from swarmtui.commands.query.inspect_json import to_engine
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.objects.records import Record
@@ -65,11 +65,11 @@ def select(objects: Iterable[N], filters: Sequence[tuple[str, str]], matches: Ma
     """Return the objects that match the filters. Values of one filter are alternatives, but labels must all match."""
     for key, value in filters:
         if key.endswith("label"):
-            objects = filtered(objects, [(key, value)], matches)
-    return filtered(objects, filters, matches)
+            objects = apply_filters(objects, [(key, value)], matches)
+    return apply_filters(objects, filters, matches)
 
 
-def versioned(record: Record) -> Json:
+def versioned_json(record: Record) -> Json:
     """Return the record as JSON, versioned by its spec so that status changes cause no update conflicts."""
     return {**to_engine(record), "Version": {"Index": record.spec_version}}
 

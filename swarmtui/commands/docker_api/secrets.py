@@ -11,7 +11,7 @@ import attrs
 from swarmtui.commands.deploy.apply_secrets import value_store
 from swarmtui.commands.docker_api.fields import VALUE, known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Request, Response
-from swarmtui.commands.docker_api.reads import check_version, find, read, select, versioned
+from swarmtui.commands.docker_api.reads import check_version, find, read, select, versioned_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches
 from swarmtui.objects.operations import Transaction, Update
@@ -28,11 +28,11 @@ FILTERS: Mapping[str, Match[Secret | Config]] = {
 
 async def list_all(kind: str, context: Context, request: Request) -> Response:
     newest = await _read_newest(kind, context)
-    return Response([versioned(value) for value in select(newest, request.filters(), FILTERS)])
+    return Response([versioned_json(value) for value in select(newest, request.filters(), FILTERS)])
 
 
 async def inspect(kind: str, context: Context, request: Request) -> Response:
-    return Response(versioned(find(kind, request.name, await _read_newest(kind, context))))
+    return Response(versioned_json(find(kind, request.name, await _read_newest(kind, context))))
 
 
 async def create(kind: str, context: Context, request: Request) -> Response:

@@ -7,7 +7,7 @@ from collections.abc import Collection, Sequence
 from swarmtui.commands.docker_api.fields import known_fields, service_shape, task_shape
 from swarmtui.commands.docker_api.messages import Json
 from swarmtui.commands.docker_api.networks import task_networks
-from swarmtui.commands.docker_api.reads import versioned
+from swarmtui.commands.docker_api.reads import versioned_json
 from swarmtui.commands.query.inspect_json import engine_time, service_spec_to_engine, task_spec_to_engine
 from swarmtui.objects.counting import listed_counts
 from swarmtui.objects.jobs import is_run_requested, job_status_of, run_progress
@@ -20,7 +20,7 @@ LOG_OPTIONS = {"Name": "HostConfig.LogConfig.Type", "Options": "HostConfig.LogCo
 
 
 def service_json(service: Service, manifest: Manifest) -> Json:
-    shown = {**versioned(service), "Spec": spec_json(service.spec, manifest)}
+    shown = {**versioned_json(service), "Spec": spec_json(service.spec, manifest)}
     if service.previous_spec is not None:
         shown["PreviousSpec"] = spec_json(service.previous_spec, manifest)
     if service.is_job:

@@ -14,7 +14,7 @@ from swarmtui.commands.docker_api.networks import all_networks
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, requested_runtime
 from swarmtui.commands.docker_api.reads import check_version, find, read, select
 from swarmtui.commands.docker_api.service_json import counts_json, idle_reason, service_json, spec_json
-from swarmtui.commands.docker_api.spec_patch import patched
+from swarmtui.commands.docker_api.spec_patch import patch_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import SERVICE_FILTERS
 from swarmtui.commands.query.inspect_json import with_defaults
@@ -104,7 +104,7 @@ async def _updated_spec(
     has_delay = posted.task_template.restart_policy.delay_ns is not None
     shown = with_defaults(service, tables.clusters[0]).spec if has_delay else stored
     served, ignored_before = read_spec(spec_json(shown, manifest), runtime, networks, manifest)
-    spec = patched(stored, served, await _choose_ports(context, posted, served.endpoint_spec.ports))
+    spec = patch_spec(stored, served, await _choose_ports(context, posted, served.endpoint_spec.ports))
     check_spec(spec, stored.task_template.container_spec.mounts)
     return spec, _warnings(path for path in ignored if path not in ignored_before)
 

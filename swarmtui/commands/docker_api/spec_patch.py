@@ -20,7 +20,7 @@ UNORDERED_FIELDS = ("env", "mounts", "secrets", "configs", "networks", "ports", 
 UNORDERED_OPTIONS = ("HostConfig.Ulimits", "HostConfig.CapAdd", "HostConfig.CapDrop", "HostConfig.GroupAdd")
 
 
-def patched(stored: ServiceSpec, served: ServiceSpec, posted: ServiceSpec) -> ServiceSpec:
+def patch_spec(stored: ServiceSpec, served: ServiceSpec, posted: ServiceSpec) -> ServiceSpec:
     spec: ServiceSpec = _patch("", stored, served, posted)
     return attrs.evolve(spec, task_template=with_image_label(spec.task_template, before=stored.task_template))
 

@@ -8,7 +8,7 @@ import platform
 from swarmtui.client.errors import NoQuorum
 from swarmtui.commands.docker_api.messages import API_VERSION, API_VERSION_MIN, Json, Request, Response
 from swarmtui.commands.docker_api.nodes import node_ip_address
-from swarmtui.commands.docker_api.reads import read, versioned
+from swarmtui.commands.docker_api.reads import read, versioned_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.inspect_json import engine_time
 from swarmtui.commands.query.listings import manager_status
@@ -66,7 +66,7 @@ async def info(context: Context, request: Request) -> Response:
 async def swarm(context: Context, request: Request) -> Response:
     """Describe the swarm. Clients use this request to check that they are connected to a manager."""
     cluster = (await read(context, "cluster")).clusters[0]
-    return Response(versioned(cluster) | {"JoinTokens": dict.fromkeys(("Worker", "Manager"), NO_JOIN_TOKEN)})
+    return Response(versioned_json(cluster) | {"JoinTokens": dict.fromkeys(("Worker", "Manager"), NO_JOIN_TOKEN)})
 
 
 async def unlock_key(context: Context, request: Request) -> Response:
@@ -93,5 +93,5 @@ async def _swarm_info(context: Context) -> Json:
         "RemoteManagers": [{"NodeID": node.id, "Addr": node.status.address} for node in managers],
         "Nodes": len(tables.nodes),
         "Managers": len(managers),
-        "Cluster": versioned(tables.clusters[0]),
+        "Cluster": versioned_json(tables.clusters[0]),
     }

@@ -88,7 +88,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     if not arguments.flag("detach"):
         see = f"swarmtui --docker {context.swarm.context} stack ps {stack}"
         context.interrupted = f"Docker continues the deploy; see: {see}"
-        names = [ready.plan.name_of(key) for key in ready.plan.tables["services"]]
+        names = [ready.plan.full_name(key) for key in ready.plan.tables["services"]]
         await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S)
 
 
@@ -160,7 +160,7 @@ async def _make_plan(
     }
 
     plan = Plan(stack, unescaped(file.tables), existing, warnings=list(file.notes))
-    deployed = {name.removeprefix(plan.name_of("")): services[name]["Spec"] for name in plan.in_stack("services")}
+    deployed = {name.removeprefix(plan.full_name("")): services[name]["Spec"] for name in plan.in_stack("services")}
     plan.conversions = [*file.conversions, *keep_earlier_readings(plan.tables, file.earlier_readings, deployed)]
     plan_services(plan, file, prune=prune)
     check_restrictions(plan, file)
@@ -191,7 +191,7 @@ async def _build_report(
     changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
     conversions = defaultdict[str, list[str]](list)
     for one in plan.conversions:
-        (conversions[plan.name_of(one.service)] if one.service else changes).append(one.text)
+        (conversions[plan.full_name(one.service)] if one.service else changes).append(one.text)
     files = [_file_name(context.place.start, path) for path in project.paths]
     return Report(plan.stack, files, changes, diffs, conversions)
 

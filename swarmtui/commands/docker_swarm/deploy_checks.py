@@ -29,7 +29,7 @@ def check_networks(plan: Plan, created: Sequence[tuple[str, str]]) -> None:
     for name in sorted(name for kind, name in created if kind == "network" and name in existing):
         plan.errors.append(f"a network named {name} exists outside this stack; to use it, declare it as external")
     for key, declared in ({"default": {}} | plan.tables.get("networks", {})).items():
-        name = declared.get("name") or plan.name_of(key)
+        name = declared.get("name") or plan.full_name(key)
         if external_name(key, declared) or stack_of(existing.get(name, {}).get("Labels") or {}) != plan.stack:
             continue
         if keys := ", ".join(_different_keys(declared, existing[name])):
@@ -64,7 +64,7 @@ def check_restrictions(plan: Plan, file: SwarmFile) -> None:
     """Add an error for each restriction that Docker would ignore, except in services that are already deployed."""
     deployed = plan.in_stack("services")
     for service, key in file.ignored_restrictions:
-        if plan.name_of(service) not in deployed:
+        if plan.full_name(service) not in deployed:
             plan.errors.append(f"{service}: {key} {UNSUPPORTED}; remove it to deploy without it")
 
 
@@ -72,7 +72,7 @@ def check_subpaths(plan: Plan, posted: Mapping[str, Any], diffs: Sequence[Servic
     """Add an error for each volume subpath that an older Docker would ignore. `posted` is keyed by service name."""
     too_old = {diff.name for diff in diffs if any(field.endswith("Subpath") for field in diff.dropped)}
     for key, service in plan.tables["services"].items():
-        name = plan.name_of(key)
+        name = plan.full_name(key)
         mounts = posted[name]["TaskTemplate"]["ContainerSpec"].get("Mounts", ())
         kept = {one["Target"] for one in mounts if one.get("VolumeOptions", {}).get("Subpath") and name not in too_old}
         for mount in service.get("volumes", ()):

@@ -57,7 +57,7 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], r
         if not (refusal := await _pull_error(registries, image)):
             continue
         problem = f"{key}: the swarm cannot pull {image} ({refusal})"
-        old = deployed.get(plan.name_of(key))
+        old = deployed.get(plan.full_name(key))
         in_use = old["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] if old else ""
         is_unchanged = bool({image, f"{image}:latest"} & {in_use, in_use.partition("@")[0]})
         if is_unchanged and "@" in in_use and plan.sends_logins and not (await registries.login(image)).header:

@@ -46,7 +46,7 @@ class Plan:
         tables = (service.get("environment", {}) for service in self.tables["services"].values())
         return {"Env": [f"{name}={value}" for table in tables for name, value in table.items()]}
 
-    def name_of(self, key: str) -> str:
+    def full_name(self, key: str) -> str:
         return prefix_of(self.stack) + key
 
     def in_stack(self, kind: str) -> dict[str, Any]:
@@ -64,13 +64,13 @@ def get_labels(one: Mapping[str, Any]) -> Mapping[str, str]:
 def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
     deployed = plan.in_stack("services")
     # Prune here, because Docker's own --prune would also remove the services of an inactive profile.
-    for name in sorted(deployed.keys() - map(plan.name_of, (*plan.tables["services"], *file.left_out))):
+    for name in sorted(deployed.keys() - map(plan.full_name, (*plan.tables["services"], *file.left_out))):
         if prune:
             plan.remove("service", deployed[name])
         else:
             plan.warnings.append(f"{name} is not in the file and keeps running; remove it with --prune")
     for key, service in plan.tables["services"].items():
-        name = plan.name_of(key)
+        name = plan.full_name(key)
         if name in deployed:
             _check_mode(plan, key, service.get("deploy", {}), deployed[name])
         elif name in plan.existing["services"]:
@@ -86,7 +86,9 @@ def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
 def _check_mode(plan: Plan, key: str, deploy: Mapping[str, Any], deployed: Mapping[str, Any]) -> None:
     (old,), mode = deployed["Spec"]["Mode"], deploy.get("mode", "replicated")
     if mode.replace("-", "") != old.lower():
-        plan.errors.append(f"{key}: Docker cannot change a service's mode to {mode}; remove {plan.name_of(key)} first")
+        plan.errors.append(
+            f"{key}: Docker cannot change a service's mode to {mode}; remove {plan.full_name(key)} first"
+        )
     elif mode.endswith("job"):
         plan.warnings.append(f"{key}: Docker runs a job again at every deploy")
 
@@ -99,7 +101,7 @@ def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[st
             yield f"bind mount {mount_source(mount)} is not copied; it must exist on every node that runs the service"
         elif source := volume_key(mount):
             volume = plan.tables["volumes"][source]
-            name = external_name(source, volume) or volume.get("name") or plan.name_of(source)
+            name = external_name(source, volume) or volume.get("name") or plan.full_name(source)
             if name not in mounted:
                 yield f"the data in volume {source} stays on this machine"
             is_local = volume.get("driver", "local") == "local" and not volume.get("driver_opts")
@@ -109,7 +111,7 @@ def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[st
 
 def _check_ports(plan: Plan) -> None:
     """Warn about public ports and report conflicts. Two services may share a port only if both use host mode."""
-    names = set(map(plan.name_of, plan.tables["services"]))
+    names = set(map(plan.full_name, plan.tables["services"]))
     owners = {
         (port.get("PublishedPort"), port.get("Protocol"), port.get("PublishMode")): name
         for name, one in plan.existing["services"].items()
@@ -125,7 +127,7 @@ def _check_ports(plan: Plan) -> None:
             numbers, rivals = _port_numbers(published), {"ingress"} if mode == "host" else {"ingress", "host"}
             for owner in sorted({owners[one] for one in product(numbers, [protocol], rivals) if one in owners}):
                 plan.errors.append(f"{key}: {what} is already published by {owner}")
-            owners |= dict.fromkeys(product(numbers, [protocol], [mode]), plan.name_of(key))
+            owners |= dict.fromkeys(product(numbers, [protocol], [mode]), plan.full_name(key))
 
 
 def _read_port(port: str | Mapping[str, Any]) -> tuple[str, str, str]:

@@ -127,7 +127,7 @@ def plan_values(
 
 def _declared_value(plan: Plan, source: ValueSource, data: bytes, cluster_id: str) -> _DeclaredValue:
     declared = plan.tables[f"{source.kind}s"][source.key]
-    base = source.name if source.is_named else plan.name_of(source.key)
+    base = source.name if source.is_named else plan.full_name(source.key)
     labels = {**as_pairs(declared.get("labels", {})), STACK_LABEL: plan.stack}
     return _DeclaredValue(source.kind, base, data, labels, declared.get("template_driver", ""), cluster_id)
 

@@ -70,12 +70,12 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
         error = leading_error(group)
         if not isinstance(error, ExpectedError):
             raise
-        raise FailedWith(with_context(str(error), target.context), error.exit_code) from None
+        raise FailedWith(add_docker_flags(str(error), target.context), error.exit_code) from None
     finally:
-        context.follow_up, context.interrupted = inner.follow_up, with_context(inner.interrupted, target.context)
+        context.follow_up, context.interrupted = inner.follow_up, add_docker_flags(inner.interrupted, target.context)
 
 
-def with_context(text: str, name: str) -> str:
+def add_docker_flags(text: str, name: str) -> str:
     """Add `--docker NAME`, and `--write` if needed, to the commands in a message, so that they can be pasted."""
 
     def add_flags(hint: re.Match[str]) -> str:
@@ -100,5 +100,5 @@ class _HintingOutput:
 
     def show(self, item: Item) -> None:
         if isinstance(item, Note | Failure):
-            item = attrs.evolve(item, text=with_context(item.text, self.name))
+            item = attrs.evolve(item, text=add_docker_flags(item.text, self.name))
         self.out.show(item)

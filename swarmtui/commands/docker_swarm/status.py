@@ -6,7 +6,7 @@ import attrs
 
 from swarmtui.client.quorum import Quorum
 from swarmtui.client.status import service_status
-from swarmtui.commands.docker_swarm.dispatch import with_context
+from swarmtui.commands.docker_swarm.dispatch import add_docker_flags
 from swarmtui.commands.docker_swarm.reader import read_view, swarm_status
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Document
@@ -31,6 +31,6 @@ async def show(context: Context, arguments: Arguments) -> None:
         services = tuple(service_status(service, own, down) for service, own, _ in standings)
         status = attrs.evolve(view.status, services=services, tasks=task_counts(view.tasks, down))
         diagnosed = diagnose_services(standings, None, context.wall())
-        troubles = [attrs.evolve(one, see=with_context(one.see, status.name)) for one in diagnosed]
+        troubles = [attrs.evolve(one, see=add_docker_flags(one.see, status.name)) for one in diagnosed]
         values, text = status_json(status, troubles), format_status(status, troubles=troubles, is_local=False)
     context.out.show(Document({**values, "term": None}, text))

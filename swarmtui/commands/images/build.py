@@ -50,7 +50,7 @@ async def with_built_images(
     `rebuild` rebuilds all images, and `always` names services to rebuild in any case. Raises CommandFailed.
     """
     services = dict(file.services)
-    used = {image_of(spec) for spec in services.values()}
+    used = {tagged_image(spec) for spec in services.values()}
     bases = {base for name in services.keys() & file.builds.keys() for base in file.builds[name].bases}
     used |= {with_default_tag(file.builds[base].image) for base in bases if base in file.builds}
     own = {with_default_tag(build.image) for name, build in file.builds.items() if name in services}
@@ -75,12 +75,12 @@ async def with_built_images(
             await build_image(context, name, build, directory, flags)
             image = await image_id(context.place.environment, build.image)
         for user, spec in file.services.items():  # several services may use the built image
-            if image_of(spec) == with_default_tag(build.image):
+            if tagged_image(spec) == with_default_tag(build.image):
                 services[user] = _with_built_image_label(spec, image)
     return attrs.evolve(file, services=services)
 
 
-def image_of(spec: ServiceSpec) -> str:
+def tagged_image(spec: ServiceSpec) -> str:
     return with_default_tag(spec.task_template.container_spec.image) if spec.task_template.is_container else ""
 
 

@@ -6,7 +6,7 @@ import re
 from datetime import UTC, datetime
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.images.build import image_of
+from swarmtui.commands.images.build import tagged_image
 from swarmtui.commands.machine.docker_command import docker_output
 from swarmtui.project.cluster_file import ClusterFile
 
@@ -14,7 +14,7 @@ _UNITS_S = {"w": 7 * 86_400, "d": 86_400, "h": 3600, "m": 60, "s": 1}
 _INTERVALS = {"always": "0s", "refresh": "0s", "daily": "1d", "weekly": "1w"}
 
 
-def interval_s(policy: str) -> int | None:
+def pull_interval_s(policy: str) -> int | None:
     """Return the age at which the policy pulls an image again, or None if it never does."""
     parts = re.findall(r"(\d+)([wdhms])", _INTERVALS.get(policy, policy))
     return sum(int(count) * _UNITS_S[unit] for count, unit in parts) if parts else None
@@ -27,14 +27,14 @@ def never_pulled_images(file: ClusterFile) -> set[str]:
 async def images_due_for_pull(context: Context, file: ClusterFile) -> set[str]:
     due = set()
     for image, policy in _image_pull_policies(file):
-        limit_s = interval_s(policy)
+        limit_s = pull_interval_s(policy)
         if limit_s == 0 or (limit_s and await _is_image_older_than(context, image, limit_s)):
             due.add(image)
     return due
 
 
 def _image_pull_policies(file: ClusterFile) -> set[tuple[str, str]]:
-    return {(image_of(spec), spec.task_template.container_spec.pull_policy) for spec in file.services.values()}
+    return {(tagged_image(spec), spec.task_template.container_spec.pull_policy) for spec in file.services.values()}
 
 
 async def _is_image_older_than(context: Context, image: str, limit_s: int) -> bool:

@@ -9,14 +9,14 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.images.build import ERROR_OUTPUT, image_of, with_default_tag
+from swarmtui.commands.images.build import ERROR_OUTPUT, tagged_image, with_default_tag
 from swarmtui.commands.machine.docker_command import docker_for_shell, image_id, run_docker
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import default_image
 
 
 def used_images(file: ClusterFile) -> set[str]:
-    return {image_of(spec) for spec in file.services.values()} - {""}
+    return {tagged_image(spec) for spec in file.services.values()} - {""}
 
 
 def built_images(file: ClusterFile) -> set[str]:
@@ -66,5 +66,5 @@ async def pull_images(
     wanted = images if policy == "always" else await missing_images(context, images)
     if policy == "never" and wanted:
         raise CommandFailed(f"no such image: {', '.join(sorted(wanted))}; get it with: swarmtui pull")
-    platforms = {image_of(spec): spec.task_template.container_spec.platform for spec in file.services.values()}
+    platforms = {tagged_image(spec): spec.task_template.container_spec.platform for spec in file.services.values()}
     await run_for_images(context, "pull", wanted, quiet=quiet, may_fail=may_fail, platforms=platforms)

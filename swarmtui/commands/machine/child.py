@@ -71,7 +71,7 @@ async def run_program(
     return program.exit_code(argv[0])
 
 
-async def process_ended(pid: int) -> None:
+async def wait_for_pid(pid: int) -> None:
     """Wait until a process that is not our child has exited."""
     with contextlib.suppress(ProcessLookupError):
         while True:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.commands.machine.start_host import POLL_INTERVAL_S, START_LIMIT_S, HostFailed, explain_lock
+from swarmtui.commands.machine.start_host import POLL_INTERVAL_S, START_LIMIT_S, HostFailed, locked_directory_message
 from swarmtui.datadir.files import PRIVATE_FILE
 from swarmtui.datadir.host_info import HostInfo, is_held, running_host
 from swarmtui.datadir.host_lock import LOCK_NAME
@@ -34,7 +34,7 @@ async def wake_host(directory: Path, limit_s: float = START_LIMIT_S) -> HostInfo
             if not is_held(directory):
                 return None
             await trio.sleep(POLL_INTERVAL_S)
-    raise HostFailed(explain_lock(directory))
+    raise HostFailed(locked_directory_message(directory))
 
 
 def signal_shutdown(info: HostInfo) -> None:

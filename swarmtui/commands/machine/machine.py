@@ -54,7 +54,7 @@ class ThisMachine:
 
         return default_base()
 
-    def default_text(self) -> str:
+    def default_project_text(self) -> str:
         from swarmtui.demo import default_cluster_file
 
         try:
@@ -102,7 +102,7 @@ class ThisMachine:
         except CreationFailed as error:
             raise CommandFailed(str(error)) from None
 
-    def file_of_backup(self, backup: Backup) -> ClusterFile:
+    def cluster_file_from_backup(self, backup: Backup) -> ClusterFile:
         from swarmtui.host.provision.restore import cluster_file_of
 
         return cluster_file_of(backup.head)
@@ -232,10 +232,10 @@ class ThisMachine:
 
         return cluster_at_port(port)
 
-    def holder_of(self, port: int) -> str:
-        from swarmtui.commands.machine.port_holders import holder_of
+    def describe_port_holder(self, port: int) -> str:
+        from swarmtui.commands.machine.port_holders import describe_port_holder
 
-        return holder_of(port)
+        return describe_port_holder(port)
 
     async def run_program(
         self,
@@ -249,10 +249,10 @@ class ThisMachine:
 
         return await run_program(argv, environment, grace_s, left_s, directory)
 
-    async def process_ended(self, pid: int) -> None:
-        from swarmtui.commands.machine.child import process_ended
+    async def wait_for_pid(self, pid: int) -> None:
+        from swarmtui.commands.machine.child import wait_for_pid
 
-        await process_ended(pid)
+        await wait_for_pid(pid)
 
     async def usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
         from swarmtui.agent.processes.usage import measure_usage

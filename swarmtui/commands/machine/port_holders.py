@@ -13,7 +13,7 @@ AIRPLAY_PORTS = (5000, 7000)  # used by macOS; 5000 is also the first port of a 
 AIRPLAY = "AirPlay Receiver; turn it off in System Settings or use another port (for a Procfile, set PORT)"
 
 
-def holder_of(port: int) -> str:
+def describe_port_holder(port: int) -> str:
     """Describe the port's listener, as in `python3, process 123, in /home/ann/shop`, or return "" if it is hidden."""
     try:
         process = listener_of(port)

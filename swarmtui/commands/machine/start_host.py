@@ -57,7 +57,7 @@ async def ensure_host(
                 started = None  # another host is starting or has not quite exited
             await trio.sleep(POLL_INTERVAL_S)
     if is_held(directory):
-        raise HostFailed(explain_lock(directory))
+        raise HostFailed(locked_directory_message(directory))
     raise HostFailed(f"the host did not respond within {limit_s:g} s; see {layout.host_log}")
 
 
@@ -75,7 +75,7 @@ async def _wait_for_host_exit_after_rename(directory: Path) -> None:
     )
 
 
-def explain_lock(directory: Path) -> str:
+def locked_directory_message(directory: Path) -> str:
     """Return the error message for a cluster directory that is locked although no host process can be found."""
     if read_info(Layout(directory)) is None:
         return f"a host has locked {directory} but is not listening yet; see {Layout(directory).host_log}"

@@ -71,7 +71,7 @@ class Convergence:
         return self.is_reached or (not self.surplus and accounted + self.queued >= self.wanted)
 
     @property
-    def what_failed(self) -> str:
+    def failure_summary(self) -> str:
         """A summary of the tasks that failed for good, or "" if there are none."""
         if not self.failures:
             return ""

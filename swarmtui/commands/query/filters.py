@@ -9,7 +9,7 @@ from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.query.container_state import ContainerState
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import NodeRole
-from swarmtui.parsing.tables import nearest
+from swarmtui.parsing.tables import suggest
 
 VALUES: Mapping[str, tuple[str, ...]] = {
     "role": tuple(NodeRole),
@@ -31,15 +31,15 @@ def parse_filter(text: str) -> tuple[str, str]:
     return key.strip().lower(), value.strip()
 
 
-def filtered(objects: Iterable[T], wanted: Iterable[tuple[str, str]], matches: Mapping[str, Match[T]]) -> list[T]:
+def apply_filters(objects: Iterable[T], wanted: Iterable[tuple[str, str]], matches: Mapping[str, Match[T]]) -> list[T]:
     """Return the objects that match the filters. Raises WrongUsage for an unknown key or an impossible value."""
     alternatives: dict[str, list[str]] = {}
     for key, value in wanted:
         if key not in matches:
-            raise WrongUsage(f"invalid filter {key!r}; {nearest(key, sorted(matches))}")
+            raise WrongUsage(f"invalid filter {key!r}; {suggest(key, sorted(matches))}")
         value = value.lower() if key in VALUES else value
         if value not in VALUES.get(key, (value,)):
-            raise WrongUsage(f"invalid filter '{key}={value}'; {nearest(value, VALUES[key])}")
+            raise WrongUsage(f"invalid filter '{key}={value}'; {suggest(value, VALUES[key])}")
         alternatives.setdefault(key, []).append(value)
     return [
         item

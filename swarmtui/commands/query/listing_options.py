@@ -9,7 +9,7 @@ from swarmtui.commands.framework.command import Arguments, Context, flag, option
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.container_state import ContainerState, container_state
-from swarmtui.commands.query.filters import filtered, parse_filter, task_filters
+from swarmtui.commands.query.filters import apply_filters, parse_filter, task_filters
 from swarmtui.commands.query.listings import task_display_name, task_listing
 from swarmtui.commands.query.service_health import find_crash_loop
 from swarmtui.commands.query.views import Tables
@@ -39,7 +39,7 @@ def filter_tasks(arguments: Arguments, tables: Tables, tasks: Sequence[Task]) ->
     down = down_nodes(tables.nodes)
     by_field = task_filters(names, tables.node_names)
     matches = {**by_field, "status": lambda task, value: container_state(task, down) == value}
-    return filtered(tasks, given_filters(arguments), matches)
+    return apply_filters(tasks, given_filters(arguments), matches)
 
 
 def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: Iterable[Task]) -> None:
@@ -51,7 +51,7 @@ def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: It
     crashing = {id: loop.text(now) for id, loop in loops.items() if loop is not None}
     known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
     reasons = {task.id: why_not_running(task, known) or crashing.get(task.service_id, "") for task in wanted}
-    shown = tables.shown(context, arguments)
+    shown = tables.row_format(context, arguments)
     context.out.show(task_listing(wanted, tables.nodes, shown, resolve=resolve, reasons=reasons))
 
 

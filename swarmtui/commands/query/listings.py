@@ -71,7 +71,7 @@ class RowFormat:
         return tagged if self.on_docker and not self.no_trunc and ":" in tagged.rpartition("/")[2] else name
 
     @property
-    def marks(self) -> Mapping[str, Any]:
+    def stale_fields(self) -> Mapping[str, Any]:
         return STALE if self.stale else {}
 
 
@@ -88,7 +88,7 @@ def node_listing(nodes: Iterable[Node], status: ClusterStatus, shown: RowFormat,
             "ManagerStatus": manager_status(node, status),
             "Self": is_self,
             "EngineVersion": node.description.engine_version,
-            **shown.marks,
+            **shown.stale_fields,
         }
         rows.append(Row(values, {"ID": f"{node.id} *" if is_self else node.id}))
     return Listing(NODE_COLUMNS, rows)
@@ -120,7 +120,7 @@ def service_listing(
             "Replicas": format_replicas(service, own, down),
             "Image": shown.image(service.spec.task_template.container_spec.image),
             "Ports": _service_ports(service, shown),
-            **shown.marks,
+            **shown.stale_fields,
         }
         rows.append(Row(values))
     return Listing(SERVICE_COLUMNS, rows)
@@ -189,7 +189,7 @@ def task_listing(
             "State": container_state(task, down).value,
             "Health": "" if task.node_id in down else task.status.health,
             "ExitCode": task.status.exit_code or 0,
-            **shown.marks,
+            **shown.stale_fields,
         }
         cells = {"Name": f" \\_ {values['Name']}"} if name == previous else {}
         if not task.status.error and task.desired_state <= TaskState.RUNNING and (reason := reasons.get(task.id)):

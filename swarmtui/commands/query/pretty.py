@@ -82,7 +82,7 @@ def _container_lines(spec: ContainerSpec) -> list[tuple[str, str]]:
     return [line for line in lines if line[1]]
 
 
-def pretty_value(value: Secret | Config) -> str:
+def pretty_secret_or_config(value: Secret | Config) -> str:
     lines = [("ID", value.id), ("Name", value.name), *_label_lines(value.labels)]
     times = [("Created at", engine_time(value.created_at)), ("Updated at", engine_time(value.updated_at))]
     text = _align_columns([*lines, *times])

@@ -51,7 +51,7 @@ def _live_tasks(view: View, target: ServiceTarget | TaskTarget) -> list[Task]:
     return [task for task in live if task.desired_state <= TaskState.RUNNING] or live
 
 
-async def enter_task(context: Context, word: str, attach: bool) -> tuple[Task, str, TaskSurroundings]:
+async def locate_task(context: Context, word: str, attach: bool) -> tuple[Task, str, TaskSurroundings]:
     """Return the running task that `word` names, its node's name, and its environment."""
     view = await fetch_view(context, "node", "service", "task")
     target = resolve(word, view, (Kind.TASK, Kind.SERVICE))

@@ -90,7 +90,7 @@ def diagnose_service(service: Service, own: Sequence[Task], standing: Convergenc
     if standing.failures:
         has_crashed = any(task.status.state in (TaskState.FAILED, TaskState.REJECTED) for task in own)
         advice = failure_hint(service, own) if has_crashed else f"its restart policy is no; use: swarmtui start {name}"
-        return Trouble(name, Kind.FAILED, f"{name}: {standing.what_failed}", advice)
+        return Trouble(name, Kind.FAILED, f"{name}: {standing.failure_summary}", advice)
     return None
 
 

@@ -52,7 +52,7 @@ class Tables:
             found[task.service_id].append(task)
         return found
 
-    def shown(self, context: Context, arguments: Arguments) -> RowFormat:
+    def row_format(self, context: Context, arguments: Arguments) -> RowFormat:
         return RowFormat(context.wall(), arguments.flag("no_trunc"), self.stale, context.place.docker is not None)
 
 

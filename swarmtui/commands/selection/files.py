@@ -49,7 +49,7 @@ class FoundFiles:
     def is_compose(self) -> bool:
         return self.is_listed or self.paths[0].name in COMPOSE_FILES
 
-    def trusted(self, start: Path) -> tuple[Path, ...]:
+    def trusted_paths(self, start: Path) -> tuple[Path, ...]:
         """Return the files to read, including the override file. Raises CommandFailed if one has an untrusted owner."""
         for path in self.paths:
             _check_owner(path, start)
@@ -116,7 +116,7 @@ def search(directories: Sequence[Path], env_files: EnvFiles) -> FoundFiles | Non
     found = next(filter(None, map(project_file_in, directories)), None)
     if found is None or found.name != CLUSTER_FILE_NAME:
         is_compose = found is None or found.name in COMPOSE_FILES
-        named = env_files.named(is_compose=is_compose)
+        named = env_files.replacement_variables(is_compose=is_compose)
         if listed := _files_from_variable({**(named or {}), **env_files.shell}, env_files.start):
             return listed
         for base in directories if named is None else ():

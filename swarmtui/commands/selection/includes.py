@@ -35,7 +35,7 @@ def is_part_of(file: Path, project: Sequence[Path], piped: Mapping[Path, str], e
         names = {path: os.path.relpath(path, base) for path in project}
         texts = [FileText(name, piped[path] if path in piped else read_file(name)) for path, name in names.items()]
         if any(_MAY_REFER.search(one.text) for one in texts):
-            named = env_files.named(is_compose=is_yaml(project[0].name))
+            named = env_files.replacement_variables(is_compose=is_yaml(project[0].name))
             variables = read_dot_env(base, env_files.shell)[0] if named is None else named
             ProjectReader({**variables, **env_files.shell}, read_file, Problems()).read(texts)
     except (OSError, InvalidClusterFile) as error:

@@ -116,18 +116,18 @@ class _Selector:
         base = self._explicit_project_directory()
         paths = files.named_files(self._options.paths, self._start, piped_in=base)
         return Selection(
-            base / DIRECTORY_NAME, paths, self._read_piped(paths), self._surroundings.defaults(base), is_named=True
+            base / DIRECTORY_NAME, paths, self._read_piped(paths), self._surroundings.default_paths(base), is_named=True
         )
 
     def _found_project(self, found: FoundFiles) -> Selection:
-        paths = found.trusted(self._start)
+        paths = found.trusted_paths(self._start)
         return Selection(found.base / DIRECTORY_NAME, paths, self._read_piped(paths), defaults=paths)
 
     def _cluster_project(self, directory: Path) -> Selection:
         """Select the project files of an existing cluster."""
         found, piped = self._surroundings.cluster_files(directory)
-        paths = found.trusted(directory.parent if self._context.place.selector else self._start) if found else ()
-        return Selection(directory, paths, piped, self._surroundings.defaults(directory.parent))
+        paths = found.trusted_paths(directory.parent if self._context.place.selector else self._start) if found else ()
+        return Selection(directory, paths, piped, self._surroundings.default_paths(directory.parent))
 
     def _read_piped(self, paths: Sequence[Path]) -> dict[Path, str]:
         if not (piped := [path for path in paths if path.name == PIPED_NAME]):
@@ -234,7 +234,7 @@ class _Selector:
                 return nearer
             raise
         except NoCluster as error:
-            if (found := self._surroundings.search_leniently(self._surroundings.upward())) is None:
+            if (found := self._surroundings.search_leniently(self._surroundings.upward_directories())) is None:
                 raise
             return self._require_cluster(found, _not_started_error(found, str(error)))
         return self._find_nested_cluster(directory, scope) or directory
@@ -245,7 +245,7 @@ class _Selector:
         Raises NoCluster if that project has no cluster and the scope forbids using the one above it.
         """
         is_above = self._start.is_relative_to(directory.parent)  # false for the built-in default cluster
-        found = self._surroundings.search_leniently(self._surroundings.upward(directory))
+        found = self._surroundings.search_leniently(self._surroundings.upward_directories(directory))
         if scope is not Scope.OWN_CLUSTER and not (found and discovery.holds_cluster(found.base / DIRECTORY_NAME)):
             return None  # skip the slow check for includes, which could not change the result
         if (project := self._surroundings.nested_project(directory) if is_above else found) is None:

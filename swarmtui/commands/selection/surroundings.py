@@ -26,7 +26,7 @@ class Surroundings:
         self._env_files = EnvFiles(env_files, self.start, context.place.environment)
 
     def nearest_project(self) -> FoundFiles | None:
-        return files.search(self.upward(), self._env_files)
+        return files.search(self.upward_directories(), self._env_files)
 
     def cluster_files(self, directory: Path) -> tuple[FoundFiles | None, Mapping[Path, str]]:
         """Return a cluster's project files, and the text of any that came from standard input.
@@ -49,16 +49,16 @@ class Surroundings:
         found = self.search_leniently([base])
         return found if found and found.base == base else None
 
-    def defaults(self, base: Path) -> tuple[Path, ...]:
+    def default_paths(self, base: Path) -> tuple[Path, ...]:
         found = self._default_files(base)
         with suppress(CommandFailed):
-            return found.trusted(self.start) if found else ()
+            return found.trusted_paths(self.start) if found else ()
         return ()
 
     def nested_project(self, cluster: Path) -> FoundFiles | None:
         """Return a separate project between the working directory and this cluster, if there is one."""
-        found = self.search_leniently(self.upward(cluster))
-        if found is None and not any(os.path.exists(base / ".git") for base in self.upward(cluster)):
+        found = self.search_leniently(self.upward_directories(cluster))
+        if found is None and not any(os.path.exists(base / ".git") for base in self.upward_directories(cluster)):
             return None
         try:
             own, piped = self.cluster_files(cluster)
@@ -70,15 +70,17 @@ class Surroundings:
             return None
         if own is None or found.paths[0].name == CLUSTER_FILE_NAME:
             return found
-        if own.paths[0].name == CLUSTER_FILE_NAME and not any(map(files.project_file_in, self.upward(cluster))):
+        if own.paths[0].name == CLUSTER_FILE_NAME and not any(
+            map(files.project_file_in, self.upward_directories(cluster))
+        ):
             return None  # COMPOSE_FILE does not apply to a cluster.toml
         from swarmtui.commands.selection.includes import is_part_of  # loads the parsers, which most commands never need
 
-        return None if is_part_of(found.paths[0], own.trusted(cluster.parent), piped, self._env_files) else found
+        return None if is_part_of(found.paths[0], own.trusted_paths(cluster.parent), piped, self._env_files) else found
 
     def _find_files_in_nested_checkout(self, cluster: Path, own: FoundFiles) -> FoundFiles | None:
         """Find the cluster's project files under the same relative paths in a nested Git worktree or clone."""
-        for base in self.upward(cluster):
+        for base in self.upward_directories(cluster):
             paths = [base / os.path.relpath(path, cluster.parent) for path in own.paths]
             if os.path.exists(base / ".git") and os.path.isfile(paths[0]):
                 return FoundFiles(tuple(filter(os.path.isfile, paths)))
@@ -92,7 +94,7 @@ class Surroundings:
             found = next(filter(None, map(files.project_file_in, directories)), None)
             return FoundFiles((found,)) if found else None
 
-    def upward(self, cluster: Path | None = None) -> list[Path]:
+    def upward_directories(self, cluster: Path | None = None) -> list[Path]:
         """Return the current directory and its parents, up to but excluding the directory that holds `cluster`."""
         return list(walk_upward(self.working_directory(), cluster.parent if cluster else None))
 

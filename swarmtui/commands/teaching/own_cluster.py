@@ -37,7 +37,7 @@ def with_check_timings(file: ClusterFile) -> ClusterFile:
 
 
 @contextmanager
-def own_cluster(context: Context, lesson: Lesson, player: Player) -> Iterator[Path]:
+def lesson_cluster(context: Context, lesson: Lesson, player: Player) -> Iterator[Path]:
     """Start a lesson's cluster, run its services and setup step, and yield its `.swarmtui/` directory."""
     context = attrs.evolve(context, out=_Quiet())
     with temporary_directory(context, state_directory() / "lessons") as base:

@@ -19,7 +19,7 @@ from swarmtui.project.cluster_file import ClusterFile
 NAME_SUFFIX = "-test"  # so that --cluster NAME still selects the development cluster
 
 
-def isolated(file: ClusterFile, project: Path, allowed_volumes: Collection[str]) -> ClusterFile:
+def isolate_project(file: ClusterFile, project: Path, allowed_volumes: Collection[str]) -> ClusterFile:
     """Return the isolated project, whose directory is `project`. Raises CommandFailed for a shared volume."""
     _refuse_shared_volumes(file, allowed_volumes)
     services = {

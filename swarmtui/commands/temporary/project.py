@@ -25,7 +25,7 @@ from swarmtui.commands.selection.files import NO_PROJECT
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
-from swarmtui.commands.temporary.isolation import isolated
+from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
 from swarmtui.commands.up.bring_up import up_detached
 from swarmtui.commands.up.create import create_deployment
@@ -70,7 +70,7 @@ async def _plan_isolated_project(
     file = read_project_files(
         paths, choice, place.start, place.environment, cluster_name_for(project), request.managers, request.workers
     )
-    file = isolated(file, project, request.allow_volumes)
+    file = isolate_project(file, project, request.allow_volumes)
     refuse_port_conflicts(file.services)
     await _reserve_fixed_ports(context, request, file, reservations)
     inherited = _inherited_variables(file, project, place.environment)
@@ -87,7 +87,7 @@ async def _reserve_fixed_ports(
         if not await reservations.wait_for(port, deadline):
             holder = "another temporary cluster"
         elif bind_error(loopback.IPV4, port) == errno.EADDRINUSE:
-            holder = context.machine.holder_of(port) or "another program"
+            holder = context.machine.describe_port_holder(port) or "another program"
         else:
             continue
         raise CommandFailed(f"{service} needs port {port}, which is taken by {holder}; {advice}")

@@ -20,7 +20,7 @@ from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.up.free_ports import apply_with_free_port
 from swarmtui.commands.up.recreate import mark_for_recreation, recreate
-from swarmtui.commands.waiting.cluster import HealthWait, summary
+from swarmtui.commands.waiting.cluster import HealthWait, final_status_line
 from swarmtui.commands.waiting.startup import StartupWait
 from swarmtui.commands.waiting.stop_start import (
     release_held_services,
@@ -83,7 +83,7 @@ async def apply_and_wait(
             progress.finish()
             for text in outcome.failures:
                 context.out.show(Failure(text))
-            context.out.show(Line(await summary(context, outcome, refused)))
+            context.out.show(Line(await final_status_line(context, outcome, refused)))
             return refused + len(outcome.failures)
     progress.finish()
     reasons = "; ".join(health.reasons if applied and health.reasons else startup.reasons)

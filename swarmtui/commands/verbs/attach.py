@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag, option
 from swarmtui.commands.framework.errors import FailedWith
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.running_task import TARGET, enter_task
+from swarmtui.commands.query.running_task import TARGET, locate_task
 
 DEFAULT_DETACH_KEYS = "ctrl-p,ctrl-q"
 
@@ -31,7 +31,7 @@ DETACH_KEYS = option(
 
 
 async def run_attach(context: Context, arguments: Arguments) -> None:
-    task, _, found = await enter_task(context, arguments.text("target"), attach=True)
+    task, _, found = await locate_task(context, arguments.text("target"), attach=True)
     spec = task.spec.container_spec
     reads = (spec.tty or spec.open_stdin) if found.container else found.reads
     keys = None if arguments.flag("no_stdin") else arguments.get(DETACH_KEYS)

@@ -11,7 +11,7 @@ from swarmtui.commands.framework.command import Arguments, Command, Completes, C
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.machine.docker_command import docker_for_engine
 from swarmtui.commands.options.compose import REPLICA
-from swarmtui.commands.query.running_task import enter_task, replica_name, running_tasks
+from swarmtui.commands.query.running_task import locate_task, replica_name, running_tasks
 from swarmtui.commands.query.targets import Kind, has_process, resolve, tasks_of
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.objects.records import Task
@@ -67,7 +67,7 @@ async def _stopped_tasks(context: Context, word: str) -> list[Task]:
 @asynccontextmanager
 async def _task_surroundings(context: Context, directory: Path, task: Task) -> AsyncIterator[TaskSurroundings]:
     if has_process(task):
-        yield (await enter_task(context, task.id, attach=False))[2]
+        yield (await locate_task(context, task.id, attach=False))[2]
     elif task.spec.is_container:
         from swarmtui.commands.machine.stopped_containers import stopped_container  # loads an HTTP client
 

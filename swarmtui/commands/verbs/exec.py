@@ -9,7 +9,7 @@ from swarmtui.commands.framework.command import Arguments, Command, Context, Par
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_options, wants_terminal
-from swarmtui.commands.query.running_task import TARGET, enter_task, replica_name
+from swarmtui.commands.query.running_task import TARGET, locate_task, replica_name
 from swarmtui.commands.verbs.run import VARIABLES, env_overrides
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -26,7 +26,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     command = arguments.texts("command")
     if not command:
         raise CommandFailed(f"missing command, for example: swarmtui exec {arguments.text('target')} -- env")
-    task, node, found = await enter_task(context, replica_name(arguments.text("target"), arguments), attach=False)
+    task, node, found = await locate_task(context, replica_name(arguments.text("target"), arguments), attach=False)
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     if found.container:
         argv = _docker_exec_command(context, found, arguments)
@@ -44,7 +44,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     exit_code: int | None = None
 
     async def end_with_task() -> None:
-        await context.machine.process_ended(task.status.pid)  # watch the process itself, since its node may be down
+        await context.machine.wait_for_pid(task.status.pid)  # watch the process itself, since its node may be down
         nursery.cancel_scope.cancel()
 
     async with open_unwrapping_nursery() as nursery:

@@ -13,7 +13,7 @@ from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.framework.request_log import UNSET, value_text
-from swarmtui.commands.verbs.kv import KEY, STALE, get_command_name, requested_consistency
+from swarmtui.commands.verbs.kv import KEY, STALE, read_request_label, requested_consistency
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, GetKey, GetStatus, Propose
 from swarmtui.wire.rules import NO_QUORUM
@@ -44,7 +44,7 @@ async def run_ask(context: Context, arguments: Arguments) -> None:
     node, key = arguments.text("node"), arguments.text("key")
 
     async def read() -> str:
-        with context.request_log.track(get_command_name(arguments), key, node=node) as request:
+        with context.request_log.track(read_request_label(arguments), key, node=node) as request:
             response = await context.cluster.ask(node, GetKey(key, requested_consistency(arguments)), RESPONSE_MAX_S)
             if response.refused:
                 raise Refused(NO_QUORUM, response.refused)

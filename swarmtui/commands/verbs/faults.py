@@ -27,7 +27,7 @@ from swarmtui.commands.query.targets import as_command_errors, resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.traffic import End, EndKind
-from swarmtui.parsing.tables import nearest
+from swarmtui.parsing.tables import suggest
 from swarmtui.wire.node_calls import DELAY_MS_MAX
 
 LINK_SETTINGS = ("delay", "jitter", "loss")
@@ -173,7 +173,7 @@ def parse_link_setting(text: str) -> tuple[str, float]:
     """Parse `delay=200ms`, `jitter=50ms` or `loss=10%` into milliseconds or a fraction from 0 to 1."""
     key, equals, value = text.partition("=")
     if not equals or key not in LINK_SETTINGS:
-        raise ValueError(f"unknown link setting {text!r}; {nearest(key, [f'{word}=' for word in LINK_SETTINGS])}")
+        raise ValueError(f"unknown link setting {text!r}; {suggest(key, [f'{word}=' for word in LINK_SETTINGS])}")
     if key == "loss":
         return "loss", _parse_loss(value)
     milliseconds = parse_duration_s(value) * 1000

@@ -8,7 +8,7 @@ from swarmtui.commands.deploy.plan import read_project
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Parameter, Risk, Run, flag, option
 from swarmtui.commands.framework.docker_text import human_bytes
 from swarmtui.commands.framework.output import Column, Listing, Note, Row
-from swarmtui.commands.images.build import image_of, with_built_images
+from swarmtui.commands.images.build import tagged_image, with_built_images
 from swarmtui.commands.images.pull_policy import never_pulled_images
 from swarmtui.commands.images.transfer import built_images, local_images, pull_images, run_for_images, used_images
 from swarmtui.commands.machine.docker_command import docker_output
@@ -64,7 +64,7 @@ async def run_images(context: Context, arguments: Arguments) -> None:
     file, _ = read_project(context, _service_selection(arguments))
     rows = []
     for name, spec in file.services.items():
-        image = image_of(spec)
+        image = tagged_image(spec)
         words = ("image", "inspect", "--format", "{{.Id}} {{.Size}}", image)
         if image and (found := await docker_output(context.place.environment, *words)):
             id, size = found.removeprefix("sha256:").split()

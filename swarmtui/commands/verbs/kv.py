@@ -87,13 +87,13 @@ def requested_consistency(arguments: Arguments) -> Consistency:
     return Consistency.STALE if arguments.flag("stale") else Consistency.LINEARIZABLE
 
 
-def get_command_name(arguments: Arguments) -> str:
+def read_request_label(arguments: Arguments) -> str:
     return "get --stale" if arguments.flag("stale") else "get"
 
 
 async def run_get(context: Context, arguments: Arguments) -> None:
     key = arguments.text("key")
-    with context.request_log.track(get_command_name(arguments), key) as request:
+    with context.request_log.track(read_request_label(arguments), key) as request:
         record = await context.cluster.kv.get(key, consistency=requested_consistency(arguments))
         request.value_read = value_text(record)
     if record is None:

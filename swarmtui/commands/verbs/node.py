@@ -14,7 +14,7 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.options.node import ADDRESS, AVAILABILITY, DRAIN_ORDER, LABEL_ADD, LABEL_RM, ROLE
 from swarmtui.commands.query.drain_losses import drain_warnings
-from swarmtui.commands.query.filters import NODE_FILTERS, filtered
+from swarmtui.commands.query.filters import NODE_FILTERS, apply_filters
 from swarmtui.commands.query.inspect_json import manager_fields, to_engine
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
@@ -47,8 +47,8 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
         return await fetch_for_listing(context, arguments, "node")
 
     tables, status = await gather(fetch_tables, context.state.status)
-    nodes = filtered(tables.nodes, arguments.repeated(FILTER), NODE_FILTERS)
-    context.out.show(node_listing(nodes, status, tables.shown(context, arguments), tables.answering))
+    nodes = apply_filters(tables.nodes, arguments.repeated(FILTER), NODE_FILTERS)
+    context.out.show(node_listing(nodes, status, tables.row_format(context, arguments), tables.answering))
 
 
 async def run_inspect(context: Context, arguments: Arguments) -> None:

@@ -55,7 +55,7 @@ from swarmtui.commands.waiting.stop_start import (
     wait_until_replaced,
     warn_of_tasks_left,
 )
-from swarmtui.commands.waiting.stop_timeout import with_stop_timeout
+from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.updates import Phase, phase_of
 from swarmtui.util.errors import ExpectedError
@@ -98,7 +98,7 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
             await restarts.request(target.service)
         else:
             _reject_duration_option(arguments, target)
-            await with_stop_timeout(
+            await stop_with_timeout(
                 context, timeout_s, partial(_apply_to_service_or_task, context, view, target, action), target.id
             )
         context.out.show(Line(target.name))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import attrs
 
-from swarmtui.commands.deploy.apply_secrets import local_files
+from swarmtui.commands.deploy.apply_secrets import read_task_files
 from swarmtui.commands.framework.command import (
     Arguments,
     Command,
@@ -89,7 +89,7 @@ async def _run_one_off(context: Context, arguments: Arguments, plan: UpPlan) -> 
     service = with_overrides(_effective_spec(name, described, there), arguments, context.place.start)
     file = str(plan.path.relative_to(plan.base)) if plan.path is not None else ""
     manifest = context.machine.manifest(plan.directory) if plan.cluster_exists else None
-    files = local_files(context, service, plan.file.sources if plan.file is not None else ())
+    files = read_task_files(context, service, plan.file.sources if plan.file is not None else ())
     specs = described | {one.name: one.spec for one in there.values()}
     project = Project(plan.base, file, manifest, addresses_of(specs.values()), files)
     if service.task_template.is_container:
@@ -160,9 +160,9 @@ def _effective_spec(name: str, described: dict[str, ServiceSpec], there: dict[st
         return change.wanted if change is not None else stands.spec
     found = stands.spec if stands is not None else wanted
     if found is None:
-        from swarmtui.parsing.tables import nearest
+        from swarmtui.parsing.tables import suggest
 
-        raise CommandFailed(f"no such service: {name}; {nearest(name, sorted({*described, *there}))}")
+        raise CommandFailed(f"no such service: {name}; {suggest(name, sorted({*described, *there}))}")
     return found
 
 

@@ -16,11 +16,11 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Column, Inspection, Line, Listing, Note, Row
 from swarmtui.commands.options.service import LABEL
-from swarmtui.commands.query.filters import Match, filtered, label_matches
+from swarmtui.commands.query.filters import Match, apply_filters, label_matches
 from swarmtui.commands.query.inspect_json import to_engine
 from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, QUIET, look_up, report_missing
 from swarmtui.commands.query.listings import STALE
-from swarmtui.commands.query.pretty import pretty_value
+from swarmtui.commands.query.pretty import pretty_secret_or_config
 from swarmtui.commands.query.views import fetch_for_listing
 from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND, DETACH
 from swarmtui.commands.waiting.services import wait_for_services
@@ -74,7 +74,7 @@ async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
 
 async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, kind, Service.TABLE)
-    found = filtered(newest(tables.values).values(), arguments.repeated(FILTER), FILTERS)
+    found = apply_filters(newest(tables.values).values(), arguments.repeated(FILTER), FILTERS)
     found.sort(key=lambda one: one.name)
     columns = (
         Column("ID", "ID"),
@@ -126,7 +126,9 @@ async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None
 
     found, missing = look_up(arguments.texts("names"), find)
     objects = [{**to_engine(one), **(STALE if tables.stale else {})} for one in found]
-    context.out.show(Inspection(objects, "\n\n".join(map(pretty_value, found)) if arguments.flag("pretty") else ""))
+    context.out.show(
+        Inspection(objects, "\n\n".join(map(pretty_secret_or_config, found)) if arguments.flag("pretty") else "")
+    )
     report_missing(context, missing)
 
 

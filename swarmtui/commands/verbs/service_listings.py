@@ -12,7 +12,7 @@ from swarmtui.commands.framework.command import (
     positional,
 )
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.filters import SERVICE_FILTERS, filtered
+from swarmtui.commands.query.filters import SERVICE_FILTERS, apply_filters
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
     FILTER,
@@ -39,8 +39,8 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 async def show_services(context: Context, arguments: Arguments, tables: Tables, services: Iterable[Service]) -> None:
     """Print Docker's table of the services that match the filters, followed by their problems."""
-    services = filtered(services, arguments.repeated(FILTER), SERVICE_FILTERS)
-    context.out.show(service_listing(services, tables.tasks, tables.nodes, tables.shown(context, arguments)))
+    services = apply_filters(services, arguments.repeated(FILTER), SERVICE_FILTERS)
+    context.out.show(service_listing(services, tables.tasks, tables.nodes, tables.row_format(context, arguments)))
     if not arguments.flag("quiet"):
         names = {service.name for service in services}
         for trouble in await fetch_troubles(context, tables):

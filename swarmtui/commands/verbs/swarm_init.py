@@ -92,7 +92,7 @@ def _describe_state(one: Survey) -> str:
     return "is running" if one.condition is Condition.RUNNING else "can be started"
 
 
-def preview(plan: RecoveryPlan, cluster: str, holds: str) -> list[str]:
+def describe_recovery(plan: RecoveryPlan, cluster: str, holds: str) -> list[str]:
     """Describe what will be kept, what may be lost and which managers will be excluded."""
     one = plan.survivor
     uncertain = one.last_index - one.commit
@@ -166,7 +166,7 @@ async def _plan_and_confirm(context: Context, arguments: Arguments, directory: P
     force = arguments.flag("force")
     plan = plan_recovery(surveys, arguments.text("node"), give_up=force)
     name = context.machine.manifest(directory).name
-    for line in preview(plan, name, await _count_objects(context, plan.survivor)):
+    for line in describe_recovery(plan, name, await _count_objects(context, plan.survivor)):
         context.out.show(Note(line))
     if not (force or arguments.flag("yes")):
         if context.confirm is None:

@@ -9,7 +9,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.machine.docker_command import docker_for_engine, run_docker
 from swarmtui.commands.options.compose import SERVICES
-from swarmtui.commands.query.running_task import enter_task, running_tasks
+from swarmtui.commands.query.running_task import locate_task, running_tasks
 from swarmtui.wire.task_calls import TaskSurroundings
 
 COLUMNS = (
@@ -24,7 +24,7 @@ Process = tuple[str, int, str]  # user, pid, command
 async def run_top(context: Context, arguments: Arguments) -> None:
     rows = []
     for task in await running_tasks(context, arguments.texts("names")):
-        _, node, found = await enter_task(context, task.id, attach=False)
+        _, node, found = await locate_task(context, task.id, attach=False)
         for user, pid, command in (
             await _container_processes(context, found) if found.container else _process_tree(task.status.pid)
         ):

@@ -154,7 +154,7 @@ class HealthWait:
         """Report which process holds the port of each service that failed with "already in use"."""
         lacking = {one.service for one in troubles if IN_USE in one.text.lower()}
         for name, port in self._ports:
-            if name in lacking and (holder := self._context.machine.holder_of(port)):
+            if name in lacking and (holder := self._context.machine.describe_port_holder(port)):
                 self._context.out.show(Note(f"port {port} is taken by {holder}"))
 
     async def _poll(self) -> HealthOutcome | None:
@@ -338,7 +338,7 @@ def _why_not_ready(node: NodeStatus, power: NodePower | None) -> str:
     return f"not ready ({node.status})"
 
 
-async def summary(context: Context, outcome: HealthOutcome, refused: int) -> str:
+async def final_status_line(context: Context, outcome: HealthOutcome, refused: int) -> str:
     """Return the last line of `up`, such as "shop is up: …". `refused` is the number of changes that were rejected."""
     status = await context.cluster.status()
     ready = sum(_is_ready(node) for node in status.nodes)

@@ -154,7 +154,7 @@ class _ServiceWait:
             if (loop := crash_loop(ends, wall)) is not None and loop.failed:
                 raise CommandFailed(f"{service.name} is {loop.text(wall)}; {failure_hint(service, own)}")
             if standing.failures:
-                raise CommandFailed(f"{service.name}: {standing.what_failed}; {failure_hint(service, own)}")
+                raise CommandFailed(f"{service.name}: {standing.failure_summary}; {failure_hint(service, own)}")
 
     def is_done(self, service: Service, standing: Convergence, is_stale: bool) -> bool:
         now = trio.current_time()
@@ -199,7 +199,7 @@ def _replacement_verb(service: Service) -> str:
 
 
 def _raise_if_failed(service: Service, standing: Convergence, outcome: UpdateOutcome) -> None:
-    if why := outcome.rolled_back or standing.what_failed:
+    if why := outcome.rolled_back or standing.failure_summary:
         raise CommandFailed(f"{service.name}: {why}; see: swarmtui service ps {service.name}")
 
 

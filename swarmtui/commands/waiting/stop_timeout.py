@@ -15,7 +15,7 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.task_calls import SignalTask
 
 
-async def with_stop_timeout(
+async def stop_with_timeout(
     context: Context, timeout_s: float | None, stop: Callable[[], Awaitable[None]], service_id: str
 ) -> None:
     """Run `stop`, and kill the service's tasks that are still stopping after `timeout_s`."""

@@ -8,7 +8,7 @@ from typing import Any
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import REPLICAS_MAX, Placement, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
-from swarmtui.parsing.tables import Table, as_choice, as_integer, as_text, describe_value, nearest
+from swarmtui.parsing.tables import Table, as_choice, as_integer, as_text, describe_value, suggest
 from swarmtui.project.compose.keys import UPDATE_KEYS
 
 ATTEMPTS_MAX = 2**31 - 1
@@ -69,7 +69,7 @@ def _parse_constraints(value: Any) -> tuple[str, ...]:
 def _parse_preferences(value: Any) -> tuple[str, ...]:
     if not isinstance(value, list) or not all(isinstance(item, dict) and set(item) == {"spread"} for item in value):
         raise ValueError(f'must be a list such as [{{ spread = "node.labels.zone" }}], not {describe_value(value)}')
-    return tuple(check_spread(as_text(item["spread"])) for item in value)
+    return tuple(check_spread_label(as_text(item["spread"])) for item in value)
 
 
 def check_constraint(text: str) -> str:
@@ -81,14 +81,14 @@ def check_constraint(text: str) -> str:
     is_label = any(key.startswith(prefix) and len(key) > len(prefix) for prefix in _LABEL_KEYS)
     if key not in _CONSTRAINT_KEYS and not is_label:
         raise ValueError(
-            f"invalid constraint {text!r}: unknown key {key!r}; {nearest(key, [*_CONSTRAINT_KEYS, 'node.labels.NAME'])}"
+            f"invalid constraint {text!r}: unknown key {key!r}; {suggest(key, [*_CONSTRAINT_KEYS, 'node.labels.NAME'])}"
         )
     if key == "node.role" and match[3].lower() not in ("manager", "worker"):
         raise ValueError(f"invalid constraint {text!r}: node.role must be manager or worker")
     return f"{key} {match[2]} {match[3]}"
 
 
-def check_spread(text: str) -> str:
+def check_spread_label(text: str) -> str:
     """Validate the label of a placement preference, such as `node.labels.zone`."""
     if not any(text.startswith(prefix) and len(text) > len(prefix) for prefix in _LABEL_KEYS):
         raise ValueError(f'cannot spread over {text!r}: expected a node label such as "node.labels.zone"')
@@ -102,7 +102,7 @@ def parse_preference(text: str) -> str:
         raise ValueError(
             f'invalid placement preference {text!r}: expected spread=LABEL, as in "spread=node.labels.zone"'
         )
-    return check_spread(descriptor.strip())
+    return check_spread_label(descriptor.strip())
 
 
 def read_update_config(deploy: Table, key: str) -> UpdateConfig:

@@ -12,7 +12,7 @@ from typing import Any
 
 from swarmtui.objects.quantities import parse_duration_ns, parse_size_bytes
 from swarmtui.objects.specs import PORT_MAX
-from swarmtui.parsing.tables import as_integer, as_pairs, as_scalar_text, describe_value, nearest
+from swarmtui.parsing.tables import as_integer, as_pairs, as_scalar_text, describe_value, suggest
 
 Reader = Callable[[Any], Any]
 Json = dict[str, Any]
@@ -63,7 +63,7 @@ def fields(value: Any, known: Collection[str], required: Collection[str] = ()) -
         raise ValueError(f"must be a table, not {describe_value(value)}")
     for key in value:
         if key not in known and not key.startswith("x-"):
-            raise ValueError(f"unknown key {describe_value(key)}; {nearest(key, known)}")
+            raise ValueError(f"unknown key {describe_value(key)}; {suggest(key, known)}")
     for key in required:
         if key not in value:
             raise ValueError(f"{key} is missing")

@@ -21,7 +21,7 @@ from swarmtui.objects.networks import (
     shared_service,
 )
 from swarmtui.objects.specs import ContainerSpec, Dependency, EndpointSpec, ServiceSpec
-from swarmtui.parsing.tables import Table, as_scalar_text, as_text, describe_value, nearest
+from swarmtui.parsing.tables import Table, as_scalar_text, as_text, describe_value, suggest
 
 NETWORK_KEYS = ("networks", "network_mode", "links", "external_links")
 
@@ -81,7 +81,7 @@ def _with_network_settings(
     needed = {link.partition(":")[0]: "links" for link in links} | ({peer: "network_mode"} if peer else {})
     for other, key in needed.items():
         if other not in services:
-            table.refuse(key, f"no such service: {other}", nearest(other, services))
+            table.refuse(key, f"no such service: {other}", suggest(other, services))
             continue
         dependency = depends_on.get(other, Dependency(other))
         # A replaced container gets a new network namespace, so the services that share it must restart too.

@@ -20,7 +20,7 @@ from swarmtui.objects.secret_references import (
     with_references,
 )
 from swarmtui.objects.specs import FileReference, ServiceSpec
-from swarmtui.parsing.tables import Table, as_integer, as_scalar_text, nearest
+from swarmtui.parsing.tables import Table, as_integer, as_scalar_text, suggest
 from swarmtui.project.cluster_nodes import named_tables
 
 REFERENCE_KEYS = ("source", "target", "uid", "gid", "mode")
@@ -96,7 +96,7 @@ def read_references(service: Table, kind: str, sources: Sequence[ValueSource]) -
         if reference.name in names:
             found[reference.name, reference.target] = _rename_reference(reference, names[reference.name])
         else:
-            valid = nearest(reference.name, names) if names else f"declare it under the top-level {kind}s key"
+            valid = suggest(reference.name, names) if names else f"declare it under the top-level {kind}s key"
             service.refuse(f"{kind}s", f"undefined {kind} {reference.name!r}", valid)
     return tuple(found.values())
 
@@ -124,7 +124,7 @@ def sources_used_by(services: Iterable[ServiceSpec], sources: Iterable[ValueSour
     return [source for source in sources if (source.kind, source.name) in used]
 
 
-def in_namespace(
+def with_stack_prefix(
     services: Mapping[str, ServiceSpec], sources: Iterable[ValueSource], prefix: str, labels: Mapping[str, str]
 ) -> tuple[dict[str, ServiceSpec], tuple[ValueSource, ...]]:
     """Add a stack's labels and name prefix to the secrets and configs. External or named ones get no prefix.

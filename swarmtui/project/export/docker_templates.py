@@ -33,7 +33,7 @@ def is_docker_template(text: str) -> bool:
         is_nested = bool({"with", "range", "define"} & {*blocks})
         if not words or (words[0] in ("else", "end") and not blocks):
             return False
-        if not all(_is_known(word, is_nested) for word in words):
+        if not all(_is_valid_token(word, is_nested) for word in words):
             return False
         if words[0] == "end":
             blocks.pop()
@@ -46,7 +46,7 @@ def has_field(text: str) -> bool:
     return bool(re.search(r"\.(Service|Node|Task)\b", text))
 
 
-def _is_known(word: str, is_nested: bool) -> bool:
+def _is_valid_token(word: str, is_nested: bool) -> bool:
     """Whether a token is valid in a template. Field paths are relative in `with` or `range`, or after a variable."""
     if word in (*_KEYWORDS, *_FUNCTIONS) or _OPERAND.fullmatch(word):
         return True

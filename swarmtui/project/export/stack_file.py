@@ -31,7 +31,7 @@ from swarmtui.project.export.stack_schema import DECLARED, LATER_VERSIONS, SERVI
 from swarmtui.project.export.stack_service import translate_service
 from swarmtui.project.export.supported_keys import keep_supported
 from swarmtui.project.export.translation import ComparingReader, Shell, Translation
-from swarmtui.project.export.wider_access import bridge_errors
+from swarmtui.project.export.wider_access import network_restriction_errors
 from swarmtui.project.loader import FileText, is_cluster_file
 from swarmtui.project.normalize.services import is_active
 
@@ -59,7 +59,7 @@ class SwarmFile:
     ignored_restrictions: tuple[tuple[str, str], ...]
 
 
-def swarm_file(
+def build_swarm_file(
     files: Sequence[FileText],
     surroundings: ServiceInputs,
     *,
@@ -205,7 +205,7 @@ def _used_names(kind: str, services: Mapping[str, Any], declared: Collection[str
 def _translate_declaration(kind: str, name: str, root: Located, how: Translation) -> Located:
     one = _section(root, kind).get(name) or root.with_value({})
     if kind == "networks" and (driver := one.get("driver")) and driver.value == "bridge":
-        how.problems.found += bridge_errors(one, f"{kind}.{name}")
+        how.problems.found += network_restriction_errors(one, f"{kind}.{name}")
         how.notes.append(f"networks.{name}: changed from bridge to overlay, because a bridge network cannot span nodes")
         return one.without("driver_opts").with_keys(driver="overlay")
     if kind in ("networks", "volumes") or _is_external(one) or one.get("driver"):

@@ -19,7 +19,7 @@ from swarmtui.project.export.earlier_readings import published_number
 from swarmtui.project.export.mounts import is_bind, mount_source, mount_target, with_source
 from swarmtui.project.export.stack_environment import with_environment
 from swarmtui.project.export.translation import Translation
-from swarmtui.project.export.wider_access import ignored_restrictions, service_errors
+from swarmtui.project.export.wider_access import ignored_restrictions, service_restriction_errors
 from swarmtui.project.loader import is_yaml
 from swarmtui.project.normalize.containers import as_items
 from swarmtui.project.normalize.services import interpolate_service
@@ -40,7 +40,7 @@ def translate_service(name: str, service: Located, how: Translation) -> Located:
     key, notes = f"services.{name}", list[str]()
     service = interpolate_service(service, key, how.reader, has_port=False)
     table = Table(service.plain(), key, _KEYS, how.problems, MISPLACED_KEYS, IGNORED_KEYS)
-    how.problems.found += service_errors(service, key)
+    how.problems.found += service_restriction_errors(service, key)
     how.ignored_restrictions.extend((name, restriction) for restriction in ignored_restrictions(service))
     service = _with_commands(name, with_environment(name, service, table, how), how)
     if table.raw("restart", None) == "no" and not (service.get("deploy") or service).get("restart_policy"):

@@ -56,13 +56,13 @@ def _is_private(mode: object) -> bool:
     return not str(mode).endswith("777") and mode not in _OPEN_MODES
 
 
-def service_errors(service: Located, path: str) -> Iterator[InvalidClusterFile]:
+def service_restriction_errors(service: Located, path: str) -> Iterator[InvalidClusterFile]:
     yield from _restriction_errors(service, _SERVICE_RULES, path)
     for mount in as_items(service.get("volumes")):
         yield from _restriction_errors(mount, _MOUNT_RULES, f"{path}.volumes")
 
 
-def bridge_errors(network: Located, path: str) -> Iterator[InvalidClusterFile]:
+def network_restriction_errors(network: Located, path: str) -> Iterator[InvalidClusterFile]:
     return _restriction_errors(network, _BRIDGE_RULES, path)
 
 

@@ -13,7 +13,7 @@ from swarmtui.project.compose.mount_options import to_long_options
 from swarmtui.project.compose.volumes import VOLUME_KEYS, is_path
 
 
-def project_mounts(service: Located, root: Located) -> Located | None:
+def normalize_mounts(service: Located, root: Located) -> Located | None:
     """Return a service's `volumes`, with paths relative to the project and top-level volume settings inlined."""
     top = (root.get("volumes") or root.with_value({})).table()
     mounts = [_normalize_mount(item, top) for item in as_items(service.get("volumes"))]
@@ -66,9 +66,9 @@ def _volume_settings(volume: Located | None) -> dict[str, Located]:
     return keys
 
 
-def ignored_by_process(service: Located, root: Located) -> set[str]:
+def container_only_volume_settings(service: Located, root: Located) -> set[str]:
     """Return the settings of a service's named volumes that only a container engine can apply."""
-    mounts = as_items(project_mounts(service, root))
+    mounts = as_items(normalize_mounts(service, root))
     return {key for mount in mounts for key in ("external", "driver_opts") if mount.get(key)}
 
 
@@ -92,7 +92,7 @@ def with_name_aliases(service: Located) -> Located:
     return service.without("container_name", "hostname").with_keys(labels=labels.with_keys(**added))
 
 
-def project_networks(service: Located) -> Located | None:
+def normalize_networks(service: Located) -> Located | None:
     """Return a service's `networks`, with an empty table for each bare name, which would otherwise be dropped."""
     networks = service.get("networks")
     if networks is None or not networks.table():

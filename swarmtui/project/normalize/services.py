@@ -22,9 +22,9 @@ from swarmtui.project.compose.build import Build, default_image, read_build
 from swarmtui.project.compose.ports import normalize_ports
 from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.containers import (
-    ignored_by_process,
-    project_mounts,
-    project_networks,
+    container_only_volume_settings,
+    normalize_mounts,
+    normalize_networks,
     with_name_aliases,
 )
 from swarmtui.project.normalize.literals import preserve_literals
@@ -166,11 +166,11 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
     if (develop := service.get("develop")) and (watch := develop.get("watch")) and isinstance(watch.value, list):
         relative_rules = [_relative_to_project(rule) for rule in watch.value]
         changed["develop"] = develop.with_keys(watch=watch.with_value(relative_rules))
-    for ignored in () if is_container else ignored_by_process(service, root):
+    for ignored in () if is_container else container_only_volume_settings(service, root):
         reader.skip(f"{key}.volumes.{ignored}")
     if is_container:
-        changed["volumes"] = project_mounts(service, root)
-        changed["networks"] = project_networks(service)
+        changed["volumes"] = normalize_mounts(service, root)
+        changed["networks"] = normalize_networks(service)
     elif directory := service.get("working_dir"):
         changed["working_dir"] = _relative_to_project(directory)
     elif service.source.directory:

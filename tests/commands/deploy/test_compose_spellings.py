@@ -10,7 +10,7 @@ from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
 from swarmtui.commands.deploy.plan import cluster_name_for
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.compose.service import ServiceInputs
-from swarmtui.project.export.stack_file import swarm_file
+from swarmtui.project.export.stack_file import build_swarm_file
 from swarmtui.project.loader import FileText
 from tests.objects.project_files import project
 
@@ -30,5 +30,7 @@ def test_only_a_new_cluster_names_images_as_compose_does(tmp_path: Path, existin
 def test_a_restart_condition_may_be_a_value_of_restart(written: str, meant: str) -> None:
     text = f"services:\n  web:\n    image: box\n    deploy:\n      restart_policy: {{condition: {written}}}"
     assert project(text).services["web"].task_template.restart_policy.condition.value == meant
-    exported = swarm_file([FileText("compose.yaml", text)], ServiceInputs({}), name="shop", directory="/", profiles=())
+    exported = build_swarm_file(
+        [FileText("compose.yaml", text)], ServiceInputs({}), name="shop", directory="/", profiles=()
+    )
     assert exported.tables["services"]["web"]["deploy"]["restart_policy"] == {"condition": meant}

@@ -11,7 +11,7 @@ from swarmtui.commands.docker_api.messages import ApiError
 from swarmtui.commands.docker_api.networks import Network
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec
 from swarmtui.commands.docker_api.service_json import spec_json
-from swarmtui.commands.docker_api.spec_patch import patched
+from swarmtui.commands.docker_api.spec_patch import patch_spec
 from swarmtui.objects.networks import NetworkSpec
 from swarmtui.objects.states import Runtime
 
@@ -102,4 +102,4 @@ def test_only_unknown_fields_that_are_set_are_reported():
 )
 def test_an_update_applies_only_real_differences(before, posted, after):
     stored = read(body(**before))
-    assert patched(stored, read(spec_json(stored, MANIFEST)), read(body(**posted))) == read(body(**after))
+    assert patch_spec(stored, read(spec_json(stored, MANIFEST)), read(body(**posted))) == read(body(**after))

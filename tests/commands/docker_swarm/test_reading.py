@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from swarmtui.commands.docker_swarm.dispatch import with_context
+from swarmtui.commands.docker_swarm.dispatch import add_docker_flags
 from swarmtui.commands.framework.command import Risk
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.interpreter.grammar import UsageProblem, parse
@@ -110,7 +110,7 @@ def test_a_paused_update_has_its_cause_and_commands_that_can_be_pasted(shell, fa
 
 def test_a_suggested_command_gets_write_only_if_it_changes_the_swarm():
     for command in filter(lambda command: command.on_docker, REGISTRY.values()):
-        hint = with_context(f"see: swarmtui {command.words} x", "prod")
+        hint = add_docker_flags(f"see: swarmtui {command.words} x", "prod")
         assert ("--write" in hint) == (command.risk is not Risk.READ), hint
 
 

@@ -153,7 +153,7 @@ def test_a_completed_task_that_is_not_restarted_settles_the_service():
     assert not standing.is_reached
     assert standing.is_settled
     assert standing.is_over
-    assert standing.what_failed == ""
+    assert standing.failure_summary == ""
     assert standing.slots[0].text == "complete, not restarted"
 
 
@@ -161,7 +161,7 @@ def test_tasks_that_failed_for_good_report_their_error():
     failed = [ended_task(slot, TaskState.FAILED, "task: non-zero exit (3): no such table") for slot in (1, 2)]
     standing = compute_convergence(ONCE, failed, NODES)
     assert standing.is_over
-    assert standing.what_failed == (
+    assert standing.failure_summary == (
         "2 of 2 tasks failed and will not be restarted: task: non-zero exit (3): no such table"
     )
     assert [slot.mark for slot in standing.slots] == [SlotMark.FAILED] * 2
@@ -252,7 +252,7 @@ def test_a_global_service_has_not_failed_on_a_node_where_it_is_not_to_run():
     }
     for case, other in others.items():
         standing = compute_convergence(service, tasks, [NODES[0], *other])
-        assert (standing.is_reached, standing.wanted, standing.what_failed) == (True, 1, ""), case
+        assert (standing.is_reached, standing.wanted, standing.failure_summary) == (True, 1, ""), case
 
 
 def test_a_global_task_that_waits_for_its_own_node_is_not_stuck():

@@ -14,7 +14,7 @@ import trio
 
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.machine.port_holders import holder_of
+from swarmtui.commands.machine.port_holders import describe_port_holder
 from swarmtui.objects.operations import Advance, Create, Remove, Update
 from swarmtui.objects.records import Service, Task, TaskStatus, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
@@ -202,8 +202,8 @@ async def test_up_fails_for_a_port_that_another_program_has(run_command, empty, 
 def test_the_process_that_listens_on_a_port_is_found():
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]
-        assert f"process {os.getpid()}, in {os.getcwd()}" in holder_of(port)
-    assert holder_of(port) == ""
+        assert f"process {os.getpid()}, in {os.getcwd()}" in describe_port_holder(port)
+    assert describe_port_holder(port) == ""
 
 
 async def test_up_waits_for_a_port_that_is_about_to_be_released(run_command, empty, tmp_path, autojump_clock):

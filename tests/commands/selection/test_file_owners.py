@@ -15,7 +15,7 @@ STRANGER = 54_321
 
 
 def nearest_file(start: Path) -> Path:
-    return search(list(walk_upward(start)), EnvFiles((), start, {})).trusted(start)[0]
+    return search(list(walk_upward(start)), EnvFiles((), start, {})).trusted_paths(start)[0]
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.temporary.isolation import isolated
+from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.ports import fixed_ports, with_own_ports
 from swarmtui.objects.addresses import published_address
 from swarmtui.objects.specs import ContainerSpec
@@ -159,10 +159,10 @@ volumes: {own: {}, named: {name: precious}, outside: {external: true}, other: {n
 
 def test_external_and_named_volumes_of_containers_must_each_be_allowed() -> None:
     with pytest.raises(CommandFailed, match=r"allow_volumes=\['outside', 'precious'\]$"):
-        isolated(read(VOLUMES), Path("/shop"), ())
+        isolate_project(read(VOLUMES), Path("/shop"), ())
     with pytest.raises(CommandFailed, match=r"`name`: precious; .*allow_volumes=\['outside', 'precious'\]$"):
-        isolated(read(VOLUMES), Path("/shop"), ["outside"])
-    assert isolated(read(VOLUMES), Path("/shop"), ["outside", "precious"]).services == read(VOLUMES).services
+        isolate_project(read(VOLUMES), Path("/shop"), ["outside"])
+    assert isolate_project(read(VOLUMES), Path("/shop"), ["outside", "precious"]).services == read(VOLUMES).services
 
 
 def test_only_an_external_network_keeps_its_name() -> None:
@@ -170,5 +170,5 @@ def test_only_an_external_network_keeps_its_name() -> None:
 services: {db: {image: x, networks: [back, proxy]}}
 networks: {back: {name: backend}, proxy: {external: true}}
 """)
-    networks = container(isolated(file, Path("/shop"), ()), "db").networks
+    networks = container(isolate_project(file, Path("/shop"), ()), "db").networks
     assert {one.network.key: one.network.name for one in networks} == {"back": "", "proxy": "proxy"}

@@ -38,13 +38,13 @@ async def web(run_command, cluster, machine, monkeypatch) -> list[tuple[object, 
 
     monkeypatch.setattr(machine, "run_program", run_program, raising=False)
     monkeypatch.setattr(machine, "attach", attach, raising=False)
-    monkeypatch.setattr(machine, "process_ended", never, raising=False)
+    monkeypatch.setattr(machine, "wait_for_pid", never, raising=False)
     return started
 
 
 async def test_exec_ends_with_its_task(run_command, machine, web):
     machine.run_program = never
-    machine.process_ended = AsyncMock()
+    machine.wait_for_pid = AsyncMock()
     with pytest.raises(FailedWith, match=r"web\.1 exited") as failed:
         await run_command("exec web sh")
     assert failed.value.exit_code == 137

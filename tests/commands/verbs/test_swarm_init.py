@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Note, Recorder
-from swarmtui.commands.verbs.swarm_init import RecoveryPlan, plan_recovery, preview
+from swarmtui.commands.verbs.swarm_init import RecoveryPlan, describe_recovery, plan_recovery
 from swarmtui.host.provision.recovery import Epoch
 from swarmtui.host.provision.survey import Condition, Survey
 from tests.commands.fake_answers import Quorum, Status
@@ -47,7 +47,7 @@ def test_a_running_manager_wins_a_tie() -> None:
 def test_naming_another_manager_previews_the_lost_entries() -> None:
     plan = plan_recovery([one(1, last=9, commit=7), one(2, last=11), *lost(3, 4, 5)], "n1", give_up=False)
     assert plan == RecoveryPlan(plan.survivor, plan.others, plan.better)
-    lines = preview(plan, "dev", "3 services")
+    lines = describe_recovery(plan, "dev", "3 services")
     assert lines[0] == "n1 will become the only manager of dev:"
     assert "index 9, term 3, including 2 not known to be committed: 3 services" in lines[1]
     assert any("certainly lost: the later entries on n2, up to index 11" in line for line in lines)
@@ -99,7 +99,7 @@ def test_a_manager_restored_from_a_copy_does_not_count_towards_a_quorum() -> Non
 def test_a_manager_restored_from_a_copy_can_be_the_survivor() -> None:
     plan = plan_recovery([*lost(1), older(2), older(3, 11)], "", give_up=False)
     assert plan.survivor.name == "n3"
-    assert any("its directory was restored from a copy" in line for line in preview(plan, "dev", ""))
+    assert any("its directory was restored from a copy" in line for line in describe_recovery(plan, "dev", ""))
     assert plan_recovery([one(1), older(2), *lost(3)], "n2", give_up=False).better is None
 
 

@@ -13,7 +13,7 @@ from swarmtui.objects.codec import decode, encode
 from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.cluster_toml import as_toml
-from swarmtui.project.export.stack_file import swarm_file
+from swarmtui.project.export.stack_file import build_swarm_file
 from swarmtui.project.loader import FileText
 from tests.objects.project_files import env, project, refusal
 
@@ -78,7 +78,7 @@ def test_merged_files_keep_all_hosts_and_the_last_mount() -> None:
     }
     assert [mount.source for mount in spec.mounts] == ["two"]
     files = [FileText("1.yaml", first), FileText("2.yaml", second)]
-    exported = swarm_file(files, ServiceInputs({}), name="shop", directory="/shop").tables["services"]["web"]
+    exported = build_swarm_file(files, ServiceInputs({}), name="shop", directory="/shop").tables["services"]["web"]
     assert (exported["extra_hosts"], exported["volumes"]) == (["a:192.0.2.1", "b:192.0.2.2"], ["two:/data/"])
 
 

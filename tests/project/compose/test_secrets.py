@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.objects.secret_references import task_files
 from swarmtui.project.cluster_file import parse_cluster_file
-from swarmtui.project.compose.secrets import in_namespace
+from swarmtui.project.compose.secrets import with_stack_prefix
 from swarmtui.project.export.cluster_toml import as_toml
 from tests.objects.project_files import env, project, refusal
 
@@ -55,7 +55,7 @@ def test_a_secret_variable_in_an_env_file_stays_out_of_the_spec() -> None:
 def test_a_stack_prefixes_its_own_secrets_but_keeps_their_paths_in_tasks() -> None:
     top = "secrets: {a: {file: a}, b: {external: true}, c: {file: c, name: d}}\nconfigs: {e: {file: e}}"
     file = project(text("secrets: [a, b, c], configs: [{source: e, target: /etc/x}]", top))
-    services, sources = in_namespace(file.services, file.sources, "shop_", {})
+    services, sources = with_stack_prefix(file.services, file.sources, "shop_", {})
     assert [source.name for source in sources] == ["shop_a", "b", "d", "shop_e"]
     assert [name for name, _ in places(services["web"])] == ["a", "b", "c", "e"]
 

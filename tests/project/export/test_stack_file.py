@@ -10,14 +10,14 @@ from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.conversions import Reason
 from swarmtui.project.export.earlier_readings import keep_earlier_readings
-from swarmtui.project.export.stack_file import SwarmFile, as_yaml, swarm_file
+from swarmtui.project.export.stack_file import SwarmFile, as_yaml, build_swarm_file
 from swarmtui.project.loader import FileText
 
 INPUTS = ServiceInputs({"N": "3", "TOKEN": "hunter2"}, lambda name: "A='a b'\nTOKEN=hunter2\n")
 
 
 def translated(text: str, name: str = "compose.yaml") -> SwarmFile:
-    return swarm_file([FileText(name, text)], INPUTS, name="shop", directory="/project")
+    return build_swarm_file([FileText(name, text)], INPUTS, name="shop", directory="/project")
 
 
 def translate_web(keys: str, more: str = "") -> SwarmFile:
@@ -110,7 +110,7 @@ def test_a_restriction_that_docker_rejects_is_refused(keys, more, path):
 
 def to_deploy(keys: str) -> SwarmFile:
     files = [FileText("compose.yaml", f"services:\n  web: {{image: box, {keys}}}")]
-    return swarm_file(files, INPUTS, name="shop", directory="/project", to_deploy=True)
+    return build_swarm_file(files, INPUTS, name="shop", directory="/project", to_deploy=True)
 
 
 @pytest.mark.parametrize(
