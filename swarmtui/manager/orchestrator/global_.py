@@ -60,7 +60,7 @@ class GlobalOrchestrator(Orchestrator):
         steps += [slots.remove(slot) for slot in grouped.values() if slot.node_id not in nodes]
         placement = service.spec.task_template.placement
         if not present and not restarting and any(satisfies(node, placement) for node in nodes.values()):
-            return self.decision(service, steps, UpdatePlan())  # an update waits until a suitable node is available
+            return self.decision(service, steps, UpdatePlan())  # updates wait for a suitable node
         return self.decision(service, steps, self._updater.plan(slots, present, restarting))
 
 
