@@ -4,8 +4,7 @@
 
 The bridges are the host's only addresses besides loopback. It forwards only the `ports` of process services, and only
 for callers on the bridge's own network; each stack has its own networks. It opens a port only once a program listens on
-that port on loopback. A program that binds 0.0.0.0 needs no forwarding, and its bind would fail if the host held the
-port.
+that port on loopback. A program that binds 0.0.0.0 needs no forwarding, and could not bind if the host held the port.
 
 `engine/hosts_file` records the bridge addresses and adds the service names to the containers' hosts files.
 """

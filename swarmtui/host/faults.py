@@ -7,8 +7,7 @@ A power fault (kill, pause, stop) names one node. A link fault lists what each n
 cut, and the sender enforces delay and loss. Faults on the same link combine: the link is cut if any fault cuts it, and
 has the delay, jitter and loss of the latest fault that sets them.
 
-Every network fault also has a `TrafficRule`, which the host applies to tasks. A fault between services has only a
-`TrafficRule`.
+Every network fault also has a `TrafficRule`, which the host applies to tasks. Faults between services have only a rule.
 
 The caller supplies all times, in seconds since the epoch.
 """

@@ -1,8 +1,7 @@
 """Copies the bytes of one connection in both directions, and holds or delays them as the faults demand.
 
 No byte is dropped or reordered: data held during a cut is delivered when the cut ends, and an end-of-file or a reset
-follows the data before it. Memory is bounded, because a relay that cannot deliver stops reading, and TCP then stops the
-sender.
+follows the data before it. Memory is bounded: a relay that cannot deliver stops reading, which blocks the sender.
 """
 
 from __future__ import annotations
