@@ -43,7 +43,7 @@ from swarmtui.version import __version__
 from swarmtui.wire.task_calls import OutputLines, TaskSurroundings
 
 TASKS_MAX = 1000  # live tasks per node
-WARNINGS_MAX = 1000  # distinct warnings logged per run of a node
+WARNINGS_MAX = 1000  # the most distinct warnings that are logged between restarts of a node
 
 WRITE_BEHIND_S = 1.0  # delay before the last assignment's index is saved; a new term is saved at once
 LAST_REPORT_S = 1.0  # how long a stopping node waits for its last report to be acknowledged
@@ -123,7 +123,7 @@ class Agent:
         return {id: runner.status.pid for id, runner in self._runners.items() if runner.status.pid}
 
     def on_gap(self) -> None:
-        """Restart the timeout for the leader's messages after this process was suspended or paused."""
+        """Restart the timeout for the leader's messages, because this process was suspended or paused."""
         self._leader_session.on_gap()
 
     async def signal_task(self, task_id: str, action: str) -> str:
@@ -145,7 +145,7 @@ class Agent:
         return ""
 
     async def enter_task(self, task_id: str, attach: bool) -> TaskSurroundings:
-        """Return what `exec` needs to join a running task. With `attach`, also open a socket to it."""
+        """Return the details that `exec` needs to enter a running task. With `attach`, also open a socket to it."""
         runner = self._runners.get(task_id)
         if runner is None or self._launcher is None:
             return TaskSurroundings(refused=f"task {task_id} is not running on {self._node.name}")
@@ -259,7 +259,7 @@ class Agent:
     async def _write_fence(self) -> None:
         try:
             await self._fence.write()
-        except DamagedState as error:  # The term is already saved, and the next assignment retries the index.
+        except DamagedState as error:  # The term is already saved, and the next assignment saves the index again.
             self._narrate("node", f"{self._node.name}: {error}", object=self._node.id)
 
     # ---- assignments ----
@@ -274,7 +274,7 @@ class Agent:
             return
         try:
             await self._fence.advance(assignment.term, assignment.index)
-        except DamagedState as error:  # The disk is full. The next session receives the assignment again.
+        except DamagedState as error:  # The disk is full. Reconnecting makes the leader resend the assignment.
             raise SessionLost(str(error)) from None
         if assignment.complete or assignment.addresses:
             self._addresses = assignment.addresses

@@ -52,7 +52,7 @@ class AssignmentFence:
         await self._write_if_newer(lambda: (self.term, self.index))
 
     async def _write_if_newer(self, highest: Callable[[], tuple[int, int]]) -> None:
-        """Write under a lock: concurrent writes would share a temporary file, and the older one could finish last."""
+        """Save the term and index. The lock keeps an older write from finishing after a newer one."""
         async with self._lock:
             position = highest()
             if position <= self._written:

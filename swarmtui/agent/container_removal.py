@@ -1,4 +1,4 @@
-"""An alias of `engine.removal`, kept because running 0.5.0 clusters start this module when a node dies."""
+"""An alias of `engine.removal`. Clusters still running 0.5.0 start it under this name when a node dies."""
 
 import sys
 

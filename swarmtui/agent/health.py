@@ -3,10 +3,10 @@
     STARTING  --a probe succeeds-->  HEALTHY  --`retries` in a row fail-->  UNHEALTHY
        |                                ^                                       |  ^
        |                                +--one succeeds (if it still runs)------+  |
-       +--none did for the start period and `retries` intervals more---------------+
+       +--no success within the start period plus `retries` intervals--------------+
 
 A starting task is probed often, because a user is waiting for it: the pause begins at 0.1 s and doubles up to the start
-interval. The extra probes do not shorten the time that the task has to become healthy, which is the same as in Docker.
+interval. Despite the extra probes, the task has as long to become healthy as in Docker.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ class TaskHealth:
         self._failures = 0
 
     def record_probe(self, began: float, now: float, failure: str) -> None:
-        """Record the result of a probe that ran from `began` to `now`. `failure` is its failure, or "" if it passed."""
+        """Record the result of a probe that ran from `began` to `now`. `failure` is the error, or "" if it passed."""
         if now - began > self._timing.timeout_s + LATE_S:
             self.extend_start_period(now - began, now)
         elif not failure:
@@ -59,6 +59,6 @@ class TaskHealth:
                 self.state = HealthState.UNHEALTHY
 
     def extend_start_period(self, lost_s: float, now: float) -> None:
-        """Extend the start period by `lost_s`, the length of a pause, and make the next probe due now."""
+        """Extend the start period by `lost_s`, the time spent paused, and make the next probe due now."""
         self._start_deadline += lost_s
         self.next_probe_at = now

@@ -1,9 +1,9 @@
 """Maintains the agent's session with the leader, reconnecting whenever it is lost.
 
 After registering, the agent sends heartbeats and status reports, and applies assignments one at a time. A session ends
-when either side closes it, a send fails, or a leader that used to answer heartbeats is silent for half of the node
-timeout. In that case the relaying manager may be partitioned, and there is still time to connect through another before
-the leader marks this node as down.
+when either side closes it or a send fails. It also ends when the leader stops answering heartbeats for half of the node
+timeout. The relaying manager may then be partitioned, and the other half leaves time to connect through another manager
+before this node is marked Down.
 
 Reconnecting backs off with jitter from RECONNECT_S_MIN, since an election takes only about 0.1 s. Each new session
 reports every status again.
@@ -38,10 +38,10 @@ from swarmtui.stretched_clock import NODE_CLOCK
 
 RECONNECT_S_MIN = 0.02
 RECONNECT_S_MAX = 0.25
-REGISTER_LIMIT_S = 2.0  # After this, another manager is tried.
+REGISTER_LIMIT_S = 2.0  # if registering takes longer, another manager is tried
 COALESCE_S = 0.004  # how long a status waits to be batched with others
-TRANSIENT_S = 0.03  # delay before reporting a state below RUNNING, which the next state may replace
-GAP_S = 0.5  # Waking up this late means that the machine was suspended or the node was paused.
+TRANSIENT_S = 0.03  # states below RUNNING are reported after this delay, unless the next state replaces them
+GAP_S = 0.5  # A timer that fires this late means that the machine was suspended or the node was paused.
 HEARTBEAT_S_MIN = 0.05
 BEATS_MISSED = 1.5
 
@@ -81,7 +81,7 @@ class LeaderSession:
                 await session.send(ValueWanted(name, task_id, id))
 
     def on_gap(self) -> None:
-        """Restart the timeout for the leader's messages after this process was suspended or paused."""
+        """Restart the timeout for the leader's messages, because this process was suspended or paused."""
         self._received_at = NODE_CLOCK.now()
 
     async def leave(self, reason: str) -> None:

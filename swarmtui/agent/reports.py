@@ -11,7 +11,7 @@ from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskState
 
 STATUSES_PER_REPORT_MAX = 100  # Each report becomes one store transaction.
-REPORTS_IN_FLIGHT_MAX = 2  # When many tasks change at once, this makes reports larger rather than more numerous.
+REPORTS_IN_FLIGHT_MAX = 2  # a low limit, so that many simultaneous changes are batched into few reports
 RESEND_S = 2.0
 
 

@@ -9,9 +9,9 @@ The desired state only advances: READY prepares the task, RUNNING starts it, and
 stop, the task gets time to finish its requests (`port_drain`).
 
 A task stays READY while its predecessor still uses its data (`task.volume_claims`), and STARTING until its health check
-passes. A task that becomes unhealthy is stopped and has FAILED, unless nothing would replace it (because of its restart
-policy, or for lack of a leader) or it is a Compose container. Such a task keeps running, with the failure in its
-status.
+passes. A task that becomes unhealthy is stopped and marked FAILED. It keeps running instead, with the failure in its
+status, if it is a Compose container or if nothing would replace it (because of its restart policy, or for lack of a
+leader).
 
 A task created by an update is reported once more when it has been healthy for its monitor period.
 """
@@ -39,7 +39,7 @@ from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.util.exception_groups import leading_error
 from swarmtui.util.threads import run_in_thread
 
-HEALTH_REPORT_INTERVAL_S = 2.0  # minimum time between reports of why a task is not healthy yet
+HEALTH_REPORT_INTERVAL_S = 2.0  # minimum time between reports of a starting task's failed health checks
 MONITOR_STEP_S = 0.2
 CLAIM_RETRY_S = 0.1
 LOG = logging.getLogger(__name__)
@@ -89,7 +89,7 @@ class TaskRunner:
         self._workload: Workload | None = None
         self._nursery: trio.Nursery | None = None
         self._paused = False
-        self._unhealthy = ""  # the probe failure for which the task is being stopped
+        self._unhealthy = ""  # the health check error that caused the task to be stopped, if any
         self._healthy_from = math.inf  # on trio's clock
         self._last_passed_at = 0.0  # when the health check last passed
         self._probe_failed = False  # whether the latest probe failed
@@ -245,7 +245,7 @@ class TaskRunner:
                 healthy_steps = 0
             elif was_healthy and self._is_healthy():
                 healthy_steps += 1
-        # The store requires a later timestamp. Add the smallest step, so that it still shows the start time.
+        # The store requires a later timestamp. Add as little as possible, so that it still shows the start time.
         timestamp = math.nextafter(self.status.timestamp, math.inf)
         self.status = attrs.evolve(self.status, timestamp=timestamp, passed_monitor=True)
         self._report(self.task, self.status)
@@ -277,7 +277,7 @@ class TaskRunner:
             self._set_state(state, f"not healthy yet: {health.failure}", pid=pid)
 
     def _on_progress(self, text: str, trouble: str = "") -> None:
-        """Report an executor's progress. Health checks pause during `trouble`, such as an unreachable engine."""
+        """Report an executor's progress. Health checks pause while `trouble`, such as an engine outage, is set."""
         if self.status.state.is_terminal:
             return
         self._set_paused(bool(trouble))

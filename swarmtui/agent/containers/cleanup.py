@@ -2,8 +2,8 @@
 
 Before a node creates a container, it writes the engine's address to the file `engine` in its directory, and registers
 `engine.removal` with the launcher, to be run when the node dies. If the launcher is killed too, the node uses that file
-to clean up at its next start. So does the host at `down`, which also removes the cluster's networks. Only objects with
-this cluster's labels are removed.
+to clean up at its next start. The host also uses the file at `down`, to remove containers and the cluster's networks.
+Only objects with this cluster's labels are removed.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ REMOVAL = "swarmtui.engine.removal"
 
 
 async def register_removal(engine: Engine, env: TaskEnvironment, run: str, launcher: LauncherLink) -> None:
-    """Have the launcher remove the containers of this `run` of the node when the node dies.
+    """Have the launcher remove this node's containers when the node dies. `run` identifies the node's process.
 
     Call this before creating each container, because the launcher may have been restarted. If it raises LauncherLost or
     LauncherRefused, do not create the container.

@@ -84,8 +84,8 @@ class ContainerExecutor:
     ) -> tuple[str, str, dict[str, Any]]:
         """Pull the image if needed. Return the reference to create the container from, the image's ID and its details.
 
-        The reference is the image's name, unless that no longer points to the task's pinned image and the engine still
-        has the pinned one. Raises TaskRejected and EngineAway.
+        The reference is normally the image's name. If the name now points to another image and the engine still has the
+        pinned one, the reference is the pinned ID. Raises TaskRejected and EngineAway.
         """
         spec = task.spec.container_spec
         if (
@@ -95,12 +95,12 @@ class ContainerExecutor:
         ):
             spec = attrs.evolve(spec, image=task.image_id)
         image = await ensure_images(engine, spec, self._env.shell_variables, on_progress)
-        # Look the ID up by name: with a platform, containerd reports a variant's ID that it cannot resolve later.
+        # With a platform, containerd reports an ID that it cannot resolve later, so look the ID up by name instead.
         image_id = await _find_image_id(engine, spec.image) if spec.platform else str(image.get("Id", ""))
         return spec.image, image_id, image
 
     def _expand_check(self, task: Task) -> HealthConfig | None:
-        """Return the health check with its templates expanded. `Task.Port` expands to 0, meaning the first port."""
+        """Return the health check with its templates expanded. `Task.Port` becomes 0, which means the first port."""
         check = task.spec.container_spec.healthcheck
         if check is None or check.test[:1] == (Kind.OUTPUT,):
             return check

@@ -23,8 +23,8 @@ from swarmtui.objects.project_paths import bound_device
 from swarmtui.platforms import IS_LINUX
 from swarmtui.util.threads import run_in_thread
 
-HIDDEN = "swarmtui.hidden"  # container label: the covered host directories, as JSON
-SEARCH_DEPTH_MAX = 3  # levels of a mount that are searched for other projects' state directories
+HIDDEN = "swarmtui.hidden"  # a container label that lists the hidden directories, as JSON
+SEARCH_DEPTH_MAX = 3  # how deep to search a mount for other projects' state directories
 SEARCH_ENTRIES_MAX = 5000
 MAPPED_ID_MAX = 65535  # the highest user or group ID that a rootless engine maps
 
@@ -53,12 +53,12 @@ async def with_state_hidden(engine: Engine, body: Json, mounts: Sequence[Json], 
 
 
 def hidden_directories_exist(container: Json) -> bool:
-    """Whether all covered directories still exist. The engine would recreate a missing one as root, or fail."""
+    """Whether all hidden directories still exist. The engine would recreate a missing one as root, or fail."""
     return all(map(os.path.isdir, json.loads(container["Config"]["Labels"].get(HIDDEN, "[]"))))
 
 
 async def _resolve_bind_mount(engine: Engine, mount: Json) -> _Bind | None:
-    """Return the host directory that the mount exposes, or None if there is none or it cannot be covered."""
+    """Return the host directory that the mount exposes, or None if there is none or nothing in it can be hidden."""
     options, source = mount.get("BindOptions", {}), mount["Source"]
     if options.get("Propagation") in ("shared", "rshared"):
         return None  # The tmpfs would propagate to the host and hide the directory from the cluster too.
@@ -128,7 +128,7 @@ def _find_state_directories(source: Path, name: str) -> Iterator[Path]:
 def _tmpfs_options(*, is_podman: bool) -> str:
     options = "size=64k,mode=755"
     if is_podman:
-        return f"{options},notmpcopyup"  # By default Podman copies the covered files into the tmpfs.
-    # Make this user the owner of the tmpfs, so that a container with the same UID can `chmod -R` the mount.
+        return f"{options},notmpcopyup"  # By default Podman would copy the hidden files into the tmpfs.
+    # Make this user own the tmpfs, so that a container with the same UID can `chmod -R` the mount.
     user, group = os.getuid(), os.getgid()
     return f"{options},uid={user},gid={group}" if max(user, group) <= MAPPED_ID_MAX else options

@@ -2,9 +2,9 @@
 
 The node copies the container's output into pipes that the launcher reads, so it is throttled like that of a process.
 
-While the engine is unreachable the task's status says so, and afterwards the task continues with the same container,
-restarting it if the engine had stopped it. The same holds after `docker restart`. A container that exited by itself is
-only ever started again by a new task (`reuse`).
+While the engine is unreachable, the task's status says so. The task keeps its container through an engine outage or
+`docker restart`, and restarts it if the engine stopped it. A container that exited by itself is restarted only by a new
+task (`reuse`).
 """
 
 from __future__ import annotations
@@ -45,10 +45,10 @@ T = TypeVar("T")
 ENGINE_RETRY_S = 0.5
 KILL_LIMIT_S = 5.0  # how long to wait for the exit after SIGKILL
 REMOVE_LIMIT_S = 10.0
-SHUTDOWN_LIMIT_S = 15.0  # how long an engine that shuts down waits for its containers
-RESTART_LIMIT_S = 2.0  # how long `docker restart` may take to start a container that it killed
+SHUTDOWN_LIMIT_S = 15.0  # how long an engine waits for its containers when it shuts down
+RESTART_LIMIT_S = 2.0  # how long `docker restart` may take between killing and starting a container
 RESTART_POLL_S = 0.2
-HOOK_LIMIT_S = 300.0  # for `post_start` and `pre_stop` commands; a task cannot be stopped while it starts
+HOOK_LIMIT_S = 300.0  # limits `post_start` and `pre_stop` commands, since a starting task cannot be stopped
 _REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # Linux's numbers, which engines use on every platform
 KILLED_CODES = (137, 143, 255)  # exit codes after SIGKILL, SIGTERM, and a crash of the engine's machine
 CANNOT_RUN = 125  # the exit code of `docker run` when it cannot run a container
@@ -107,7 +107,7 @@ class ContainerWorkload:
         self._pipes: dict[int, trio.lowlevel.FdStream] = {}  # 1 is stdout and 2 is stderr, as in the engine
         self._output: Output | None = None
         self._networking = Networking()
-        self._failure = ""  # why swarmtui stopped the container without being asked
+        self._failure = ""  # why swarmtui stopped the container on its own initiative
         self._ended = trio.Event()
         self._wait_scope = trio.CancelScope()
         self._lost = False  # whether the launcher was killed
@@ -333,8 +333,8 @@ class ContainerWorkload:
     async def _wait_for_restart(self, state: dict[str, Any]) -> _Restarted | None:
         """Wait for a container that was signalled from outside to start again. Return None if it stays stopped.
 
-        `docker restart` starts it again shortly. An engine that is shutting down stops its containers first and still
-        responds for a while; EngineAway is raised once it is gone.
+        The signal may come from `docker restart`, which starts the container again shortly. It may also come from an
+        engine that is shutting down; in that case, EngineAway is raised once the engine is gone.
         """
         if state and not state.get("Running") and not self._stop_requested:
             sent = await self._engine.signals(self._id, state.get("StartedAt", ""))
@@ -416,7 +416,7 @@ class ContainerWorkload:
         await self._ended.wait()
 
     async def _try_action(self, action: TaskAction) -> None:
-        """Apply an action, ignoring failure: `wait` handles a container that has exited or an unreachable engine."""
+        """Apply an action. Failures are ignored, because `wait` handles exited containers and engine outages."""
         with contextlib.suppress(TaskFailed):
             await self.apply_action(action)
 

@@ -30,13 +30,13 @@ from swarmtui.objects.stacks import prefix_of, service_aliases
 from swarmtui.storage.files import replace_file
 
 HOSTS = "/etc/hosts"
-PEER_LIMIT_S = 10.0  # how long to wait for a container of the service whose network is shared
+PEER_LIMIT_S = 10.0  # how long to wait for the container whose network this task joins
 PEER_POLL_S = 1.0
 
 
 @attrs.frozen
 class Peer:
-    """The container whose network namespace is shared. Each start gives it a new namespace."""
+    """A container whose network namespace this task joins. It gets a new namespace each time it starts."""
 
     service: str
     cluster_id: str
@@ -115,7 +115,7 @@ async def prepare_networking(
 
 
 async def _external_networking(engine: Engine, plan: ContainerPlan) -> Networking:
-    """Return settings that join only external networks, because no cluster is running to remove new ones later."""
+    """Return settings that join only external networks. No cluster is running, so new ones would be left behind."""
     attachments = plan.task.spec.container_spec.attachments
     endpoints = {
         network["Name"]: _endpoint_settings(one, plan)
@@ -173,5 +173,5 @@ async def _running_peers(engine: Engine, service: str, cluster_id: str) -> list[
     return [
         Peer(service, cluster_id, one["Id"], (await engine.inspect(one["Id"]))["State"]["StartedAt"])
         for one in listed
-        if one["Labels"].get(NODE)  # Containers of `swarmtui run` have no node.
+        if one["Labels"].get(NODE)  # Skip containers of `swarmtui run`, which have no node label.
     ]

@@ -65,7 +65,7 @@ def _memory_reservation_option(task: TaskSpec) -> Json:
 
 
 def _needs_binds(mount: Mount, source: str) -> bool:
-    """Whether the mount must go in `Binds`: `Mounts` can neither set an SELinux label nor create a missing source."""
+    """Whether the mount must use the `Binds` field. `Mounts` cannot set SELinux labels or create the source."""
     is_missing = mount.type is MountType.BIND and not os.path.lexists(source)
     return bool(mount.flags) or (is_missing and mount.create_source and "BindOptions" not in mount.engine_options)
 
@@ -125,7 +125,7 @@ async def _wait_for_container(engine: Engine, service: str, labels: Mapping[str,
     with trio.move_on_after(PEER_LIMIT_S):
         while True:
             for container in await engine.list_containers(wanted, status=states):
-                if container["Labels"].get(NODE):  # Containers of `swarmtui run` have no node.
+                if container["Labels"].get(NODE):  # Skip containers of `swarmtui run`, which have no node label.
                     return str(container["Id"])
             await trio.sleep(POLL_S)
     raise EngineRefused(404, f"cannot share the volumes or namespaces of {service}: it has no running container")

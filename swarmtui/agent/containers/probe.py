@@ -32,9 +32,9 @@ def make_container_probe(plan: ContainerPlan, engine: Engine, container: Callabl
 
 
 async def _connect(plan: ContainerPlan, named: int) -> tuple[trio.SocketStream, int]:
-    """Connect through a host port that is bound for this container, so that no other program can answer.
+    """Connect to the container through one of its own host ports, so that no other program can answer.
 
-    `named` is the port in the health check: a container port, or else a published one.
+    `named` is the port that the health check names. It is matched against container ports, then published ports.
     """
     published = [one for one in plan.task.ports if one.protocol == "tcp"]
     bound = [*plan.ports, *(one for one in published if one.publish_mode is PublishMode.HOST)]
@@ -57,7 +57,7 @@ async def _always_pass() -> str:
 class _CommandProbe:
     """A health check that runs a command in the container.
 
-    An engine cannot kill such a command, so no new one is started while the previous one hangs.
+    The engine cannot kill such a command, so no new check is started while the previous one is still running.
     """
 
     def __init__(self, engine: Engine, container: Callable[[], str], argv: tuple[str, ...]) -> None:

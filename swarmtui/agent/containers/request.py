@@ -58,7 +58,7 @@ class ContainerPlan:
 def make_config(
     task: Task, env: TaskEnvironment, run: str, ports: Iterable[PortConfig], image: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """Build the request body. `run` identifies this run of the node; `ports` are host bindings. Raises TaskRejected."""
+    """Build the request body. `run` identifies the node's process; `ports` are host bindings. Raises TaskRejected."""
     spec = task.spec.container_spec
 
     def fill(text: str) -> str:
@@ -89,7 +89,7 @@ def make_config(
         "OpenStdin": spec.open_stdin or spec.tty,
         "StopSignal": spec.stop_signal or (image.get("Config") or {}).get("StopSignal") or "SIGTERM",
         "StopTimeout": math.ceil(spec.stop_grace_period_ns / SECOND_NS),  # for `docker stop` and `docker restart`
-        "Healthcheck": {"Test": ["NONE"]},  # The task runner does the health checks, sooner than the engine would.
+        "Healthcheck": {"Test": ["NONE"]},  # The task runner does the health checks instead, and starts them sooner.
         "ExposedPorts": {key: {} for key in bindings},
         "HostConfig": {
             "PortBindings": bindings,

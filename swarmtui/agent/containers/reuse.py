@@ -1,8 +1,8 @@
 """Keeps a Compose service's stopped container for the slot's next task, so that its files survive a restart.
 
-A container's labels, port bindings and mounts cannot be changed. Therefore only the node process that created it reuses
-it, the next task takes over its ports, and files in the task's directory are mounted through a symbolic link that is
-repointed for each new task.
+A container's labels, port bindings and mounts cannot be changed. A container is therefore reused only by the node
+process that created it, and the next task takes over its ports. Task files are mounted through a symbolic link, which
+is updated for each new task.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _SHARED_NAMESPACES = ("NetworkMode", "PidMode", "IpcMode")
 @attrs.frozen
 class ReusedContainer:
     id: str
-    started_at: str  # the time of its last start; until this changes, the exit code is the previous task's
+    started_at: str  # its last start time; until that changes, the exit code belongs to the previous task
 
 
 @attrs.define

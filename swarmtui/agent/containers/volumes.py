@@ -122,7 +122,7 @@ def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[Wr
 
 
 async def kill_abandoned_users(engine: Engine, task: Task, config: Mapping[str, Any], env: TaskEnvironment) -> None:
-    """Kill containers of dead nodes that still write to this task's private volumes.
+    """Kill any container that a dead node left writing to this task's private volumes.
 
     A dead node's launcher may not have removed them yet, or may have died too. Call this after `check_volumes`. Raises
     EngineRefused, EngineAway and OSError.
@@ -132,11 +132,11 @@ async def kill_abandoned_users(engine: Engine, task: Task, config: Mapping[str, 
         return
     labels = {CLUSTER: env.manifest.id, SERVICE: task.service_name}
     users = await engine.list_containers(labels, volume=private, status=["running", "paused"])
-    # Read the claims after listing the containers, because a claim outlasts its task's container.
+    # Read the claims after listing the containers: a live container's claim is then sure to be seen.
     claims = await run_in_thread(read_claims, env.directory.parent, task.service_name)
     living = {env.node.id, *(claim.node_id for claim in claims)}
     for user in users:
-        # Containers of `swarmtui run` have no node.
+        # Skip containers of `swarmtui run`, which have no node label.
         if (node_id := user["Labels"].get(NODE)) and node_id not in living:
             with contextlib.suppress(EngineRefused):  # The container has just exited.
                 await engine.signal(user["Id"], "SIGKILL")
@@ -158,7 +158,7 @@ def _driver_name(volume: Json) -> str:
 
 
 def can_recreate(volume: Json, cluster_id: str) -> bool:
-    """Whether the volume can be removed without losing files: it is this cluster's and is bound to a directory."""
+    """Whether removing the volume loses no files: it belongs to this cluster and only points to a directory."""
     is_own = (volume.get("Labels") or {}).get(CLUSTER) == cluster_id
     return is_own and bool(bound_device(_driver_name(volume), volume.get("Options") or {}))
 
@@ -218,7 +218,7 @@ async def create_volume(engine: Engine, mount: Mount, entry: Json, env: TaskEnvi
 
 
 async def _remove_if_outdated(engine: Engine, name: str, entry: Json, manifest: Manifest) -> bool:
-    """Remove a volume if it is bound to an outdated directory, as after a move. Return whether removal was tried."""
+    """Remove a volume that points to an old path, as after moving the project. Return whether that was tried."""
     volume = await engine.volume(name) if "DriverConfig" in entry.get("VolumeOptions", {}) else None
     if not (volume and has_other_driver(volume, entry) and can_recreate(volume, manifest.id)):
         return False

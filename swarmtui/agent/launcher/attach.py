@@ -6,7 +6,7 @@ connection carries the frames of `frames`:
     --> type TEXT; eof; size [ROWS, COLUMNS]
     <-- shown TEXT; exit STATUS (the exit code, or minus the signal)
 
-TEXT is bytes decoded as Latin-1. A slow client briefly holds up the task's output; a client that stops reading misses
+TEXT is bytes decoded as Latin-1. A slow client briefly delays the task's output. A client that stops reading misses
 output instead.
 """
 

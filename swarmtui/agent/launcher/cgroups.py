@@ -1,7 +1,7 @@
 """Creates and removes a task's control group, version 1 or 2. Other cgroups are never changed.
 
-A task's cgroup is a child of the node's. In version 2, the children of a cgroup that contains processes get no
-controllers, so there it is a sibling instead, unless that would take the task out of the node's systemd unit or limits.
+A task's cgroup is a child of the node's. In version 2 it is a sibling, because a cgroup with processes cannot pass
+controllers to its children. No sibling is created if the task would escape the node's systemd unit or limits.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ def find_parents(proc: str = "/proc/self") -> Parents:
 
 
 def _allows_siblings(directory: str) -> bool:
-    """Whether task cgroups may be siblings of this one. Not if it is a systemd unit, whose parent systemd owns."""
+    """Whether task cgroups may be created beside this one. Not if it has limits, or if systemd owns its parent."""
     is_limited = any(read(f"{directory}/{name}")[:1].isdigit() for name in LIMIT_FILES)
     return not is_limited and not directory.endswith(UNIT_SUFFIXES)
 
@@ -106,7 +106,7 @@ class Cgroup:
             _write(f"{directory}/pids.max", amount)
         elif resource == MEMORY:
             _write(f"{directory}/{'memory.max' if version == 2 else 'memory.limit_in_bytes'}", amount)
-            # Disable swap where the kernel allows it, or a task over its limit would crawl instead of being killed.
+            # Disable swap if possible. Otherwise a task over its limit would swap instead of being killed.
             no_swap = {"swap.max": 0} if version == 2 else {"memsw.limit_in_bytes": amount, "swappiness": 0}
             for name, value in no_swap.items():
                 with contextlib.suppress(OSError):

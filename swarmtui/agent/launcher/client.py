@@ -122,9 +122,9 @@ def _start(node_name: str) -> tuple[subprocess.Popen[bytes], socket.socket]:
 
 
 def _kill_adopted() -> bool:
-    """Kill the processes inherited from a dead launcher, with their descendants. Return True if none was left.
+    """Kill the processes inherited from a dead launcher, with their descendants. Return True if there were none.
 
-    They are this process's children in other sessions, because each task starts its own session.
+    Each task starts its own session, so the inherited processes are this process's children in other sessions.
     """
     session = os.getsid(0)
     table = scan()
@@ -181,7 +181,7 @@ class LauncherLink:
                 while self._connection is None:
                     await trio.sleep(pause_s)
                     pause_s = min(pause_s * 2, RESTART_PAUSE_MAX_S)
-                    # If the system is out of processes, retry. Pending requests time out meanwhile.
+                    # The system may be out of processes, so keep retrying. Pending requests time out meanwhile.
                     with contextlib.suppress(OSError):
                         self._process, self._connection = _start(self._node_name)
                 self._open_stream()
@@ -288,7 +288,7 @@ class LauncherLink:
         if self._children.setdefault(task_id, child) is not child:
             raise LauncherRefused(f"task {task_id} is already running")
         try:
-            with trio.CancelScope(shield=True):  # Cancellation must not lose track of a started process.
+            with trio.CancelScope(shield=True):  # Otherwise a cancellation could lose a started process.
                 child.pid = int((await self._request(frame))["pid"])
         except (LauncherRefused, LauncherLost):
             if self._children.get(task_id) is child:
@@ -321,7 +321,7 @@ class LauncherLink:
     async def signal(self, task_id: str, number: int, grace_s: float = 0.0) -> None:
         """Signal the task's main process.
 
-        If the signal kills it, its orphans get the signal too, and are killed after `grace_s`.
+        If the signal kills the main process, its orphaned children get the signal too, and SIGKILL after `grace_s`.
         """
         await self._request({"do": "signal", "task": task_id, "signal": number, "patience": float(grace_s)})
 

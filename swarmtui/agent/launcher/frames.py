@@ -7,7 +7,7 @@ A request has its name in `do` and a number `n` that the response repeats. A fai
     enter    task, attach
              The response has `env`, `cwd`, `terminal`, `reads` (stdin is open) and, with `attach`, `socket`.
     signal   task, signal, patience
-             Signal the main process. If it dies of that, signal its orphans and kill them after `patience` seconds.
+             Signal the main process. If that kills it, signal its orphans, and kill them after `patience` seconds.
     kill, freeze, thaw   task
              Send SIGKILL, SIGSTOP or SIGCONT to all processes of the task.
     record   task, output

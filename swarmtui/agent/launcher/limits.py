@@ -1,7 +1,7 @@
 """Enforces one task's resource limits.
 
-Each limit is enforced by a cgroup where possible, and otherwise by polling: a task with too much memory or too many
-processes is killed, and one that has used too much CPU time is paused until it is within its budget again.
+Each limit is enforced by a cgroup where possible, and otherwise by polling. Polling kills a task that exceeds its
+memory or process limit, and pauses one that exceeds its CPU budget until the budget has refilled.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from swarmtui.platforms.process_table import Process, Table
 
 POLL_INTERVAL_S = 0.1
 POLL_CPU_SHARE_MAX = 0.05  # the share of one core that polling may use; the interval grows to stay below it
-POLLS_OVER_LIMIT_MAX = 2  # consecutive polls; one is not enough, as memory counts twice between vfork and exec
+POLLS_OVER_LIMIT_MAX = 2  # consecutive polls; a single one may count memory twice, between vfork and exec
 
 
 class CpuBudget:
@@ -30,9 +30,9 @@ class CpuBudget:
         self._at, self._used_s, self._left_s = now, 0.0, 0.0
 
     def is_exceeded(self, used_s: float, now: float) -> bool:
-        """Charge the CPU time used since the last call, and return whether the budget is overdrawn.
+        """Subtract the CPU time used since the last call from the budget, and return whether it is exceeded.
 
-        `used_s` is the task's total. It can dip and jump when a process exits during a scan, so the charge is clamped.
+        `used_s` is the task's total. It can be wrong if a process exits during a scan, so the difference is clamped.
         """
         passed_s = now - self._at
         spent_s = min(max(used_s - self._used_s, 0.0), passed_s * self._machine_cpus)
@@ -73,7 +73,7 @@ class Limiter:
                 self._fall_back_to_polling(resource, error)
 
     def _after_exec(self) -> None:
-        """Set the CPU limit. Setting a tiny limit before exec would block the launcher for seconds."""
+        """Set the CPU limit. If set earlier, a tiny limit would slow the exec and block the launcher for seconds."""
         if self._has_cgroup(CPU):
             try:
                 self._cgroup.limit(CPU, self._limits[CPU])
@@ -107,7 +107,7 @@ class Limiter:
     def throttle(self, processes: list[Process], table: Table, now: float) -> None:
         if CPU in self.polled and self._budget.is_exceeded(usage.cpu_s(processes, table), now):
             self._is_throttled = True
-            send(processes, signal.SIGSTOP)  # Repeat at each poll, because processes may be new or resumed.
+            send(processes, signal.SIGSTOP)  # Repeat at each poll, because processes may have been started or resumed.
         else:
             self.unthrottle(processes)
 

@@ -45,7 +45,7 @@ if TYPE_CHECKING:  # Importing typing would double the launcher's start-up time.
 
 
 class BadRequest(Exception):
-    """An invalid request. The message is returned to the node."""
+    """An invalid request. The error message is sent back to the node."""
 
 
 class Recording:
@@ -162,7 +162,7 @@ class Launcher:
                 return False
             for frame in self._frames.feed(data):
                 self._send(self._handle_request(frame))
-        except ConnectionError:  # The node died with a response unread.
+        except ConnectionError:  # The node died before reading a response.
             return False
         except (OSError, frames.BadFrame) as error:
             print(f"launcher: the connection to the node ended: {error}", file=sys.stderr, flush=True)
@@ -301,10 +301,10 @@ def _require_field(frame: Frame, key: str, kind: type[T]) -> T:
 
 def main() -> None:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGPIPE):
-        signal.signal(number, signal.SIG_IGN)  # The launcher exits only when the node does, or on SIGKILL.
+        signal.signal(number, signal.SIG_IGN)  # Only the node's exit or SIGKILL may end the launcher.
     signal.pthread_sigmask(signal.SIG_SETMASK, ())  # The shell that ran `up` may have blocked SIGCHLD.
     raise_limit()  # Raise the descriptor limit: each task needs two pipes and a file.
     become_subreaper()
-    signal_on_parent_exit(signal.SIGCONT)  # Wake up and clean up even if paused together with the node.
+    signal_on_parent_exit(signal.SIGCONT)  # Resume when the node dies, in case both were paused.
     with socket.socket(fileno=0) as node:
         Launcher(node).run()

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 OUTPUT_NAME = "output.jsonl"  # rotated to output.jsonl.1 and .2
 OUTPUT_FILES_MAX = 3
 OUTPUT_FILE_BYTES_MAX = 10 * 1024 * 1024
-OUTPUT_BYTES_PER_S = 8 * 1024 * 1024  # per task, counted as stored JSON, in which even a 2-byte line takes about 60
+OUTPUT_BYTES_PER_S = 8 * 1024 * 1024  # per task, in bytes of stored JSON (at least about 60 per line)
 OUTPUT_BURST_BYTES = 2 * OUTPUT_BYTES_PER_S
 LINE_BYTES_MAX = 16 * 1024  # Longer lines are split, as in Docker; all pieces but the last are `partial`.
 READ_BYTES = 16 * 1024  # per read; small, so that one task cannot starve the others
@@ -33,7 +33,7 @@ LAST_LINE_CHARACTERS_MAX = 200
 ERROR_LINES_KEPT = 60  # stderr lines kept, enough to find the message above a stack trace
 PARTIAL = ',"partial":true'
 
-# Each pair matches the last line of a stack trace or footer, and the error message above it.
+# Pairs of patterns: the last line of a stack trace or error footer, and the error message that precedes it.
 _ENDINGS = (
     # Node.js and Java
     (r"Node\.js v\d|\s+at \S.*(:\d+|\))$|\s+\.\.\. \d+ (more|common)", r"(Caused by: )?[\w.$]*(Error|Exception)\b"),
@@ -68,7 +68,7 @@ class Recorder:
         self._error_lines: list[str] = []
         self._file = -1
         self._size = 0
-        self._torn = False  # whether the file ends in mid-line because the disk was full
+        self._torn = False  # whether the file ends with an incomplete line because the disk was full
         self._allowance = float(OUTPUT_BURST_BYTES)
         self._refilled_at = time.monotonic()
 
@@ -193,7 +193,7 @@ class Recorder:
 
 
 def _decode_line(line: bytes) -> tuple[str, str]:
-    """Decode a line. Return its text and, if decoding loses bytes, a JSON field with the raw line."""
+    """Decode a line. Return its text, plus a JSON field with the raw bytes if the text differs from them."""
     kept = line.rstrip(b"\r")
     try:
         text = kept.decode()
@@ -223,7 +223,7 @@ def _split_long_line(line: bytes) -> list[tuple[bytes, bool]]:
 
 
 def _pick_error_line(lines: list[str]) -> str:
-    """Return the last line, or if it ends a stack trace or footer, the error message above it."""
+    """Return the last line. If that ends a stack trace or error footer, return the preceding error message."""
     *before, last = lines or [""]
     for ending, message in _ENDINGS if before else ():
         if re.match(ending, last):

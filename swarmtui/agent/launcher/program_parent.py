@@ -43,7 +43,7 @@ HANDLED_SIGNALS = (signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP,
 LEFTOVER_GRACE_S = 1.5  # grace period for the remaining processes, if the program was signalled
 POLL_INTERVAL_S = 0.02  # between scans for remaining processes
 RECEIVE_BYTES = 4096
-EMPTY_SCANS_MAX = 3  # Give up looking for processes after this many empty but incomplete scans.
+EMPTY_SCANS_MAX = 3  # stop looking after this many scans that found nothing but may have missed a process
 
 
 class Supervisor:
@@ -94,7 +94,7 @@ class Supervisor:
         return code
 
     def _on_signal(self, *_: object) -> None:
-        """Note a signal from the terminal, which the program has received too."""
+        """Record that the terminal sent a signal. The program has received it too."""
         self._was_signalled = True
 
     def _wait_for_event(self, timeout_s: float | None) -> bool:
@@ -124,7 +124,7 @@ class Supervisor:
             trees.send(self._scan_session()[0], int(value))
 
     def _scan_session(self) -> tuple[list[Process], bool]:
-        """Return the program's live processes in this session, and whether the scan is certainly complete."""
+        """Return the program's live processes in this session, and whether the scan cannot have missed any."""
         table = scan()
         own = os.getpid()
         session = os.getsid(0)
@@ -145,7 +145,7 @@ class Supervisor:
 
 
 def _make_preexec(mask: set[int], parent: int):  # type: ignore[no-untyped-def]  # importing typing takes longer than all the rest
-    """Return a `preexec_fn` that restores the inherited signal mask and, on Linux, ties the child's life to ours."""
+    """Return a `preexec_fn` that restores the inherited signal mask and, on Linux, kills the child when we exit."""
 
     def preexec() -> None:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
@@ -156,7 +156,7 @@ def _make_preexec(mask: set[int], parent: int):  # type: ignore[no-untyped-def] 
 
 def main(control: str, own_group: str, path: str, *argv: str) -> None:
     become_subreaper()
-    signal_on_parent_exit(signal.SIGCONT)  # Wake up and clean up even if paused together with the parent.
+    signal_on_parent_exit(signal.SIGCONT)  # If paused with the parent, this process must wake up to clean up.
     with socket.socket(fileno=int(control)) as connection:
         connection.set_inheritable(False)
         try:

@@ -2,8 +2,8 @@
 
 `pids.max`, systemd's `TasksMax` and `ulimit -u` are shared limits, so one fork bomb keeps every node from starting
 tasks. Each launcher therefore tries to fork periodically. If that keeps failing, it kills the task that recently
-started the most processes and threads. The more a task started, the sooner it is killed, so that among several
-launchers the one with the real culprit acts first. A task that has been large for a long time is not killed.
+started the most processes and threads. The more processes a task started, the sooner it is killed, so the launcher that
+runs the real culprit acts first. Long-running processes do not count.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import os
 
 POLL_INTERVAL_S = 2.0  # between test forks, while tasks run
 RETRY_INTERVAL_S = 0.5  # between test forks, once one has failed
-NEW_S = 60.0  # A process is new if it is at most this much older than the newest process.
+NEW_S = 60.0  # A process counts as new if it started at most this long before the system's newest process.
 SUSPECT_THREADS_MIN = 100  # A task that started fewer processes and threads is never killed.
 SUSPECT_THREAD_SECONDS = 1000  # A task with 100 new threads is killed after 10 s of shortage, one with 1,000 after 1 s.
 

@@ -1,8 +1,8 @@
 """Tracks each task until its last process exits.
 
-When the main process exits, the remaining processes are killed. If it died of the stop signal, they first get that
-signal and the rest of the grace period. The exit is reported once none is left, not counting processes that now belong
-to another user or are stuck in the kernel.
+When the main process exits, the remaining processes are killed. If the stop signal killed the main process, the others
+first get that signal and the rest of the grace period. The exit is reported once no process is left, apart from those
+that now belong to another user or are stuck in the kernel.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from swarmtui.platforms.processes import scan
 LINGER_S = 5.0  # how long to wait for killed processes that are stuck in the kernel
 ENDING_PAUSE_S = 0.002  # initial pause between scans for an exited task's remaining processes
 ENDING_PAUSE_MAX_S = 0.1
-EMPTY_SCANS_MAX = 3  # Give up looking for processes after this many empty but incomplete scans.
+EMPTY_SCANS_MAX = 3  # stop looking after this many scans that found nothing but may have missed a process
 PIDS_SHOWN_MAX = 5
 
 
@@ -121,7 +121,7 @@ class Tasks:
             elif running.is_frozen:
                 continue
             elif running.stop_signal:
-                limiter.unthrottle(processes)  # A throttled task could not use its grace period.
+                limiter.unthrottle(processes)  # Unthrottle the task, so that it can use its grace period.
             else:
                 limiter.throttle(processes, table, now)
         pause_s = max(limits.POLL_INTERVAL_S, (time.process_time() - began_s) / limits.POLL_CPU_SHARE_MAX)
@@ -178,7 +178,7 @@ class Tasks:
                     running.record_exit(os.waitstatus_to_exitcode(status), time.monotonic())
 
     def _next_to_reap(self) -> int:
-        """Return the PID of the next child to reap, or -1 for any. If it is a main process, kill its group first.
+        """Return the PID of the next child to reap, or -1 for any. For a task's main process, kill its group first.
 
         The group ID cannot be reused until that process is reaped, so this is safe without a scan.
         """
@@ -192,7 +192,7 @@ class Tasks:
         return pid
 
     def _is_proven_empty(self, running: RunningTask, table: Table | None) -> bool:
-        """Whether the task has no process left, according to one complete scan or several incomplete ones."""
+        """Whether the task has no process left. That takes one complete scan, or several that may have missed one."""
         is_complete = table is not None and not table.vanished
         return running.empty_scans > 0 and (is_complete or running.empty_scans >= EMPTY_SCANS_MAX)
 
@@ -237,7 +237,7 @@ class Tasks:
             running.reason = f"killed, but disk or network I/O is still blocking {_format_pids(stuck)}"
 
     def _forward_stop_signal(self, running: RunningTask, left: list[Process], now: float) -> None:
-        """Forward the stop signal to the orphans of the main process, which then stop their own children."""
+        """Forward the stop signal to the main process's orphaned children, so that they can stop their own children."""
         orphans = [one for one in left if one.parent in (1, self._pid) and one.pid not in running.orphans]
         trees.send(orphans, running.stop_signal)
         running.orphans.update(one.pid for one in orphans)
@@ -246,7 +246,7 @@ class Tasks:
         running.ended_at = now
 
     def _kill_fork_bomb(self) -> None:
-        """If the system is out of processes, kill the task that recently started the most."""
+        """If the system is out of processes, kill the task that recently started the most processes and threads."""
         lasted_s = self._shortage.check(time.monotonic())
         running = [one for one in self.by_name.values() if one.status is None]
         if not lasted_s or not running:

@@ -7,7 +7,7 @@ so it adopts every orphan. A process is attributed to a task by the first of the
 3. Its environment has the task's *mark*, the value of SWARMTUI_TASK.
 4. It has the task's label (`task_labels`).
 
-An orphan with none of these is attributed to a task if no other live task is older than the orphan. At the latest it is
+If none of these applies, an orphan is attributed to the only live task that is older than it. Any remaining orphan is
 killed when the launcher exits. macOS has no subreaper, so there orphans go to PID 1 and are found only by session or
 mark.
 
@@ -36,7 +36,7 @@ STUCK_AFTER_S = 10.0  # A process that survives SIGKILL for this long is blocked
 STUCK_PAUSE_S = 1.0
 KILL_CHILDREN_S = 0.05  # time limit for the fast path of `kill_all`
 KILL_CHILDREN_PAUSE_S = 0.001
-EMPTY_SCANS_MAX = 20  # Give up looking for processes after this many empty but incomplete scans.
+EMPTY_SCANS_MAX = 20  # stop looking after this many scans that found nothing but may have missed a process
 
 
 def read_mark(pid: int) -> str:
@@ -144,7 +144,7 @@ def is_unkillable(process: Process | Root) -> bool:
 
 
 def kill(processes: list[Process], launcher_group: int) -> None:
-    """Kill the processes, groups first: the kernel kills a group atomically, so a fork loop in it cannot escape."""
+    """Kill the processes, whole groups first. Killing a group is atomic, so a fork loop cannot escape it."""
     killed = {launcher_group, 0, 1}
     for process in processes:
         if process.group not in killed and _is_same_process(process):
@@ -216,8 +216,8 @@ def kill_all(launcher: int, roots: Sequence[Root] = ()) -> list[int]:
 def _kill_children(launcher: int, own_group: int) -> bool:
     """Kill the launcher's children and their groups until none is left. Return False if that does not work in time.
 
-    A subreaper without children has no descendants, so this nearly always suffices. Scanning the process table costs a
-    hundred times as much, just when the other managers need the CPU for an election.
+    This nearly always kills all descendants, because the launcher adopts every orphan. Scanning the process table would
+    cost a hundred times as much CPU, which the other managers may need for an election.
     """
     stop_at = time.monotonic() + KILL_CHILDREN_S
     while time.monotonic() < stop_at:

@@ -29,7 +29,7 @@ def cpu_s(processes: list[Process], table: Table) -> float:
 def exceeds_memory(processes: list[Process], limit_bytes: int) -> bool:
     """Whether the processes use more than `limit_bytes`, counting shared pages once.
 
-    Measuring that makes the kernel walk all their pages, so the cheap upper bound is checked first.
+    An exact measurement makes the kernel walk all their pages, so a cheap upper bound is checked first.
     """
     if sum(process.resident_bytes for process in processes) <= limit_bytes:
         return False

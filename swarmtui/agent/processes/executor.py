@@ -76,7 +76,7 @@ class ProcessExecutor:
         )
 
     def _choose_port(self, task: Task) -> int:
-        """Return the task's $PORT: a free port, the first target port if all are fixed (`8080:3000`), or 0 for none."""
+        """Return the task's $PORT: its first target port if all are fixed (`8080:3000`), else a free port or 0."""
         if task.ports and all(published.target_port for published in task.ports):
             return task.ports[0].target_port
         if not has_own_port(task.ports, task.spec.container_spec):

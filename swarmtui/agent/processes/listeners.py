@@ -59,7 +59,7 @@ class TaskListeners:
 
 
 def _listening_addresses(pid: int, port: int) -> set[str]:
-    """Return the addresses on which a process listens; all addresses if unreadable, so that health checks can pass."""
+    """Return the addresses on which a process listens. If that is unknown, assume all, so that checks can pass."""
     try:
         process = psutil.Process(pid)
         if process.status() == psutil.STATUS_ZOMBIE:

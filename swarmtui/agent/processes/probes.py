@@ -35,7 +35,7 @@ class ProcessPorts:
 
     def __init__(self, port: int, published: Sequence[PortConfig], listeners: TaskListeners) -> None:
         self._port, self._listeners = port, listeners
-        # Any replica may answer on a published port, so a check that names one is redirected to this task's port.
+        # Any replica may answer on a published port, so health checks of such a port go to this task's own port.
         self._targets = {0: port} | {one.published_port: one.target_port or port for one in published}
 
     async def connect(self, named: int) -> tuple[trio.SocketStream, int]:
@@ -90,7 +90,7 @@ def make_builtin_probe(test: tuple[str, ...], connect: Connect, directory: Path,
 
 
 class _OutputProbe:
-    """A health check that passes for good once the task has printed a given text."""
+    """A health check that passes from the moment that the task has printed a given text."""
 
     def __init__(self, path: Path, text: str) -> None:
         self._path, self._text = path, text
@@ -121,7 +121,7 @@ class _CommandProbe:
     ) -> None:
         self._name = f"{task_id}.health"
         self._argv, self._program, self._directory = argv, program, directory
-        # The command gets its own SWARMTUI_TASK, or its exit would make the launcher kill the task's processes.
+        # Give the command its own SWARMTUI_TASK. Otherwise the launcher would kill the task when the command exits.
         self._env = {**program.env, MARK: f"{program.env[MARK]}.health"}
         self._launcher = launcher
 

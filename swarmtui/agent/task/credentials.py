@@ -30,7 +30,7 @@ def credentials_directory(private: Path) -> Path:
 def make_task_credentials(env: TaskEnvironment, private: Path) -> None:
     """Create or refresh the credentials directory. It is not synced, since no task survives a reboot. Raises OSError.
 
-    The certificate is omitted if the node has none, as in an older version's cluster before its next `up`.
+    The certificate is omitted if the node has none. A cluster from an older version gets one at its next `up`.
     """
     task_credentials = credentials_directory(private)
     for directory in (task_credentials, task_credentials / "ca"):

@@ -71,7 +71,7 @@ class TaskDirectory:
                 for directory in (shared.parent, shared):
                     directory.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
                 return shared
-            (self.path / OUTPUT_NAME).touch(PRIVATE_FILE)  # `output` picks this directory if the file exists.
+            (self.path / OUTPUT_NAME).touch(PRIVATE_FILE)  # The `output` property looks for this file.
         return self.path
 
     def remove(self) -> None:

@@ -43,7 +43,7 @@ SHELL = "/bin/sh"
 
 @attrs.frozen
 class TaskEnvironment:
-    """What all tasks of a node share: the cluster, the node, their directories, and the variables of `up`'s shell."""
+    """What all tasks of a node share: the cluster, the node, their directories, and the environment of `up`."""
 
     manifest: Manifest
     node: NodeEntry
@@ -185,7 +185,7 @@ def expand_templates(text: str, task: Task, node: NodeEntry, port: int, volume: 
 
 
 def _inheritable_variables(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the shell's variables, minus those that swarmtui set if the shell itself runs inside a task."""
+    """Return the shell's variables. If the shell runs inside a task, omit those that swarmtui set for that task."""
     inherited = {key for key in environment if key.startswith("SWARMTUI_") and (key.endswith("_ADDR") or key == MARK)}
     return {key: value for key, value in environment.items() if key not in inherited}
 

@@ -17,7 +17,7 @@ from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import HealthConfig, PortConfig
 
-_SENT_FROM_OUTSIDE = (signals.SIGKILL, signals.SIGTERM)  # sent by others, so stderr does not explain the exit
+_SENT_FROM_OUTSIDE = (signals.SIGKILL, signals.SIGTERM)  # other processes send these, so stderr is irrelevant
 _CRASHES = (signals.SIGABRT, signals.SIGBUS, signals.SIGFPE, signals.SIGILL, signals.SIGSEGV)
 
 
@@ -42,8 +42,8 @@ class TaskAction(enum.StrEnum):
 class Exit:
     """How a workload exited. `code` is 128 + n if signal n killed it, as in a shell.
 
-    `reason` says why swarmtui killed it unasked, or which processes could not be killed. `lost` means that the launcher
-    was killed. `cause` is the engine's explanation of the code, such as a memory limit.
+    `reason` says why swarmtui decided to kill it, or which processes could not be killed. `lost` means that the
+    launcher was killed. `cause` is the engine's explanation of the code, such as a memory limit.
     """
 
     code: int
@@ -80,7 +80,7 @@ class Exit:
 class OnProgress(Protocol):
     """A callback that updates a task's status message, for example during an image pull.
 
-    `trouble` names an outside problem, such as an unreachable engine. It lasts until the next call without one.
+    `trouble` names an outside problem, such as an unreachable engine. The next call without `trouble` clears it.
     """
 
     def __call__(self, text: str, trouble: str = "") -> None: ...

@@ -24,7 +24,7 @@ FOLLOW_PAUSE_S = 0.1
 CHUNK_BYTES = 32 * 1024  # per read and per message; about 500 short lines
 LOOK_BACK_BYTES = 256 * 1024
 PARTIAL_ENDING = f"{PARTIAL}}}\n".encode()
-"""The suffix of a stored partial line. It cannot occur inside the text, where quotes are escaped."""
+"""The suffix that marks a stored line as partial. The line's text cannot contain it, because quotes are escaped."""
 LOST = "some lines were lost to log rotation before they could be read"
 
 _decode = msgspec.json.Decoder(OutputLine).decode
@@ -101,7 +101,7 @@ class OutputReader:
             if file is None:
                 continue
             if newest_first and os.path.sameopenfile(file.fileno(), newest_first[-1].fileno()):
-                file.close()  # A rotation between the two opens gave us the same file again.
+                file.close()  # The files were rotated between two opens, so this one is already open.
                 continue
             newest_first.append(file)
             count -= _seek_to_last_lines(file, count)

@@ -5,8 +5,8 @@ replaces them. The store cannot tell such a node from a dead one, so the nodes c
 
 From just before its start until its exit, a task that can write to a volume has a *claim*: a file in
 `nodes/NAME/claims/` that its node keeps locked. The kernel drops the lock when the node dies, so no claim survives a
-kill, a power cut or copying the project. A task publishes its claim and then checks for conflicts, so of two tasks that
-start at once, at least one sees the other.
+kill, a power cut or copying the project. A task publishes its claim before it checks for conflicts. If two tasks start
+at once, at least one therefore sees the other.
 
 These functions block; callers run them in a thread.
 """
@@ -141,7 +141,7 @@ def _slot_key(task: Task) -> str:
 def _must_wait_for_claim(claim: Claim, task: Task) -> bool:
     if claim.slot == _slot_key(task):
         return claim.task_id != task.id
-    # A single replica waits for older tasks in any slot. It does not wait for newer ones, which a scale-up added.
+    # The task of a one-replica service waits for older tasks in any slot, but not for newer ones from a scale-up.
     return task.data_owner is DataOwner.SERVICE and claim.created < task.spec_version
 
 

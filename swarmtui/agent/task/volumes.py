@@ -28,7 +28,7 @@ def uses_volumes(container: ContainerSpec) -> bool:
 
 
 def _volume_references(container: ContainerSpec) -> tuple[set[str], set[str]]:
-    """Return the volumes that a process names, and those that it mentions as variables (without the prefix)."""
+    """Return the names of the volumes that a spec uses, and the NAME of each $SWARMTUI_VOLUME_NAME in it."""
     texts = (*container.args, *container.env, container.dir)
     names = {mount.source for mount in container.mounts} | {name for text in texts for name in volumes_in(text)}
     return names, {found for text in texts for found in _VARIABLE.findall(text)}
