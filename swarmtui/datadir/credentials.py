@@ -27,7 +27,7 @@ def credentials_of(directory: Path, role: str, *, now: float | None = None) -> C
     else:
         if not _may_issue(layout, role):
             return found  # the server will report that the certificate has expired
-    from swarmtui.datadir.certificates import reissue_credentials  # `cryptography` is slow to import
+    from swarmtui.datadir.certificates import reissue_credentials  # imported late, because `cryptography` is slow
 
     return reissue_credentials(layout, role, now)
 

@@ -4,11 +4,11 @@
 still exists at the recorded path, and was moved otherwise. A copy's addresses, certificates and `host.json` all lead to
 the original, so commands refuse to use it, and `up` turns it into a separate cluster.
 
-Only a surviving original proves a copy. Other signs, such as a new inode for `host.lock`, also result from moves
-between disks, restored backups and deleted locks, after which the cluster must keep its data.
+A directory counts as a copy only if the original still exists. Other signs, such as a new inode for `host.lock`, are
+unreliable: moving between disks, restoring a backup or deleting the lock causes them too.
 
-Older releases recorded no path. For them, the note that `up` leaves in the user's state directory and the live host in
-`host.json` serve instead. With neither, the directory counts as moved.
+Older releases recorded no path. The path then comes from the record that `up` leaves in the user's state directory, or
+from the running host in `host.json`. If neither exists, the directory counts as moved.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from swarmtui.objects.manifest import Manifest
 def original_of(directory: Path, manifest: Manifest, noted: Path | None = None) -> Path | None:
     """Return the `.swarmtui/` that this one was copied from, if any. `noted` is the path that `up` last recorded."""
     if not Layout(directory).nodes.is_dir():
-        return None  # not a cluster's directory, only the connection files that a task is given
+        return None  # this is a task's credentials directory, not a cluster's directory
     is_at_home = bool(manifest.home) and is_same_directory(Path(manifest.home), directory)
     for other in _previous_cluster_directories(manifest, noted):
         if not is_same_directory(directory, other) and _holds_original_cluster(other, manifest.id, is_at_home):
@@ -72,7 +72,7 @@ def _holds_original_cluster(other: Path, cluster_id: str, is_at_home: bool) -> b
             return False
         theirs = read_manifest(other)
     except PermissionError:
-        return True  # assume that ours is a copy, which is safe: a copy keeps its data as a new cluster
+        return True  # assume that our directory is the copy; that is safe, because a copy keeps its data
     except UnreadableCluster:
         return False
     is_copy = bool(theirs.home) and not is_same_directory(Path(theirs.home), other)

@@ -1,9 +1,9 @@
 """Reads and writes `host.json`, which records the process and address of the directory's host.
 
-The file may be stale, or copied from another directory. It is therefore trusted only if its process is alive and either
-holds this directory's `host.lock` or has the directory on its command line (a user may have deleted the lock).
+The file may be stale, or copied from another directory. It is therefore trusted only if its process is alive and holds
+this directory's `host.lock`. Since a user may delete the lock, having the directory on the command line also counts.
 
-Before changing the directory, check `is_held`. A host takes the lock first, so this also detects one that is starting.
+Before changing the directory, check `is_held`. A host takes the lock first, so this also detects a starting host.
 """
 
 from __future__ import annotations
@@ -92,7 +92,7 @@ def directory_in_title(arguments: list[str]) -> Path | None:
 def served_directory(info: HostInfo) -> Path | None:
     """Return the directory that this host serves, or None if it is not running.
 
-    The path on its command line is resolved under its own root, which differs from ours in a container.
+    The path on the host's command line is resolved from the host's root directory, since it may be in a container.
     """
     process = info.process.find()
     try:

@@ -20,7 +20,7 @@ FILE_NAME = "project-files.json"
 class KeptFiles:
     names: tuple[str, ...] = ()  # relative to the directory that holds `.swarmtui/`
     piped_text: str = ""  # the contents of the file that was read from standard input
-    is_from_run: bool = False  # `run` created the cluster, so the first `up` replaces these files
+    is_from_run: bool = False  # `swarmtui run` created the cluster, so the first `up` replaces this list
 
 
 def read_kept_files(directory: Path, manifest: Manifest) -> KeptFiles:

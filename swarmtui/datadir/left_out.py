@@ -2,8 +2,8 @@
 
 A service must not start if `up` did not select it, or if it was deleted from the project's files. `up` cannot read a
 stopped cluster's state, so it writes down which services the files define. The host compares that list with the store
-and stops the unwanted services before any task starts. It also holds back each service whose definition has changed
-until `up` has applied the change, so that the old version does not start.
+and stops the unwanted services before any task starts. If a service's definition has changed, the host also delays its
+start until `up` has applied the change.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def transactions_to_stop(directory: Path, services: Collection[Service]) -> list
 
 
 def record_expected_digests(directory: Path, digests: Collection[str] | None) -> None:
-    """Record the digests of the services that `up` will apply. Other services must wait; None lets all start."""
+    """Record the digests of the services that `up` will apply. Services that differ will wait; None disables this."""
     _write(directory / DIGESTS_NAME, digests)
 
 

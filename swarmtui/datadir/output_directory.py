@@ -1,4 +1,4 @@
-"""Manages the directory for what a running cluster writes all the time: task output and journals. It is outside the
+"""Manages the directory for task output and journals, which a running cluster writes constantly. It is outside the
 project, where no file watcher sees it.
 
     PROJECT/.swarmtui/output-path     the path of the output directory
@@ -7,11 +7,11 @@ project, where no file watcher sees it.
     STATE/output/RANDOM/NODE/         a node's journal
     STATE/output/RANDOM/NODE/TASK/    one task's output
 
-A moved project takes `output-path` along. So does a copy, but the original still claims the output directory, so the
-copy cannot use it. A cluster without an output directory keeps its output in `.swarmtui/`.
+A moved project keeps its output directory. A copied project has the same `output-path`, but cannot use the directory
+while the original owns it. A cluster without an output directory keeps its output in `.swarmtui/`.
 
-A deleted project looks the same as one that was moved and has not started since. Such output is therefore kept, within
-limits. Output is disposable, so no function here raises OSError. All of them block.
+A deleted project looks the same as one that was moved and has not started since. The output of both is therefore kept,
+up to a limit. Output is disposable, so no function here raises OSError. All of them block.
 """
 
 from __future__ import annotations
@@ -60,13 +60,13 @@ def claim_output(directory: Path) -> None:
             _write_path(Layout(directory).output_path, output)
         _write_path(output / OWNER_NAME, directory.absolute())
         for task in output.glob("*/*/"):
-            # The node no longer has this task's files.
+            # Delete the output of tasks whose files the node has deleted.
             if not (Layout(directory).node(task.parent.name).tasks / task.name).exists():
                 shutil.rmtree(task, ignore_errors=True)
 
 
 def journal_directory(directory: Path, node_name: str = "") -> Path:
-    """Return the directory for this node's or the host's journal, moving an older journal into it."""
+    """Return the journal directory of this node or the host, after moving any journal from the old location."""
     inside = Layout(directory).node(node_name).directory if node_name else directory
     if (output := find_output(directory)) is None:
         return inside

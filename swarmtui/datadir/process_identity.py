@@ -1,4 +1,4 @@
-"""Identifies a process by pid, start time and boot, because the system reuses pids.
+"""Identifies a process by pid, start time and boot ID, because the system reuses pids.
 
 A process is trusted or signalled only if all three match. The start time does not depend on the wall clock: it counts
 ticks since the boot on Linux, and since the start of process 1 on macOS.
@@ -61,7 +61,7 @@ class ProcessName:
 
     @property
     def began(self) -> float:
-        """A key that orders the processes of one boot by their start."""
+        """A sort key that orders processes by start time, within one boot."""
         return self.start_ticks or self.start_time
 
     def find(self) -> psutil.Process | None:

@@ -1,7 +1,7 @@
 """Distributes the secrets' encryption key. Each manager has a copy, and so does the certificate authority.
 
-Any copy can repair the others. A new key is generated if there is none: in a new cluster, one from an earlier release,
-or one restored from a backup without the key.
+Any copy can repair the others. A new key is generated if no copy exists. That happens in a new cluster, after an
+upgrade from an earlier release, or after restoring a backup without the key.
 """
 
 from __future__ import annotations
