@@ -1,7 +1,7 @@
 """Keeps the anonymous volumes of containers that swarmtui 0.5.0 started.
 
-Those volumes have random names and no label, and an engine can change neither. So each is recorded in a file of the
-cluster's directory, named after its slot and path, before its container is removed.
+Those volumes have random names and no label, and an engine can change neither. Before such a container is removed, each
+of its volumes is therefore recorded in the cluster's directory, in a file named after the slot and mount path.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ RANDOM_NAME = re.compile("[0-9a-f]{64}")
 async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, str], *, hold: bool = False) -> None:
     """Record the anonymous volumes of the tasks with these labels. Raises EngineAway, EngineRefused or OSError.
 
-    A running 0.5.0 node deletes such volumes with its containers unless they are in use. `hold` therefore mounts them
-    in a container that never starts and that `down` removes last.
+    A running 0.5.0 node deletes such volumes with its containers unless they are in use. With `hold`, they are mounted
+    in a placeholder container, which never starts and which `down` removes last.
     """
     for container in await engine.list_containers(labels):
         try:
@@ -76,7 +76,7 @@ def _record_volume(directory: Path, address: str, key: str, name: str) -> None:
 
 
 def claim_volume(directory: Path, key: str, name: str) -> str:
-    """Return the 0.5.0 volume to use instead of the slot volume `name`, or "". Raises OSError.
+    """Return the volume adopted from 0.5.0 that replaces the slot volume `name`, or "". Raises OSError.
 
     The first use renames the record, so that a later service of the same name does not inherit the volume.
     """

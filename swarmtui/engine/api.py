@@ -1,8 +1,8 @@
 """A client for the parts of the Docker Engine API that tasks need, with one method per request.
 
-Podman serves the same API. Requests use version 1.41, the oldest with all these features, or else the oldest that the
-engine still supports. `EngineAway` means that the engine is unreachable, which may be temporary. `EngineRefused`
-carries the engine's own error message.
+Podman serves the same API. Requests use API version 1.41, the oldest with all required features. If the engine has
+dropped 1.41, they use its oldest version. `EngineAway` means that the engine is unreachable, which may be temporary.
+`EngineRefused` carries the engine's own error message.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ RESPONSE_TIMEOUT_S = 60.0  # for ordinary requests; generous, because a removal 
 CONNECT_LIMIT_S = 5.0
 REMOVAL_TIMEOUT_S = 10.0  # how long to wait for a removal that is already in progress
 EVENTS_TIMEOUT_S = 3.0  # how long to wait for past events, which the engine may have discarded
-NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # With the default keys, the engine delays every Ctrl-P.
+NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # unlikely keys; with the default ones, every Ctrl-P is delayed
 PIECE_BYTES = 64 * 1024
 CONNECTIONS_MAX = 4096  # each running container uses two
 
@@ -144,7 +144,7 @@ class Engine:
 
     @asynccontextmanager
     async def begin_wait(self, id: str) -> AsyncIterator[Callable[[], Awaitable[int]]]:
-        """Start waiting for a container. Yield a function that returns the exit code, even if it was removed."""
+        """Start waiting for a container. Yield a function that returns its exit code, even after its removal."""
         async with self._open_response("POST", f"/containers/{id}/wait", may_block=True) as response:
 
             async def exit_code() -> int:
@@ -194,7 +194,7 @@ class Engine:
         await self._request("POST", f"/containers/{id}/unpause")
 
     async def remove(self, id: str, *, with_volumes: bool = False) -> None:
-        """Force the removal of a container. A missing one is no error, and a removal in progress is awaited."""
+        """Force the removal of a container. Ignore a missing container, and wait for a removal in progress."""
         try:
             await self._request("DELETE", f"/containers/{id}", {"force": "1", "v": str(int(with_volumes))})
         except EngineRefused as error:
@@ -241,7 +241,7 @@ class Engine:
         return await self._get_or_none(f"/volumes/{name}")
 
     async def create_volume(self, name: str, options: Json) -> None:
-        """Create a volume unless it exists. Losing a race against another creator is no error."""
+        """Create a volume unless it exists, even if another client creates it at the same time."""
         body = {"Name": name, "Labels": options.get("Labels", {})}
         if driver := options.get("DriverConfig"):
             body |= {"Driver": driver["Name"], "DriverOpts": driver["Options"]}
@@ -281,7 +281,7 @@ class Engine:
         await self._request("POST", f"/networks/{name}/connect", None, request_body)
 
     async def remove_network(self, id: str) -> None:
-        """Remove a network. A missing network is no error."""
+        """Remove a network if it exists."""
         try:
             await self._request("DELETE", f"/networks/{id}")
         except EngineRefused as error:

@@ -5,8 +5,8 @@ Nodes and the host exchange two files in the cluster's directory:
    node --`bridge`: "172.18.0.1/16 172.19.0.1/16"--> host, which listens there (`host/bridge`)
    node <--`process-names`: "172.18.0.1,172.19.0.1 api web"-----'
 
-Each container gets its own hosts file, mounted over the engine's and kept up to date. It therefore finds a process
-service that is added later without a restart.
+Each container gets its own hosts file, mounted over the engine's and kept up to date. A container therefore needs no
+restart to find a process service that is added later.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def local_bridge(network: Mapping[str, Any]) -> str:
     name = (network.get("Options") or {}).get("com.docker.network.bridge.name") or f"br-{str(network.get('Id'))[:12]}"
     here = [one.address for one in psutil.net_if_addrs().get(name, ())]
     for config in (network.get("IPAM") or {}).get("Config") or ():
-        for address in here:  # the engine omits the gateway of a subnet that the user chose
+        for address in here:  # search our own addresses: the engine omits the gateway of a user-defined subnet
             with contextlib.suppress(KeyError, ValueError):
                 subnet = ipaddress.IPv4Network(config["Subnet"], strict=False)
                 if ipaddress.IPv4Address(address) in subnet:
@@ -73,7 +73,7 @@ async def wait_until_forwarded(directory: Path, gateway: str, stack: str) -> Non
 
 
 def _is_ready(words: list[bytes], gateway: str) -> bool:
-    """Whether the host has listed this gateway, or there are no processes to reach."""
+    """Whether the host forwards from this gateway, or the stack has no process services to forward to."""
     return len(words) == 1 or (len(words) > 1 and gateway.encode() in words[0].split(b","))
 
 
@@ -98,7 +98,7 @@ class HostsFile:
         self._written: list[bytes] = []
 
     def make(self, extra_hosts: Sequence[str] = ()) -> None:
-        """Create the file, with `extra_hosts` ("NAME:ADDRESS") since the engine will not add them. Raises OSError."""
+        """Create the file, including `extra_hosts` ("NAME:ADDRESS"), which the engine will not add. Raises OSError."""
         extra = "".join(
             f"{self._gateway if address == 'host-gateway' else address}\t{name}\n"
             for name, _, address in (entry.partition(":") for entry in extra_hosts)

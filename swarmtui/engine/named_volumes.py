@@ -85,10 +85,10 @@ async def compose_volumes(engine: Engine, manifest: Manifest) -> list[str]:
 
 
 async def refuse_if_in_use(engine: Engine, manifest: Manifest, volumes: Iterable[NamedVolume]) -> None:
-    """Raise EngineRefused if another container uses one of these volumes, since two databases would corrupt it.
+    """Raise EngineRefused if an outside container uses one of these volumes, because sharing could corrupt it.
 
-    No container outside the cluster may use a volume that Compose created. Outside containers, such as a backup job,
-    may use the cluster's own volumes, unless Compose started them for this same project.
+    For a volume that Compose created, any container outside the cluster is a conflict. For the cluster's own volumes,
+    only Compose's containers of this project are, so that a backup job can still mount them.
     """
     for volume in volumes:
         is_composes = volume.owner is Owner.COMPOSE and manifest.uses_compose_volumes
@@ -98,7 +98,7 @@ async def refuse_if_in_use(engine: Engine, manifest: Manifest, volumes: Iterable
             labels, container = user.get("Labels") or {}, user["Names"][0].lstrip("/")
             if user["State"] not in ("running", "paused", "restarting") or labels.get(CLUSTER) == manifest.id:
                 continue
-            # An image that Compose built passes the project's label on to every container.
+            # The project label alone proves nothing: every container inherits it from an image that Compose built.
             project = labels.get(COMPOSE_PROJECT) if COMPOSE_HASHES.intersection(labels) else None
             if is_composes or project == manifest.compose_project:
                 stop = f"docker compose -p {project} down" if project else f"docker stop {container}"

@@ -1,7 +1,7 @@
 """Finds and creates a project's networks in the engine.
 
-A cluster that `uses_compose_names` gives a network Compose's name if that is free, and otherwise a name with the
-cluster's ID. It joins an existing network of Compose's name only if that network carries the cluster's label.
+With `uses_compose_names`, a network gets the name that Compose would give it. If a network without the cluster's label
+already has that name, a name that contains the cluster's ID is used instead.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import NetworkSpec
 from swarmtui.objects.stacks import prefix_of
 
-DEFINITION = "swarmtui.definition"  # a label with the digest of the network's settings, unless all are defaults
+DEFINITION = "swarmtui.definition"  # a label with the digest of the network's settings; absent for default settings
 ENABLE_IPV4_MINOR = 48  # API versions before 1.48 ignore EnableIPv4
 
 

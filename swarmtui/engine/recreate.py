@@ -1,7 +1,7 @@
 """Requests new containers, or new anonymous volumes, for a service whose spec is unchanged.
 
-A restart reuses a Compose service's stopped container. Replacing the service's token in the cluster's directory
-prevents that once, without making the spec differ from the project's file. A second token is part of the names of the
+A restart reuses a Compose service's stopped container. To prevent that once, a token in the cluster's directory is
+replaced. The spec does not change, so it still matches the project's file. A second token is part of the names of the
 service's anonymous volumes.
 """
 

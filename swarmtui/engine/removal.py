@@ -18,7 +18,7 @@ from swarmtui.engine.labels import CLUSTER, TASK
 async def remove_containers(
     address: str, labels: Mapping[str, str], *, with_networks: bool = False, keep_stopped: bool = False
 ) -> int:
-    """Remove the matching containers and return their number. A failure is raised only after trying them all."""
+    """Remove the matching containers and return their count. Try all of them before raising any error."""
     if not labels.get(CLUSTER):
         raise ValueError("the cluster label is required")
     engine, errors = Engine(address), list[Exception]()
