@@ -12,12 +12,12 @@ import resource
 import sys
 from collections.abc import Sequence
 
-WANTED = 65_536  # no more is needed, and some programs iterate over all possible descriptors
+WANTED = 65_536  # not higher, because some programs iterate over all possible descriptors
 WANTED_AT_LEAST = 10_240  # what macOS allows if its hard limit is "unlimited"
 SPARE = 256  # descriptors reserved for files, pipes and libraries, and never used for connections
 SPARE_SHARE = 4  # at most a quarter of the limit is reserved
 
-# The wrapper that restores the limit is in Python, because dash drops variables such as `spring.datasource.url`.
+# This wrapper restores the limit. A shell would not do: dash drops variables such as `spring.datasource.url`.
 _LOWERED = """\
 import os, resource, signal, sys
 for ignored in (signal.SIGPIPE, signal.SIGXFSZ):  # by this interpreter

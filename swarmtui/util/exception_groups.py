@@ -19,7 +19,7 @@ def leading_error(error: BaseException) -> BaseException:
 async def open_unwrapping_nursery() -> AsyncIterator[trio.Nursery]:
     """Open a nursery that raises its most important error instead of a group.
 
-    Only this nursery's group is removed: if the body raises a group of its own, the caller gets that group."""
+    If the body itself raises an exception group, the caller gets that group unchanged."""
     errors: list[BaseException] = []
     try:
         async with trio.open_nursery() as nursery:

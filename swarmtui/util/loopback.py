@@ -9,7 +9,7 @@ import trio
 
 IPV4, IPV6 = "127.0.0.1", "::1"
 ADDRESSES = (IPV4, IPV6)
-HANG_UP_S = 0.1  # how soon a container engine closes a connection to a port that has no listener
+HANG_UP_S = 0.1  # a container engine closes a connection within this time if nothing listens in the container
 
 
 async def connect(port: int, addresses: Iterable[str] = ADDRESSES) -> trio.SocketStream | None:
