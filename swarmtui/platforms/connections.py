@@ -24,7 +24,7 @@ from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.platforms.sock_diag import Address
 
 HIDDEN = 0  # a pseudo pid for a process that this user cannot inspect
-CLOSING_S = 0.05  # how long a closing socket may keep its inode after its process has let it go
+CLOSING_S = 0.05  # how long a socket may still be listed with an inode after its process has closed it
 
 
 class Ends(NamedTuple):

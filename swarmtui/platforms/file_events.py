@@ -1,4 +1,4 @@
-"""How the system reports changes to files."""
+"""Tells how this system watches directories for changes."""
 
 from __future__ import annotations
 

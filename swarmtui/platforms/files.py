@@ -8,7 +8,7 @@ import os
 import sys
 
 PATH_BYTES_MAX = 1024  # the buffer that F_GETPATH expects
-# Missing in the kernel or file system.
+# These errors mean that the kernel or the file system lacks a call.
 _UNSUPPORTED = frozenset({errno.ENOSYS, errno.EOPNOTSUPP, errno.ENOTSUP, errno.EINVAL})
 
 

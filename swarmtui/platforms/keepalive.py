@@ -13,7 +13,7 @@ DARWIN_TCP_RXT_CONNDROPTIME = 0x80  # netinet/tcp.h: seconds of retransmissions 
 def keepalive_options() -> list[tuple[int, int, int]]:
     """Return `setsockopt` arguments that make a connection fail after about `SILENCE_MAX_S` without an ACK.
 
-    TCP doubles the time between retransmissions, so after a minute's outage an old connection stays silent for up to
+    TCP doubles the time between retransmissions. After a one-minute outage, an old connection can therefore stall for
     another minute, while a new one works at once. The peer's kernel sends the ACKs, so a busy or paused process keeps
     its connections for as long as their buffers have room.
     """

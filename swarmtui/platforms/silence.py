@@ -21,8 +21,8 @@ class _Socket(Protocol):
 def set_silent(connected: _Socket, is_silent: bool) -> None:
     """Start or stop ignoring a socket's incoming packets, so that the peer's keepalive and TCP_USER_TIMEOUT expire.
 
-    TCP retransmits everything that was ignored except a reset. The socket therefore sends keepalives afterwards, which
-    a peer that has given up answers with a new reset.
+    TCP retransmits ignored packets, but not a reset. The socket therefore sends keepalives afterwards, so that a peer
+    that has closed the connection sends a new reset.
     """
     if sys.platform == "linux":
         is_ipv6 = connected.family == socket.AF_INET6
