@@ -21,7 +21,7 @@ def spread_keys(task: Task) -> list[str]:
 def choose_nodes(
     count: int, sample: Task, nodes: Sequence[NodeUsage], now: float, put: Callable[[NodeUsage], None]
 ) -> None:
-    """Choose nodes for up to `count` tasks like `sample`. `put` is called with each node and must update its usage."""
+    """Choose nodes for up to `count` copies of `sample`. `put` is called with each choice and must update its usage."""
     version = version_of(sample)
     place(
         count,

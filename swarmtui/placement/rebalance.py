@@ -94,7 +94,7 @@ class _Balance:
             self._counts[group] += more
 
     def loads(self, node_id: str) -> list[int]:
-        """Return the task counts of the groups that contain the node, widest first, followed by the node's own."""
+        """Return the task count of each group that contains the node, largest group first, then the node's count."""
         return [self._counts[group] for group in self._groups[node_id]]
 
     def move(self, task: Task) -> Move | None:

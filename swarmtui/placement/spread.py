@@ -2,7 +2,7 @@
 
 Each placement preference is a level of a tree, and each value of its label is a branch; a missing label counts as the
 empty value. A task follows the branch with the fewest tasks of its service, skipping branches that are full. At the
-leaf it takes the best node: the one with the fewest recent failures, then tasks of the service, then tasks in total.
+leaf, nodes are ranked by fewest recent failures, then fewest tasks of the service, then fewest tasks.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ Rank = tuple[int, ...]
 class _Leaf(Generic[N]):
     """A heap of the nodes that share one combination of labels, best first.
 
-    Ranks only grow while tasks are placed, so a stale rank is corrected when it reaches the top.
+    Placing a task can only worsen a node's rank, so it is enough to refresh the rank of the node at the top.
     """
 
     rank: Callable[[N], Rank]
