@@ -10,7 +10,7 @@ from swarmtui.client.errors import Conflict
 from swarmtui.objects.operations import Result, Transaction, Update
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.spec_changes import find_conflicts
-from swarmtui.objects.updates import resumed, rolled_back
+from swarmtui.objects.updates import apply_resume, apply_rollback
 from swarmtui.wire.node_calls import Consistency, Records
 
 ATTEMPTS_MAX = 100  # each failed attempt means that another writer succeeded
@@ -50,15 +50,15 @@ async def change_service(
 async def roll_back(cluster: ClusterCalls, found: Service) -> Service:
     """Swap the service's current and previous specs. Raises ValueError if there is no previous one."""
     return await change_service(
-        cluster, found, lambda service: rolled_back(service, time.time()), require_same_spec=True
+        cluster, found, lambda service: apply_rollback(service, time.time()), require_same_spec=True
     )
 
 
 async def resume(cluster: ClusterCalls, found: Service) -> None:
     """Resume the service's update if it is paused."""
-    if resumed(found) is not found:
+    if apply_resume(found) is not found:
         now = await cluster.records(found.TABLE, consistency=Consistency.LINEARIZABLE)
-        await change_service(cluster, found, lambda service: resumed(service, now.index))
+        await change_service(cluster, found, lambda service: apply_resume(service, now.index))
 
 
 def spec_update(found: Record, record: Record) -> Update:

@@ -13,7 +13,7 @@ from swarmtui.client.tasks import signal_target, wait_until_ended
 from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import Phase, phase_of, started, stopped
+from swarmtui.objects.updates import Phase, apply_start, apply_stop, phase_of
 from swarmtui.wire.host_calls import PowerAction
 
 
@@ -23,7 +23,7 @@ async def apply_power_action(
     """Apply a power action to a service or a task. Raises ClientError."""
     match target, action:
         case ServiceTarget(service), "stop":
-            await change_service(state, service, stopped)
+            await change_service(state, service, apply_stop)
             if tasks := live_tasks(names, target):
                 await wait_until_ended(state, tasks, with_grace=True)
         case ServiceTarget(service), "start" if not service.stopped and current_tasks(names, service):
@@ -32,7 +32,7 @@ async def apply_power_action(
             is_paused = not service.restarted and phase_of(service) in (Phase.PAUSED, Phase.ROLLBACK_PAUSED)
             if is_paused and current_tasks(names, service):  # new tasks would run the spec that failed
                 raise Refused("update", f"the update of {service.name} is paused; roll it back or resume it first")
-            await change_service(state, service, started)
+            await change_service(state, service, apply_start)
         case TaskTarget(task), "start":
             if not has_process(task):
                 raise Refused("task", f"{target.name} is not running; start its service, {task.service_name}")

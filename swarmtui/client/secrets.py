@@ -18,12 +18,12 @@ from swarmtui.objects.secret_references import (
     BYTES_MAX,
     KINDS,
     check_value_name,
-    newest,
-    references_of,
+    newest_generations,
+    service_references,
     with_references,
 )
 from swarmtui.objects.specs import FileReference, ServiceSpec
-from swarmtui.objects.updates import resumed, with_spec
+from swarmtui.objects.updates import apply_resume, with_spec
 from swarmtui.wire.node_calls import Consistency
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ class Values(Generic[V]):
     async def list(self) -> Sequence[V]:
         """Return all secrets or configs, sorted by name. A secret's `data` is empty."""
         records = (await self._state.records(self._kind)).records
-        found = newest(one for one in records if isinstance(one, self._cls))
+        found = newest_generations(one for one in records if isinstance(one, self._cls))
         return [found[key] for key in sorted(found)]
 
     async def inspect(self, name: str) -> V:
@@ -122,7 +122,7 @@ class Values(Generic[V]):
     async def _remove_unused(self, earlier: Sequence[V], services: Sequence[Service]) -> None:
         """Remove the earlier values that no service needs, even for a rollback."""
         specs = [spec for service in services for spec in (service.spec, service.previous_spec)]
-        needed = {reference.id for spec in specs for _, reference in references_of(spec)}
+        needed = {reference.id for spec in specs for _, reference in service_references(spec)}
         unused = [Remove(self._kind, one.id) for one in earlier if one.id not in needed]
         if unused:  # if this is refused, the next update tries again
             await self._state.propose(Transaction(tuple(unused[:OPERATIONS_MAX])))
@@ -199,7 +199,7 @@ def find_value(kind: str, argument: str, values: Sequence[V]) -> V:
 async def reference_binder(cluster: ClusterCalls) -> Callable[[ServiceSpec], ServiceSpec]:
     """Return a function that binds a spec's unbound references to the newest values, or raises Refused."""
     records = (await cluster.records(*KINDS)).records
-    values = newest(one for one in records if isinstance(one, Secret | Config))
+    values = newest_generations(one for one in records if isinstance(one, Secret | Config))
 
     def bound(kind: str, reference: FileReference) -> FileReference:
         if reference.id:
@@ -233,4 +233,4 @@ def _with_value(service: Service, value: Secret | Config) -> Service:
         return attrs.evolve(reference, id=value.id) if is_meant else reference
 
     spec = with_references(service.spec, follow)
-    return service if spec is service.spec else resumed(with_spec(service, spec))
+    return service if spec is service.spec else apply_resume(with_spec(service, spec))

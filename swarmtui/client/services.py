@@ -16,7 +16,7 @@ from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.operations import Create, Remove, Transaction
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.secret_references import references_of
+from swarmtui.objects.secret_references import service_references
 from swarmtui.objects.specs import (
     ContainerSpec,
     FileReference,
@@ -25,7 +25,7 @@ from swarmtui.objects.specs import (
     ServiceSpec,
     TaskSpec,
 )
-from swarmtui.objects.updates import started, stopped, with_spec
+from swarmtui.objects.updates import apply_start, apply_stop, with_spec
 from swarmtui.parsing.command_text import read_program
 
 
@@ -58,7 +58,7 @@ class Services:
             )
             template = with_image_label(TaskSpec(container))
             spec = ServiceSpec(name, task_template=template, mode=ReplicatedMode(replicas))
-        if any(references_of(spec)):
+        if any(service_references(spec)):
             spec = (await reference_binder(self._state))(spec)
         id = new_id()
         await self._state.transact(Transaction((Create(Service(id=id, spec=spec)),)))
@@ -136,11 +136,11 @@ class Services:
 
     async def stop(self, service: str) -> None:
         """Stop the service's tasks until `start` is called. The service is kept."""
-        await change_service(self._state, await self.inspect(service), stopped)
+        await change_service(self._state, await self.inspect(service), apply_stop)
 
     async def start(self, service: str) -> None:
         """Start new tasks for a service that was stopped or whose tasks will not be restarted."""
-        await change_service(self._state, await self.inspect(service), started)
+        await change_service(self._state, await self.inspect(service), apply_start)
 
     async def remove(self, service: str) -> None:
         """Remove the service immediately. Its tasks are removed once they have stopped."""

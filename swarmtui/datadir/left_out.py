@@ -17,7 +17,7 @@ import attrs
 from swarmtui.objects.file_labels import FILE_LABEL, is_from_project
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service
-from swarmtui.objects.updates import stopped
+from swarmtui.objects.updates import apply_stop
 from swarmtui.storage.files import replace_file
 
 # These files are in the cluster's directory and have one item per line.
@@ -63,7 +63,7 @@ def removed_services(directory: Path, services: Iterable[Service]) -> list[Servi
 
 
 def left_out(service: Service) -> Service:
-    return attrs.evolve(stopped(service), left_out=True)
+    return attrs.evolve(apply_stop(service), left_out=True)
 
 
 def _write(path: Path, names: Collection[str] | None) -> None:

@@ -24,7 +24,7 @@ from swarmtui.host.supervisor import NotReached
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.synced_files import SYNCED_NAME
-from swarmtui.objects.updates import started
+from swarmtui.objects.updates import apply_start
 
 COMMIT_TIMEOUT_S = 1.0  # how long to try to commit the shutdown flag before continuing without it
 CLEAR_RETRY_S = 0.2
@@ -139,7 +139,7 @@ class Shutdown:
         with trio.move_on_after(COMMIT_TIMEOUT_S):
             for service in list(self._feed.best.services.values()):
                 if service.stopped and not service.left_out:  # `left_out`: the last `up` did not include this service
-                    change = Transaction((Update(started(service), version=service.version),))
+                    change = Transaction((Update(apply_start(service), version=service.version),))
                     await self._node_client.propose(self._powered_managers(), change, COMMIT_TIMEOUT_S)
 
     def _powered_managers(self) -> list[NodeEntry]:

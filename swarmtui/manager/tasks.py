@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from swarmtui.manager.allocator import pending_status
-from swarmtui.objects.compose_containers import keeps_container
+from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import Advance
@@ -81,7 +81,7 @@ def slot_tasks(store: Store, key: SlotKey) -> Sequence[Task]:
 
 def preferred_node(store: Store, task: Task) -> str:
     """Return the ID of the task's preferred node, or "": a rebalance target, or a node with a reusable container."""
-    if task.node_hint or not keeps_container(task):
+    if task.node_hint or not may_reuse_container(task):
         return task.node_hint
     last = max((one for one in slot_tasks(store, slot_key(task)) if one.node_id), key=creation_order, default=None)
     if last is None or without_values(last.spec.container_spec) != without_values(task.spec.container_spec):

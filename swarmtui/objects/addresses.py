@@ -11,7 +11,7 @@ from swarmtui.objects.templates import fill_template
 LOOPBACK = "127.0.0.1"
 
 
-def addresses_of(services: Iterable[ServiceSpec]) -> Mapping[str, str]:
+def published_addresses(services: Iterable[ServiceSpec]) -> Mapping[str, str]:
     """Map each service that publishes a port to its address: "web" to "127.0.0.1:8080"."""
     published = (service for service in services if service.endpoint_spec.ports)
     return {one.name: f"{LOOPBACK}:{one.endpoint_spec.ports[0].published_port}" for one in published}

@@ -16,6 +16,6 @@ def follows_compose(spec: TaskSpec) -> bool:
     return spec.is_container and spec.container_spec.labels.get(COMPOSE_LABEL) == "true"
 
 
-def keeps_container(task: Task) -> bool:
+def may_reuse_container(task: Task) -> bool:
     """Whether the slot's next task may reuse this task's container. Each run of a job gets a new one."""
     return follows_compose(task.spec) and not task.job_iteration

@@ -38,7 +38,7 @@ def replica_counts(service: Service, own: Iterable[Task], down: Collection[str] 
     return running, sum(not task.status.state.is_terminal for task in wanted_tasks)
 
 
-def listed_counts(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> tuple[int, int]:
+def docker_replica_counts(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> tuple[int, int]:
     """Like `replica_counts`, but as in Docker a replicated job's desired count is its concurrency, even when done."""
     running, wanted = replica_counts(service, own, down)
     if isinstance(service.mode, ReplicatedJobMode) and not service.schedule and not service.stopped:
@@ -57,12 +57,12 @@ def without_removed_slots(service: Service, own: Iterable[Task]) -> list[Task]:
     slots = {task.slot for task in own if task.desired_state <= TaskState.RUNNING}
     newest = {task.slot: task for task in sorted(own, key=lambda task: task.spec_version) if task.slot not in slots}
     ended = [task for task in newest.values() if task.desired_state is TaskState.SHUTDOWN]
-    ended.sort(key=lambda task: (may_be_final(task, service), task.spec_version), reverse=True)
+    ended.sort(key=lambda task: (may_stay_unreplaced(task, service), task.spec_version), reverse=True)
     slots.update(task.slot for task in ended[: max(0, service.mode.replicas - len(slots))])
     return [task for task in own if task.slot in slots or not task.status.state.is_terminal]
 
 
-def may_be_final(task: Task, service: Service) -> bool:
+def may_stay_unreplaced(task: Task, service: Service) -> bool:
     """Whether the restart policy may leave this finished task without a replacement."""
     policy = service.spec.task_template.restart_policy
     if policy.condition is RestartCondition.NONE or policy.max_attempts:

@@ -53,7 +53,7 @@ def why_stop_first(spec: ServiceSpec) -> str:
     return f"have the address {address}" if (address := fixed_address(spec)) else ""
 
 
-def why_one_task(spec: ServiceSpec) -> str:
+def why_limited_to_one_task(spec: ServiceSpec) -> str:
     """Explain why the service cannot have as many tasks as it requests, and how to fix that. Return "" if it can."""
     if (address := fixed_address(spec)) and not has_one_task(spec):
         return f"it has the fixed address {address}, so only one task can run"

@@ -10,7 +10,7 @@ from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.jobs import is_of_current_run
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import resumed
+from swarmtui.objects.updates import apply_resume
 
 
 def matches_spec(task: Task, service: Service, node: Node | None = None) -> bool:
@@ -39,7 +39,7 @@ def with_slots_revived(service: Service, own: Sequence[Task]) -> Service:
     A paused update is resumed if no task of the old version is still running.
     """
     if all(matches_spec(task, service) for task in own if task.desired_state <= TaskState.RUNNING):
-        service = resumed(service)
+        service = apply_resume(service)
     return attrs.evolve(service, revived=max([service.revived, *(task.version for task in own)]))
 
 

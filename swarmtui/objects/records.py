@@ -361,7 +361,7 @@ TABLES: dict[str, type[Record]] = {
 """The record class of each table, keyed by table name."""
 
 
-def fields_of(cls: type[Record]) -> tuple[str, ...]:
+def record_field_names(cls: type[Record]) -> tuple[str, ...]:
     if issubclass(cls, KeyValue):
         return cls.__struct_fields__
     return tuple([field.name for field in attrs.fields(cls)])  # type: ignore[arg-type]

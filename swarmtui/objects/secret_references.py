@@ -57,7 +57,7 @@ def references(spec: ContainerSpec) -> Iterator[tuple[str, FileReference]]:
     yield from ((CONFIG, reference) for reference in spec.configs)
 
 
-def references_of(spec: ServiceSpec | None) -> Iterator[tuple[str, FileReference]]:
+def service_references(spec: ServiceSpec | None) -> Iterator[tuple[str, FileReference]]:
     return references(spec.task_template.container_spec) if spec is not None else iter(())
 
 
@@ -83,7 +83,7 @@ def without_values(spec: ContainerSpec) -> ContainerSpec:
     return attrs.evolve(spec, secrets=secrets, configs=configs)
 
 
-def newest(values: Iterable[V]) -> dict[tuple[str, str], V]:
+def newest_generations(values: Iterable[V]) -> dict[tuple[str, str], V]:
     """Return the newest generation of each value, keyed by kind and lowercase name."""
     return {(one.TABLE, one.name.lower()): one for one in sorted(values, key=lambda one: one.generation)}
 
@@ -93,7 +93,7 @@ def ids_in_use(service: Service) -> set[str]:
     status = service.update_status
     updating = status is not None and (status.state.is_under_way or status.state.is_paused)
     specs = (service.spec, service.previous_spec if updating else None)
-    return {reference.id for spec in specs for _, reference in references_of(spec)}
+    return {reference.id for spec in specs for _, reference in service_references(spec)}
 
 
 def target_path(kind: str, reference: FileReference) -> str:

@@ -55,12 +55,12 @@ def with_saved_shell(directory: Path, environment: Mapping[str, str]) -> dict[st
 
 def withhold(directory: Path, names: Iterable[str]) -> None:
     """Keep future tasks from inheriting these variables from the shell or `.env`. Raises OSError."""
-    for name in filter(_WORD.fullmatch, set(names) - withheld(directory)):
+    for name in filter(_WORD.fullmatch, set(names) - withheld_names(directory)):
         (directory / WITHHELD_NAME).mkdir(mode=0o700, exist_ok=True)
         (directory / WITHHELD_NAME / name).touch(mode=0o600)
 
 
-def withheld(directory: Path) -> set[str]:
+def withheld_names(directory: Path) -> set[str]:
     """Return the names of the withheld variables. Raises OSError."""
     try:
         return set(os.listdir(directory / WITHHELD_NAME))
@@ -77,7 +77,7 @@ def is_own_program(args: Sequence[str]) -> bool:
     return is_python and len(args) > 2 and (args[2] == "swarmtui" or args[2].startswith("swarmtui."))
 
 
-def programs_changed(services: Mapping[str, ServiceSpec], before: str, now: str) -> dict[str, str]:
+def find_changed_programs(services: Mapping[str, ServiceSpec], before: str, now: str) -> dict[str, str]:
     """Map each service to its new program, if changing PATH from `before` to `now` changes what it runs."""
     found = {}
     for name, spec in services.items():

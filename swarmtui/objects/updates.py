@@ -122,7 +122,7 @@ def is_only_restarted(service: Service) -> bool:
 def with_spec(service: Service, spec: ServiceSpec) -> Service:
     """Apply `update` or `scale`. A spec that only increments `force_update` is a restart."""
     if tasks_digest(spec) == tasks_digest(with_forced_update(service.spec)):
-        service = restarted(service)
+        service = apply_restart(service)
         if spec == service.spec:
             return service
     is_restarted = service.restarted and tasks_digest(spec) == tasks_digest(service.spec)
@@ -140,7 +140,7 @@ def with_newer_image(service: Service, image_id: str, spec: ServiceSpec) -> Serv
     return _with_update_status(attrs.evolve(with_target, spec=spec, restarted=False, image_id=image_id))
 
 
-def resumed(service: Service, since: int = 0) -> Service:
+def apply_resume(service: Service, since: int = 0) -> Service:
     """Apply `resume`: continue a paused update or rollback as if nothing had failed.
 
     `since` is the version up to which failures are ignored. Only a 0.6.0 leader needs it.
@@ -154,7 +154,7 @@ def resumed(service: Service, since: int = 0) -> Service:
     return attrs.evolve(again, update_status=attrs.evolve(again.update_status, since=max(since, service.version)))
 
 
-def rolled_back(service: Service, wall: float, why: str = "") -> Service:
+def apply_rollback(service: Service, wall: float, why: str = "") -> Service:
     """Apply `rollback`. Raises ValueError if there is no previous spec.
 
     A manual rollback (no `why`) swaps the two specs, so that a second one undoes it. An automatic one discards the
@@ -183,36 +183,38 @@ def rolled_back(service: Service, wall: float, why: str = "") -> Service:
     return _with_rollback_status(back, why or MANUAL_ROLLBACK, wall)
 
 
-def forced(service: Service, spec: ServiceSpec) -> Service:
+def apply_force(service: Service, spec: ServiceSpec) -> Service:
     """Apply `force`, along with any other changes in `spec`. New tasks resolve the image's name again."""
     changed = attrs.evolve(with_spec(service, spec), image_id="")
     return (
-        _with_update_status(changed) if is_only_restarted(changed) and not changed.wants_no_tasks else resumed(changed)
+        _with_update_status(changed)
+        if is_only_restarted(changed) and not changed.wants_no_tasks
+        else apply_resume(changed)
     )
 
 
-def restarted(service: Service, spec: ServiceSpec | None = None) -> Service:
+def apply_restart(service: Service, spec: ServiceSpec | None = None) -> Service:
     """Apply `restart`: replace every task with one of the same version. `spec` may carry newer secrets and configs."""
     phase = phase_of(service)
     is_update = phase is not Phase.SETTLED and not service.restarted
     spec, previous = with_forced_update(spec or service.spec), service.previous_spec
     if previous is not None and tasks_digest(previous) == tasks_digest(service.spec):
         previous = attrs.evolve(previous, task_template=spec.task_template)  # Undoing a scale must replace no task.
-    service = resumed(with_pending_status(service))
+    service = apply_resume(with_pending_status(service))
     status = service.update_status
     if status is not None and phase is not Phase.SETTLED:
         status = attrs.evolve(status, tasks=tasks_digest(spec), slots=0)
     return attrs.evolve(service, spec=spec, previous_spec=previous, update_status=status, restarted=not is_update)
 
 
-def started(service: Service, spec: ServiceSpec | None = None) -> Service:
+def apply_start(service: Service, spec: ServiceSpec | None = None) -> Service:
     """Apply `start`: give each slot a new task, like a restart. A stopped scheduled job just resumes its schedule."""
     if not (service.stopped and service.schedule):
-        service = restarted(service, spec)
+        service = apply_restart(service, spec)
     return attrs.evolve(service, stopped=False, left_out=False, held=False)
 
 
-def stopped(service: Service) -> Service:
+def apply_stop(service: Service) -> Service:
     """Apply `stop`."""
     return attrs.evolve(with_pending_status(service), stopped=True, left_out=False)
 

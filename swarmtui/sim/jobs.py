@@ -10,7 +10,7 @@ from swarmtui.objects.jobs import NEVER_RUN, is_run_requested, job_status_of
 from swarmtui.objects.records import JobStatus, Service, Task
 from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode, ServiceMode, with_forced_update
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import rolled_back, started, stopped, with_spec
+from swarmtui.objects.updates import apply_rollback, apply_start, apply_stop, with_spec
 from swarmtui.raft.errors import require
 from swarmtui.sim.scheduling_state import SchedulingState
 from swarmtui.store import Store
@@ -44,9 +44,9 @@ class Jobs:
             self.clock_errors[leader.id] = self.rng.choice(CLOCK_ERRORS_S)
             self.counts["clocks set"] += 1
         if job.stopped or chance < 0.15:
-            return started(job) if job.stopped else stopped(job)
+            return apply_start(job) if job.stopped else apply_stop(job)
         if chance < 0.3 and job.previous_spec is not None:
-            return rolled_back(job, self.scheduling.wall)
+            return apply_rollback(job, self.scheduling.wall)
         if chance < 0.6 and isinstance(job.mode, ReplicatedJobMode):
             mode = attrs.evolve(job.mode, replicas=self.rng.randint(0, SLOTS_MAX))
             return with_spec(job, attrs.evolve(job.spec, mode=mode))
@@ -55,7 +55,7 @@ class Jobs:
     def prepare_for_recovery(self, job: Service) -> Service:
         """Return the job as the recovery phase needs it: start it, and remove its schedule once it has run again."""
         if job.stopped:
-            return started(job)
+            return apply_start(job)
         if job.id in self._ran_since_healing and isinstance(job.mode, JobMode):
             return attrs.evolve(job, spec=attrs.evolve(job.spec, mode=attrs.evolve(job.mode, schedule="", timezone="")))
         return job

@@ -25,7 +25,7 @@ from swarmtui.objects.specs import (
     with_forced_update,
 )
 from swarmtui.objects.states import Availability, DependencyCondition, FailureAction, NodeRole, NodeState, UpdateOrder
-from swarmtui.objects.updates import forced, resumed, rolled_back, with_spec
+from swarmtui.objects.updates import apply_force, apply_resume, apply_rollback, with_spec
 from swarmtui.sim.agents import SimulatedAgent
 from swarmtui.sim.jobs import JOB_MODES, Jobs
 from swarmtui.sim.machine import StoreMachine
@@ -89,7 +89,7 @@ class Operator:
             return Update(self.jobs.random_change(service), version=service.version)
         chance = self.rng.random()
         if chance < 0.1 and service.previous_spec is not None:
-            return Update(rolled_back(service, self.scheduling.wall), version=service.version)
+            return Update(apply_rollback(service, self.scheduling.wall), version=service.version)
         if chance < 0.6 and isinstance(service.mode, ReplicatedMode):
             spec = attrs.evolve(service.spec, mode=ReplicatedMode(self.rng.randint(0, REPLICAS_MAX)))
         else:
@@ -101,7 +101,7 @@ class Operator:
             spec = attrs.evolve(with_forced_update(service.spec), update_config=config)
             self.cluster.counts["updates"] += 1
             if self.rng.random() < 0.7:
-                return Update(forced(service, spec), version=service.version)
+                return Update(apply_force(service, spec), version=service.version)
             return Update(with_spec(service, spec), version=service.version)
         return Update(with_spec(service, spec), spec_version=service.spec_version)
 
@@ -158,7 +158,7 @@ class Operator:
         They cancel a shutdown and, depending on the run's `Parameters`, resume paused updates and reactivate nodes.
         """
         services = [
-            (service, self.jobs.prepare_for_recovery(resumed(service)))
+            (service, self.jobs.prepare_for_recovery(apply_resume(service)))
             for service in store.all(Service)
             if not self.updates
         ]

@@ -25,7 +25,16 @@ from swarmtui.objects.specs import (
     with_forced_update,
 )
 from swarmtui.objects.states import Availability, FailureAction, RestartCondition, UpdateOrder
-from swarmtui.objects.updates import awaits_update, forced, restarted, resumed, rolled_back, started, stopped, with_spec
+from swarmtui.objects.updates import (
+    apply_force,
+    apply_restart,
+    apply_resume,
+    apply_rollback,
+    apply_start,
+    apply_stop,
+    awaits_update,
+    with_spec,
+)
 from swarmtui.sim.agents import SimulatedAgent
 from swarmtui.sim.node_faults import NodeFaults
 from swarmtui.sim.programs import Program
@@ -89,11 +98,13 @@ class UpdateOperator:
 
     def _start_or_rescale(self, service: Service) -> Service:
         if service.stopped:
-            return started(service)
+            return apply_start(service)
         return with_spec(service, attrs.evolve(service.spec, mode=self._random_replicas()))
 
     def _random_lifecycle_command(self, service: Service) -> Service:
-        order = self.rng.choice([restarted, restarted, started, stopped, resumed, _with_forced_label, _scaled_to_zero])
+        order = self.rng.choice(
+            [apply_restart, apply_restart, apply_start, apply_stop, apply_resume, _with_forced_label, _scaled_to_zero]
+        )
         self.cluster.counts[f"orders {order.__name__.lstrip('_')}"] += 1
         return order(service)
 
@@ -110,7 +121,7 @@ class UpdateOperator:
     def _random_service_change(self, service: Service) -> Service:
         chance = self.rng.random()
         if chance < 0.15 and service.previous_spec is not None:
-            return rolled_back(service, self.scheduling.wall)
+            return apply_rollback(service, self.scheduling.wall)
         if chance < 0.3 and isinstance(service.mode, ReplicatedMode):
             return with_spec(service, attrs.evolve(service.spec, mode=self._random_replicas()))
         program = self.rng.choice([Program.GOOD, Program.GOOD, *Program])
@@ -138,10 +149,10 @@ class UpdateOperator:
 
 def _with_forced_label(service: Service) -> Service:
     spec = with_forced_update(service.spec)
-    return forced(service, attrs.evolve(spec, labels={FORCED_LABEL: str(spec.task_template.force_update)}))
+    return apply_force(service, attrs.evolve(spec, labels={FORCED_LABEL: str(spec.task_template.force_update)}))
 
 
 def _scaled_to_zero(service: Service) -> Service:
     if not isinstance(service.mode, ReplicatedMode):
-        return stopped(service)
+        return apply_stop(service)
     return with_spec(service, attrs.evolve(service.spec, mode=ReplicatedMode(0)))

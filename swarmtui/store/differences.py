@@ -8,7 +8,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.records import Record, Service, fields_of
+from swarmtui.objects.records import Record, Service, record_field_names
 
 STAMPED = frozenset({"version", "spec_version", "created_at", "updated_at"})
 """The fields that only the store writes."""
@@ -22,7 +22,7 @@ def user_set_fields(record: Record) -> Any:
     spec = getattr(record, "spec", None)
     if spec is not None:
         return spec
-    return tuple(getattr(record, name) for name in fields_of(type(record)) if name not in STAMPED)
+    return tuple(getattr(record, name) for name in record_field_names(type(record)) if name not in STAMPED)
 
 
 def differences(before: Any, after: Any, path: str = "") -> Iterator[tuple[str, Any, Any]]:
@@ -84,4 +84,4 @@ def describe_changes_since(stored: Record, expected: int, proposed: Record | Non
 
 def _without_spec(record: Record) -> dict[str, Any]:
     omitted = {*STAMPED, "spec", "previous_spec", "file_spec"}
-    return {name: getattr(record, name) for name in fields_of(type(record)) if name not in omitted}
+    return {name: getattr(record, name) for name in record_field_names(type(record)) if name not in omitted}

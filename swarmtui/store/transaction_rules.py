@@ -27,7 +27,7 @@ from swarmtui.objects.operations import (
     Verdict,
 )
 from swarmtui.objects.records import Config, KeyValue, Lease, Record, Secret, Service, Task, with_versions
-from swarmtui.objects.secret_references import ids_in_use, references_of
+from swarmtui.objects.secret_references import ids_in_use, service_references
 from swarmtui.store.differences import describe_changes_since, user_set_fields
 from swarmtui.store.tables import Table, Tables
 from swarmtui.store.watch import Change
@@ -85,8 +85,8 @@ class Draft:
         known = set()
         if isinstance(before, Service):
             specs = (before.spec, before.previous_spec if after.previous_spec is None else None)
-            known = {reference.id for spec in specs for _, reference in references_of(spec)}
-        for kind, reference in references_of(after.spec):
+            known = {reference.id for spec in specs for _, reference in service_references(spec)}
+        for kind, reference in service_references(after.spec):
             if reference.id not in known and self.table(kind).get(reference.id) is None:
                 raise Refusal(Verdict.ABSENT, f"service {after.name} needs {kind} {reference.name}, which was removed")
 

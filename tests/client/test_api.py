@@ -17,7 +17,7 @@ from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import GlobalMode, ServiceSpec
 from swarmtui.objects.states import Availability
-from swarmtui.objects.updates import started
+from swarmtui.objects.updates import apply_start
 from swarmtui.wire.host_calls import CutLinks, Heal, PowerNode, SetLink, ShutDown, Undo
 from tests.client.conftest import connected, register_as_host
 
@@ -68,7 +68,7 @@ async def test_a_service_stays_stopped_when_it_is_scaled(cluster):
     await cluster.services.scale("web", 3)
     stopped = await cluster.services.inspect("web")
     assert (stopped.stopped, stopped.mode.replicas) == (True, 3)
-    await change_service(cluster, before, started)  # applies to the current record, not to `before`
+    await change_service(cluster, before, apply_start)  # applies to the current record, not to `before`
     again = await cluster.services.inspect("web")
     assert (again.stopped, again.mode.replicas) == (False, 3)
 

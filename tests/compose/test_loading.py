@@ -19,7 +19,7 @@ from ruamel.yaml import YAML
 
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
 from swarmtui.objects.project_paths import rewrite_service
-from swarmtui.objects.secret_references import references_of, target_path
+from swarmtui.objects.secret_references import service_references, target_path
 from swarmtui.project.compose.watch import watch_rules
 
 CASES = YAML(typ="safe").load(Path(__file__).with_name("loading.yaml"))
@@ -53,7 +53,7 @@ def observe(directory: Path, files: list[str], shell: dict[str, str]) -> dict[st
         fields = attrs.asdict(rewrite_service(spec, absolute))
         container = fields["task_template"].pop("container_spec")
         del container["secrets"], container["configs"]
-        container["files"] = {target_path(kind, one): values[kind, one.name] for kind, one in references_of(spec)}
+        container["files"] = {target_path(kind, one): values[kind, one.name] for kind, one in service_references(spec)}
         container["env"] = sorted(container["env"])
         container["engine_options"].get("HostConfig.ExtraHosts", []).sort()
         fields["depends_on"] = {one["service"]: one for one in fields["depends_on"]}

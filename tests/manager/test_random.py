@@ -16,7 +16,7 @@ from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Cluster, Node, Service
 from swarmtui.objects.specs import Dependency, GlobalMode, UpdateConfig
 from swarmtui.objects.states import Availability, DependencyCondition, FailureAction, NodeState, TaskState, UpdateOrder
-from swarmtui.objects.updates import rolled_back, with_spec
+from swarmtui.objects.updates import apply_rollback, with_spec
 from tests.manager.minicluster import MiniCluster, Program
 
 NODES = ("n1", "n2", "n3", "n4")
@@ -104,7 +104,7 @@ class Chaos:
     def do_roll_back(self, name: str) -> None:
         found = self.cluster.store.get(Service, f"id-{name}")
         if found is not None and found.previous_spec is not None:
-            self.cluster.apply(Update(rolled_back(found, self.cluster.moment.wall), version=found.version))
+            self.cluster.apply(Update(apply_rollback(found, self.cluster.moment.wall), version=found.version))
 
     def order_again(self, name: str) -> None:
         """Resume the service's update if it is paused."""

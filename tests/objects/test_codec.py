@@ -15,7 +15,7 @@ from swarmtui.objects.dispatch import DispatchMessage
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeBirth
 from swarmtui.objects.operations import Operation, Put, Remove, Result, Transaction
-from swarmtui.objects.records import AnyRecord, KeyValue, Service, Task, UpdateStatus, fields_of
+from swarmtui.objects.records import AnyRecord, KeyValue, Service, Task, UpdateStatus, record_field_names
 from swarmtui.objects.specs import GlobalMode, ServiceMode, ServiceSpec, TaskSpec
 from swarmtui.objects.states import UpdateState
 from tests.objects.strategies import stored
@@ -57,7 +57,7 @@ def test_defaults_are_omitted_and_union_members_are_tagged() -> None:
 def test_the_union_tag_collides_with_no_field() -> None:
     for union in UNIONS:
         for member in union.__args__:
-            assert codec.TAG not in fields_of(member)
+            assert codec.TAG not in record_field_names(member)
 
 
 def test_unknown_keys_of_a_newer_version_are_ignored() -> None:

@@ -51,11 +51,11 @@ def pin(image_id: str) -> Command:
 
 
 def roll_back(service: Service) -> Service:
-    return updates.rolled_back(service, 1.0)
+    return updates.apply_rollback(service, 1.0)
 
 
 def force(service: Service) -> Service:
-    return updates.forced(service, with_forced_update(service.spec))
+    return updates.apply_force(service, with_forced_update(service.spec))
 
 
 def version(spec: ServiceSpec | None) -> str:
@@ -77,15 +77,18 @@ IN_PHASE = {
 }
 COMMANDS: dict[str, dict[str, Command]] = {
     "update": {"update": update("v4")},
-    "resume": {"resume": updates.resumed},
+    "resume": {"resume": updates.apply_resume},
     "rollback": {"rollback": roll_back},
     "force": {"force": force},
     "restart": {
-        "restart": updates.restarted,
+        "restart": updates.apply_restart,
         "restart by spec": lambda service: updates.with_spec(service, with_forced_update(service.spec)),
     },
-    "start": {"start": updates.started, "stop and start": lambda one: updates.started(apply(one, updates.stopped))},
-    "stop": {"stop": updates.stopped},
+    "start": {
+        "start": updates.apply_start,
+        "stop and start": lambda one: updates.apply_start(apply(one, updates.apply_stop)),
+    },
+    "stop": {"stop": updates.apply_stop},
     "scale": {"scale": scale(5), "scale to 0": scale(0)},
 }
 HEADINGS, *ROWS = (line.split() for line in (updates.__doc__ or "").splitlines() if line.startswith("    "))
@@ -115,14 +118,14 @@ def test_a_command_leads_to_the_phase_in_the_table(row: str, command: Command, b
         assert version(changed.previous_spec) == "v2"  # the last version that completed
 
 
-@pytest.mark.parametrize("command", [updates.restarted, updates.started, force])
+@pytest.mark.parametrize("command", [updates.apply_restart, updates.apply_start, force])
 def test_a_restart_does_not_change_the_rollback_target(command: Command) -> None:
     assert version(apply(V2, command, roll_back).spec) == "v1"
     assert version(apply(V2, command, update("v3"), roll_back).spec) == "v2"
 
 
 def test_undoing_a_scale_after_a_restart_replaces_no_task() -> None:
-    service = apply(V2, scale(3), updates.restarted)
+    service = apply(V2, scale(3), updates.apply_restart)
     back = apply(service, roll_back)
     assert (back.spec.mode, back.spec.task_template) == (ReplicatedMode(1), service.spec.task_template)
 
@@ -139,7 +142,7 @@ def test_a_start_that_0_6_0_stored_is_no_pending_update() -> None:
 @pytest.mark.parametrize(
     ("commands", "image_id"),
     [
-        ((updates.restarted, updates.stopped, updates.started, scale(0), scale(2)), "A"),
+        ((updates.apply_restart, updates.apply_stop, updates.apply_start, scale(0), scale(2)), "A"),
         ((update("v3"),), "A"),
         ((update("v3", "other"),), ""),
         ((force,), ""),
@@ -147,7 +150,7 @@ def test_a_start_that_0_6_0_stored_is_no_pending_update() -> None:
         ((update("v3", "other"), pin("B"), roll_back, roll_back), "B"),
         ((update("v3", "other"), pin("B"), update("v4", "third"), pin("C"), roll_back), "A"),
         ((lambda one: updates.with_newer_image(one, "B", one.spec),), "B"),
-        ((lambda one: updates.with_newer_image(one, "B", one.spec), updates.restarted, roll_back), "A"),
+        ((lambda one: updates.with_newer_image(one, "B", one.spec), updates.apply_restart, roll_back), "A"),
     ],
 )
 def test_the_pinned_image_follows_the_spec(commands: tuple[Command, ...], image_id: str) -> None:

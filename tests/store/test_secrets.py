@@ -11,7 +11,7 @@ from swarmtui.objects.operations import Advance, Create, Remove, Transaction, Up
 from swarmtui.objects.records import Secret, Service, Task, TaskStatus, UpdateStatus
 from swarmtui.objects.specs import ContainerSpec, FileReference, ServiceSpec, TaskSpec
 from swarmtui.objects.states import TaskState, UpdateState
-from swarmtui.objects.updates import rolled_back
+from swarmtui.objects.updates import apply_rollback
 from swarmtui.storage.secrets_key import KEY_FILE, SecretsKey
 from swarmtui.store.validation import check
 
@@ -36,7 +36,7 @@ def test_a_secret_that_a_rollback_may_need_cannot_be_removed(log) -> None:
 @pytest.mark.parametrize(("why", "verdict"), [("", Verdict.ABSENT), ("a task failed", Verdict.DONE)])
 def test_only_a_manual_rollback_to_a_removed_secret_is_refused(log, why: str, verdict: Verdict) -> None:
     version = log.do(Create(FORMER_USER)).index
-    assert log.do(Update(rolled_back(FORMER_USER, 1.0, why), version=version)).verdict is verdict
+    assert log.do(Update(apply_rollback(FORMER_USER, 1.0, why), version=version)).verdict is verdict
 
 
 def test_a_duplicate_generation_or_an_unencrypted_secret_is_refused(log) -> None:

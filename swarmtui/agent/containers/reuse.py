@@ -22,7 +22,7 @@ from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, SLOT, slot_key
 from swarmtui.engine.recreate import recreate_token
 from swarmtui.engine.responses import Json
-from swarmtui.objects.compose_containers import keeps_container
+from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import without_values
 
@@ -59,7 +59,7 @@ class StoppedContainers:
 
         Raises EngineAway, EngineRefused and OSError.
         """
-        if not keeps_container(plan.task):
+        if not may_reuse_container(plan.task):
             return plan, None
         settings, containers = self._reuse_settings(plan), await self._list_slot_containers(engine, plan.task)
         kept = {one.stopped: one for one in self._started.values()}

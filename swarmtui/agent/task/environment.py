@@ -27,7 +27,7 @@ from swarmtui.objects.health import Kind, enabled_health_check
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_VARIABLE
-from swarmtui.objects.shell_variables import is_own_program, with_saved_shell, withheld
+from swarmtui.objects.shell_variables import is_own_program, with_saved_shell, withheld_names
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.objects.stacks import service_aliases, stack_of
 from swarmtui.objects.templates import check_template, fill_template
@@ -108,7 +108,7 @@ def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, add
 
     shell = _inheritable_variables(with_saved_shell(env.state_directory, env.shell_variables))
     dotenv = _read_default_env(env.env_file, shell)
-    hidden = {SECRETS_VARIABLE, *withheld(env.state_directory)}
+    hidden = {SECRETS_VARIABLE, *withheld_names(env.state_directory)}
     environ = {key: value for key, value in {**shell, **dotenv.variables}.items() if key not in hidden}
     secrets = private.with_name(SECRETS_NAME)
     if container.secrets or container.configs:

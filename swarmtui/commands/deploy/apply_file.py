@@ -33,7 +33,7 @@ from swarmtui.objects.spec_merging import differences, merge_specs
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec, fields_for_digest, with_forced_update
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import Availability, NodeRole, TaskState
-from swarmtui.objects.updates import resumed, with_spec
+from swarmtui.objects.updates import apply_resume, with_spec
 from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
 from swarmtui.util.errors import ExpectedError
 
@@ -79,7 +79,7 @@ class Change:
         if self.wanted.task_template != before.spec.task_template:
             service = with_current_image(service)
         if _without_file_labels(self.wanted) != attrs.evolve(_without_file_labels(before.spec), mode=self.wanted.mode):
-            service = resumed(service)
+            service = apply_resume(service)
         return Update(attrs.evolve(service, spec=self.wanted), version=before.version)
 
     @property

@@ -16,7 +16,7 @@ import attrs
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.objects.secret_references import BYTES_MAX, SECRET, TaskFile, references_of, task_files
+from swarmtui.objects.secret_references import BYTES_MAX, SECRET, TaskFile, service_references, task_files
 from swarmtui.objects.shell_variables import withhold
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.user_files import read_user_file
@@ -100,7 +100,7 @@ async def store_values(
     bind = await reference_binder(context.cluster)
     for key, spec in services.items():
         with collect_rejection(stored.refused, f"{spec.name}: "):
-            for kind, reference in references_of(spec):
+            for kind, reference in service_references(spec):
                 if (kind, reference.name) in lacking:
                     raise CommandFailed(f"not applied: {kind} {reference.name} is unavailable")
             stored.services[key] = bind(spec)

@@ -14,14 +14,14 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.objects.secret_references import references_of, with_references
+from swarmtui.objects.secret_references import service_references, with_references
 from swarmtui.objects.specs import FileReference, ServiceSpec
 from swarmtui.project.compose.secrets import ValueSource
 
 
 async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec:
     """Upload changed secret and config files, and return a spec that refers to them. Raises CommandFailed."""
-    used = {(kind, reference.name) for kind, reference in references_of(spec)}
+    used = {(kind, reference.name) for kind, reference in service_references(spec)}
     sources = {
         (one.kind, one.name): one
         for one in _project_sources(context, spec)

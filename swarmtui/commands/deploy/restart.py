@@ -15,9 +15,9 @@ from swarmtui.commands.waiting.services import wait_for_services, wait_for_writt
 from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.records import Service
-from swarmtui.objects.secret_references import references_of
+from swarmtui.objects.secret_references import service_references
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.updates import Phase, phase_of, restarted
+from swarmtui.objects.updates import Phase, apply_restart, phase_of
 
 
 async def restart_service(context: Context, name: str, *, has_new_image: bool) -> Service:
@@ -25,14 +25,14 @@ async def restart_service(context: Context, name: str, *, has_new_image: bool) -
     from swarmtui.client.changes import change_service
 
     def change(service: Service) -> Service:
-        return restarted(attrs.evolve(service, image_id="") if has_new_image else service)
+        return apply_restart(attrs.evolve(service, image_id="") if has_new_image else service)
 
     return await change_service(context.cluster, find_service(name, (await fetch(context, "service")).services), change)
 
 
 async def spec_for_restart(context: Context, service: Service) -> ServiceSpec:
     """Return the spec to start or restart with. Compose containers get their current secrets and configs."""
-    if not follows_compose(service.spec.task_template) or not any(references_of(service.spec)):
+    if not follows_compose(service.spec.task_template) or not any(service_references(service.spec)):
         return service.spec
     from swarmtui.commands.deploy.current_files import with_current_files  # loads the project's parsers
 
@@ -57,7 +57,7 @@ class Restarts:
         spec = await spec_for_restart(self._context, service)
 
         def change(now: Service) -> Service:
-            return restarted(now, spec if now.spec == service.spec else None)
+            return apply_restart(now, spec if now.spec == service.spec else None)
 
         self._written.append(await change_service(self._context.cluster, service, change))
 

@@ -13,7 +13,7 @@ from swarmtui.commands.docker_api.messages import ApiError, Json
 from swarmtui.commands.docker_api.networks import Network, find_network
 from swarmtui.commands.docker_api.service_json import LOG_OPTIONS
 from swarmtui.docker_swarm.specs import read_service_spec
-from swarmtui.objects.fixed_ports import why_one_task
+from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.health import Kind, enabled_health_check
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS
@@ -132,7 +132,7 @@ def check_spec(spec: ServiceSpec, kept_mounts: Sequence[Mount] = ()) -> None:
         raise ApiError("invalid MaxFailureRatio: expected 0 to 1")
     if spec.rollback_config.failure_action is FailureAction.ROLLBACK:
         raise ApiError("invalid RollbackConfig.FailureAction: expected pause or continue")
-    if why := why_one_task(spec):
+    if why := why_limited_to_one_task(spec):
         raise ApiError(f"{spec.name}: {why}")
 
 

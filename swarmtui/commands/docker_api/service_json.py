@@ -9,7 +9,7 @@ from swarmtui.commands.docker_api.messages import Json
 from swarmtui.commands.docker_api.networks import task_networks
 from swarmtui.commands.docker_api.reads import versioned_json
 from swarmtui.commands.query.inspect_json import engine_time, service_spec_to_engine, task_spec_to_engine
-from swarmtui.objects.counting import listed_counts
+from swarmtui.objects.counting import docker_replica_counts
 from swarmtui.objects.jobs import is_run_requested, job_status_of, run_progress
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS
@@ -44,7 +44,7 @@ def idle_reason(service: Service) -> str:
 
 
 def counts_json(service: Service, tasks: Sequence[Task], down: Collection[str]) -> Json:
-    running, desired = listed_counts(service, tasks, down)
+    running, desired = docker_replica_counts(service, tasks, down)
     completed = run_progress(service, tasks).completed if service.is_job else 0
     return {"RunningTasks": running, "DesiredTasks": desired, "CompletedTasks": completed}
 

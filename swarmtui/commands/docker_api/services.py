@@ -27,7 +27,7 @@ from swarmtui.objects.operations import Remove, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
 from swarmtui.objects.states import Runtime
-from swarmtui.objects.updates import forced, has_open_update, resumed, with_spec
+from swarmtui.objects.updates import apply_force, apply_resume, has_open_update, with_spec
 
 
 async def list_all(context: Context, request: Request) -> Response:
@@ -120,13 +120,13 @@ async def _choose_ports(context: Context, spec: ServiceSpec, known: Sequence[Por
 def _with_spec(service: Service, spec: ServiceSpec) -> Service:
     """Return the service with the new spec. As in our commands, any change but scaling resumes a paused update."""
     if spec == service.spec:
-        return resumed(service)
+        return apply_resume(service)
     if spec.task_template.force_update != service.spec.task_template.force_update:
-        return forced(service, spec)
+        return apply_force(service, spec)
     changed = with_spec(service, spec)
     if not has_open_update(service):  # clear the old status, or the docker command takes it for the new one
         return attrs.evolve(changed, update_status=None)
-    return changed if attrs.evolve(service.spec, mode=spec.mode) == spec else resumed(changed)
+    return changed if attrs.evolve(service.spec, mode=spec.mode) == spec else apply_resume(changed)
 
 
 def _warnings(ignored: Iterable[str]) -> list[str]:

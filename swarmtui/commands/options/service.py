@@ -20,7 +20,7 @@ from swarmtui.commands.options.mode import JOB, MODE, new_service_mode, with_job
 from swarmtui.commands.options.scale import REPLICAS
 from swarmtui.commands.options.secrets import CREATE_FILES, UPDATE_FILES, with_secret_options
 from swarmtui.commands.options.update import POLICIES, with_update_options
-from swarmtui.objects.fixed_ports import why_one_task
+from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.notations import check_service_name, check_signal, merge_env, parse_port_number, parse_replicas
 from swarmtui.objects.quantities import parse_duration_ns, parse_memory_bytes, parse_nano_cpus
@@ -288,7 +288,7 @@ def _with_replicas(spec: Spec, replicas: int) -> Spec:
 
 def _check_fixed_port(spec: Spec) -> Spec:
     """Return the spec, or raise if its replicas would compete for one fixed port."""
-    if why := why_one_task(spec):
+    if why := why_limited_to_one_task(spec):
         raise CommandFailed(f"{spec.name}: {why}")
     return spec
 

@@ -11,7 +11,7 @@ import attrs
 
 from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.constraints import satisfies
-from swarmtui.objects.counting import down_nodes, may_be_final, without_removed_slots
+from swarmtui.objects.counting import down_nodes, may_stay_unreplaced, without_removed_slots
 from swarmtui.objects.crashing import failure_hint
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import is_revived, matches_spec
@@ -194,7 +194,7 @@ def _has_ended_for_good(task: Task, service: Service, node: Node | None) -> bool
 
 def _will_be_replaced(task: Task, service: Service) -> bool:
     """Whether an ended task will be replaced, as happens after `start` or a scale-up."""
-    return is_revived(task, service) or (0 < task.version < service.version and not may_be_final(task, service))
+    return is_revived(task, service) or (0 < task.version < service.version and not may_stay_unreplaced(task, service))
 
 
 def _can_run_global_task(node: Node | None, service: Service) -> bool:

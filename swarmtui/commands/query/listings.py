@@ -16,7 +16,7 @@ from swarmtui.commands.framework.docker_text import ago, format_ports, short_id
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.container_state import container_state
 from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_ports
-from swarmtui.objects.counting import completed_count, down_nodes, listed_counts, without_removed_slots
+from swarmtui.objects.counting import completed_count, docker_replica_counts, down_nodes, without_removed_slots
 from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec, replicas_of
@@ -129,7 +129,7 @@ def service_listing(
 def format_replicas(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> str:
     """Format the REPLICAS column: `3/5`, `3/5 (max 2 per node)`, `0/5 (stopped)` or `0/1 (1/1 completed)`."""
     own = list(own)
-    running, wanted = listed_counts(service, own, down)
+    running, wanted = docker_replica_counts(service, own, down)
     if service.stopped:
         return f"{running}/{replicas_of(service.mode) or 0} (stopped)"
     if service.is_job:

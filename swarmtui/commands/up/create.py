@@ -22,7 +22,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.left_out import leave_out, record_expected_digests
 from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.shell_variables import programs_changed, save_shell, with_saved_shell
+from swarmtui.objects.shell_variables import find_changed_programs, save_shell, with_saved_shell
 
 
 @attrs.frozen
@@ -135,4 +135,4 @@ def _save_shell_path(context: Context, plan: UpPlan) -> Mapping[str, str]:
         return {}  # `bring_up` reports an unwritable directory later
     if before is None or plan.file_to_apply is None or not context.machine.is_running(plan.directory):
         return {}
-    return programs_changed(plan.file_to_apply.services, before, here.get("PATH", os.defpath))
+    return find_changed_programs(plan.file_to_apply.services, before, here.get("PATH", os.defpath))

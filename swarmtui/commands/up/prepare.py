@@ -25,7 +25,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.objects.dependencies import dependency_graph
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.shell_variables import programs_changed
+from swarmtui.objects.shell_variables import find_changed_programs
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import join_names, suggest
 from swarmtui.project.cluster_file import ClusterFile
@@ -149,7 +149,7 @@ def inactive_venv_note(base: Path, services: Mapping[str, ServiceSpec], shell: M
             return ""
         # Tasks fall back to swarmtui's own virtual environment, which may also be the project's.
         fallback = os.path.realpath(os.path.dirname(sys.executable))
-        if affected := programs_changed(services, f"{path}:{fallback}", f"{programs}:{path}"):
+        if affected := find_changed_programs(services, f"{path}:{fallback}", f"{programs}:{path}"):
             return (
                 f"{name} is not activated, so its Python and packages are not used by {join_names(list(affected))}; "
                 f"run: source {shlex.quote(os.path.join(programs, 'activate'))} && swarmtui up"

@@ -13,7 +13,7 @@ from swarmtui.engine.recreate import request_recreate
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.records import Service
-from swarmtui.objects.updates import restarted, with_newer_image
+from swarmtui.objects.updates import apply_restart, with_newer_image
 
 
 async def mark_for_recreation(context: Context, names: Collection[str], *, force: bool) -> list[Service]:
@@ -47,4 +47,4 @@ async def _newer_images(context: Context, services: Sequence[Service]) -> dict[s
 
 
 def _with_new_tasks(newer_image: str | None, service: Service) -> Service:
-    return with_newer_image(service, newer_image, service.spec) if newer_image else restarted(service)
+    return with_newer_image(service, newer_image, service.spec) if newer_image else apply_restart(service)

@@ -30,7 +30,7 @@ from swarmtui.commands.options.compose import IMAGE_OPTIONS
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, ENTRYPOINT, OVERRIDES, wants_terminal, with_overrides
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.objects.addresses import addresses_of
+from swarmtui.objects.addresses import published_addresses
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.util.errors import ExpectedError
 
@@ -91,7 +91,7 @@ async def _run_one_off(context: Context, arguments: Arguments, plan: UpPlan) -> 
     manifest = context.machine.manifest(plan.directory) if plan.cluster_exists else None
     files = read_task_files(context, service, plan.file.sources if plan.file is not None else ())
     specs = described | {one.name: one.spec for one in there.values()}
-    project = Project(plan.base, file, manifest, addresses_of(specs.values()), files)
+    project = Project(plan.base, file, manifest, published_addresses(specs.values()), files)
     if service.task_template.is_container:
         from swarmtui.commands.interactive.one_off_container import Request
         from swarmtui.commands.machine.container_commands import run_container

@@ -44,7 +44,7 @@ from swarmtui.objects.image_pins import uses_same_image
 from swarmtui.objects.operations import Create, Remove, Transaction
 from swarmtui.objects.records import Cluster, Service
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.updates import forced, with_newer_image, with_spec
+from swarmtui.objects.updates import apply_force, with_newer_image, with_spec
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.compose.service import ServiceInputs
@@ -126,7 +126,7 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
         if newer and uses_same_image(service.spec, spec):
             return with_newer_image(service, newer, spec)
         if is_forced:
-            return forced(service, spec)
+            return apply_force(service, spec)
         return service if spec == service.spec else with_spec(service, spec)
 
     return await change_service(context.cluster, found, updated)

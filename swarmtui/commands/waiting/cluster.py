@@ -48,7 +48,7 @@ from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_run
 from swarmtui.objects.health import enabled_health_check
 from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.shell_variables import withheld
+from swarmtui.objects.shell_variables import withheld_names
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, NodePower
@@ -204,7 +204,7 @@ class HealthWait:
         if not stable:
             return None
         for text in outdated_env_notes(
-            self._env_file, tables.services, by_service, withheld(context.cluster.directory)
+            self._env_file, tables.services, by_service, withheld_names(context.cluster.directory)
         ):
             context.out.show(Note(text))
         for task in (task for one in states for task in one.tasks):

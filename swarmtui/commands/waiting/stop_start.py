@@ -26,7 +26,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, Task
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import started, stopped
+from swarmtui.objects.updates import apply_start, apply_stop
 from swarmtui.project.selection import select_services
 from swarmtui.wire.host_calls import Power
 
@@ -36,7 +36,7 @@ REPORT_TIMEOUT_S = 5.0
 
 async def stop_service(context: Context, service: Service) -> None:
     """Stop the service and wait until none of its tasks runs."""
-    await _change_service(context, service, stopped)
+    await _change_service(context, service, apply_stop)
     await wait_until_stopped(context, service, see=f"swarmtui service ps {service.name}")
 
 
@@ -76,7 +76,7 @@ async def start_service(context: Context, service: Service, spec: ServiceSpec) -
         needed = select_services({one.name: one.spec for one in services}, dependencies)
         await start_in_order(context, [one.name for one in services if one.left_out and one.name in needed])
     written = await _change_service(
-        context, service, lambda now: started(now, spec if now.spec == service.spec else None)
+        context, service, lambda now: apply_start(now, spec if now.spec == service.spec else None)
     )
     if not (service.stopped and service.schedule):  # a stopped scheduled job only resumes its schedule
         await wait_for_written(context, [written])
@@ -118,7 +118,7 @@ async def start_or_report_stopped(context: Context, names: Collection[str], by_n
         return
     for service in services:
         if service.stopped:
-            await _change_service(context, service, started)
+            await _change_service(context, service, apply_start)
             context.out.show(Line(f"started {service.name}"))
 
 
@@ -138,7 +138,7 @@ async def start_in_order(context: Context, names: Collection[str]) -> None:
     }
     for group in topological_groups(services, dependency_graph(one.spec for one in services.values())):
         for name in group:
-            await _change_service(context, services[name], started)
+            await _change_service(context, services[name], apply_start)
 
 
 async def release_held_services(context: Context) -> None:
@@ -164,7 +164,7 @@ async def start_lost_services(context: Context, names: Collection[str]) -> set[s
     }
     for group in topological_groups(lost, dependency_graph(one.spec for one in lost.values())):
         for name in group:
-            await _change_service(context, lost[name], started)
+            await _change_service(context, lost[name], apply_start)
             context.out.show(Line(f"started {name}"))
     return set(lost)
 

@@ -15,7 +15,7 @@ import attrs
 
 from swarmtui.manager.leadership import SessionKey
 from swarmtui.manager.tasks import was_assigned
-from swarmtui.objects.addresses import addresses_of
+from swarmtui.objects.addresses import published_addresses
 from swarmtui.objects.dispatch import Assignment, Register
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import NodeRole
@@ -82,7 +82,7 @@ class Session:
 
 def addresses(store: Store) -> Mapping[str, str]:
     """Return the address of each published service, such as `web` -> `127.0.0.1:8080`."""
-    return addresses_of(service.spec for service in store.all(Service))
+    return published_addresses(service.spec for service in store.all(Service))
 
 
 def manager_addresses(store: Store) -> Mapping[str, str]:

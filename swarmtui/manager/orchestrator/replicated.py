@@ -33,7 +33,7 @@ from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Requi
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.specs import GlobalMode, ReplicatedMode
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import has_open_update, restarted
+from swarmtui.objects.updates import apply_restart, has_open_update
 from swarmtui.store import Change, Store
 
 OPERATIONS_PER_TASK = 2  # to replace a task: shut down the old one and create the new one
@@ -145,7 +145,7 @@ class Orchestrator(Reconciler):
         A dependent is skipped if all its tasks are already outdated or waiting.
         """
         return [
-            Update(restarted(other), version=other.version)
+            Update(apply_restart(other), version=other.version)
             for other in self.store.all(Service)
             if any(one.restart and one.service == service.name for one in other.spec.depends_on)
             and any(

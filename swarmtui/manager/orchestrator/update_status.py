@@ -17,9 +17,9 @@ from swarmtui.objects.updates import (
     IN_PROGRESS,
     MANUAL_ROLLBACK,
     ROLLBACK_COMPLETED,
+    apply_rollback,
     current_update,
     has_open_update,
-    rolled_back,
     tasks_digest,
 )
 
@@ -88,7 +88,7 @@ def pause_or_roll_back(failed: Task, slots: Slots, status: UpdateStatus, config:
     has_new_version = status.state is UpdateState.UPDATING and not service.restarted
     if config.failure_action is FailureAction.ROLLBACK and has_new_version:
         if service.previous_spec is not None:
-            return rolled_back(service, slots.moment.wall, f"update rolled back {why}")
+            return apply_rollback(service, slots.moment.wall, f"update rolled back {why}")
         why += "; there is no previous spec to roll back to"
     state, prefix = PAUSED[status.state]
     return attrs.evolve(service, update_status=attrs.evolve(status, state=state, message=f"{prefix} {why}"))

@@ -9,7 +9,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.fixed_ports import why_one_task
+from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.networks import (
     BUILT_IN_NETWORKS,
     CONTAINER_MODE,
@@ -94,7 +94,7 @@ def _with_network_settings(
     if spec.endpoint_spec.ports and (why := _why_no_ports(container)):
         warnings.append(f"ports are not published because {why}")
         connected = attrs.evolve(connected, endpoint_spec=EndpointSpec())
-    if not why_one_task(spec) and (why := why_one_task(connected)):
+    if not why_limited_to_one_task(spec) and (why := why_limited_to_one_task(connected)):
         table.refuse("networks", why)
     return connected
 

@@ -16,7 +16,7 @@ from swarmtui.objects.secret_references import (
     SECRET,
     check_value_name,
     parse_mode,
-    references_of,
+    service_references,
     with_references,
 )
 from swarmtui.objects.specs import FileReference, ServiceSpec
@@ -120,7 +120,7 @@ def secret_variables(sources: Iterable[ValueSource]) -> set[str]:
 
 
 def sources_used_by(services: Iterable[ServiceSpec], sources: Iterable[ValueSource]) -> list[ValueSource]:
-    used = {(kind, reference.name) for spec in services for kind, reference in references_of(spec)}
+    used = {(kind, reference.name) for spec in services for kind, reference in service_references(spec)}
     return [source for source in sources if (source.kind, source.name) in used]
 
 

@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 
 import attrs
 
-from swarmtui.objects.fixed_ports import why_one_task
+from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.health import has_own_port, needs_own_port
 from swarmtui.objects.image_label import image_label
 from swarmtui.objects.jobs import check_job
@@ -107,7 +107,7 @@ def read_service(name: str, value: object, path: str, surroundings: ServiceInput
         endpoint_spec=EndpointSpec(ports),
         depends_on=with_implied_dependencies(read_dependencies(table), task.container_spec),
     )
-    if why := why_one_task(spec):
+    if why := why_limited_to_one_task(spec):
         table.refuse("ports", why)
     try:
         check_job(spec)

@@ -13,7 +13,7 @@ from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY
 from swarmtui.objects.operations import Advance, Remove, Update
 from swarmtui.objects.records import Task, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
-from swarmtui.objects.updates import rolled_back
+from swarmtui.objects.updates import apply_rollback
 from tests.commands.fakes import FakeCluster
 from tests.commands.verbs.test_update import FAILED, set_state
 
@@ -117,7 +117,7 @@ async def test_a_rollback_that_is_over_before_the_first_poll_fails_the_command(
         await run_command(words)
 
     def go_back(cluster: FakeCluster) -> None:
-        back = rolled_back(cluster.service("web"), 1.0, f"update rolled back {FAILED}")
+        back = apply_rollback(cluster.service("web"), 1.0, f"update rolled back {FAILED}")
         over = attrs.evolve(back.update_status, state=UpdateState.ROLLBACK_COMPLETED)
         cluster.write(Update(attrs.evolve(back, update_status=over), version=back.version))
         cluster.run_services()

@@ -14,7 +14,7 @@ from swarmtui.objects.operations import Update
 from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode, UpdateConfig
 from swarmtui.objects.states import FailureAction, UpdateOrder, UpdateState
-from swarmtui.objects.updates import MANUAL_ROLLBACK, rolled_back, tasks_digest, with_spec
+from swarmtui.objects.updates import MANUAL_ROLLBACK, apply_rollback, tasks_digest, with_spec
 from tests.commands.fakes import FakeCluster
 
 FAILED = "due to failure or early termination of task web.1: exit status 1"
@@ -148,7 +148,7 @@ async def test_update_waits_until_the_update_has_completed(run_command, cluster,
         (
             lambda cluster: cluster.write(
                 Update(
-                    rolled_back(cluster.service("web"), 0.0, f"update rolled back {FAILED}"),
+                    apply_rollback(cluster.service("web"), 0.0, f"update rolled back {FAILED}"),
                     version=cluster.service("web").version,
                 )
             ),

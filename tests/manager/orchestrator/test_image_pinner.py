@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.objects.states import UpdateState
-from swarmtui.objects.updates import restarted, with_newer_image
+from swarmtui.objects.updates import apply_restart, with_newer_image
 from tests.manager.minicluster import MiniCluster, Program
 from tests.manager.orchestrator.update_helpers import (
     CRASHES,
@@ -53,7 +53,7 @@ def test_a_failed_update_to_a_newer_image_goes_back_to_the_pinned_one(cluster: M
 
 def test_a_missing_pinned_image_is_replaced_and_logged_once(cluster: MiniCluster) -> None:
     start_old_version(cluster)
-    change_service(cluster, lambda service: restarted(attrs.evolve(service, image_id="A")), 10.0)
+    change_service(cluster, lambda service: apply_restart(attrs.evolve(service, image_id="A")), 10.0)
     report(cluster, "B")
     assert web(cluster).image_id == "B"
     assert sum("its image A is gone" in text for text in cluster.logged) == 1

@@ -17,7 +17,7 @@ from swarmtui.objects.specs import (
     RestartPolicy,
 )
 from swarmtui.objects.states import DependencyCondition, RestartCondition
-from swarmtui.objects.updates import rolled_back, started, stopped
+from swarmtui.objects.updates import apply_rollback, apply_start, apply_stop
 from tests.manager.job_cluster import DAY_S, HOUR_S, NIGHTLY, OFTEN, THREE, Jobs
 from tests.manager.minicluster import Program, make_spec
 
@@ -198,7 +198,7 @@ def test_a_scheduled_job_is_run_by_force_but_not_by_a_spec_change():
     jobs.force()
     for _ in range(2):
         jobs.run(2)
-        jobs.order(lambda job: rolled_back(job, 0.0))
+        jobs.order(lambda job: apply_rollback(job, 0.0))
     jobs.run(2)
     assert (jobs.runs, jobs.tasks("job")[-1].spec.container_spec.args) == (2, ("other",))
     assert (job_status_of(jobs.job).next_at, jobs.job.update_status) == (THREE + HOUR_S, None)
@@ -207,9 +207,9 @@ def test_a_scheduled_job_is_run_by_force_but_not_by_a_spec_change():
 def test_times_missed_while_the_job_is_stopped_are_skipped():
     jobs = Jobs(OFTEN, Program(ends=3.0))
     jobs.run(6)
-    jobs.order(stopped)
+    jobs.order(apply_stop)
     jobs.run(20)
-    jobs.order(started)
+    jobs.order(apply_start)
     jobs.run(5)
     assert (jobs.begun, str(jobs.progress)) == ([(1, 1)], "0/1 completed")
     jobs.run(8)

@@ -10,7 +10,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import RestartPolicy
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
-from swarmtui.objects.updates import started, stopped
+from swarmtui.objects.updates import apply_start, apply_stop
 from tests.manager.minicluster import MiniCluster, Program
 
 
@@ -34,7 +34,7 @@ def test_a_stopped_service_has_no_task_until_it_is_started(
     cluster.run(0.1)
     ran = {task.id for task in cluster.running()}
     stored = cluster.store.get(Service, service.id)
-    cluster.apply(Update(stopped(stored), version=stored.version))
+    cluster.apply(Update(apply_stop(stored), version=stored.version))
     cluster.run(1.0)
     cluster.kill("n2")
     cluster.run(1.0)
@@ -44,7 +44,7 @@ def test_a_stopped_service_has_no_task_until_it_is_started(
     assert {task.id for task in cluster.tasks()} == ran  # they are kept, so their output can still be read
 
     stored = cluster.store.get(Service, service.id)
-    cluster.apply(Update(started(stored), version=stored.version))
+    cluster.apply(Update(apply_start(stored), version=stored.version))
     cluster.run(1.0)
     assert len(cluster.running()) == 3
     assert ran.isdisjoint(task.id for task in cluster.running())

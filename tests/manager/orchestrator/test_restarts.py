@@ -10,7 +10,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import Dependency, UpdateConfig, with_forced_update
 from swarmtui.objects.states import Availability, DependencyCondition, FailureAction, UpdateOrder, UpdateState
-from swarmtui.objects.updates import forced, restarted, started, stopped
+from swarmtui.objects.updates import apply_force, apply_restart, apply_start, apply_stop
 from tests.manager.minicluster import MiniCluster, Program
 from tests.manager.orchestrator.update_helpers import (
     CRASHES,
@@ -49,7 +49,7 @@ def test_a_failing_restart_keeps_the_version_and_goes_on_when_its_slot_recovers(
     updated(cluster, replicas, update=attrs.evolve(ROLL_BACK, order=order))
     status, before = status_of(cluster), ids(cluster)
     cluster.programs["web new"] = CRASHES
-    change_service(cluster, restarted, 10.0)
+    change_service(cluster, apply_restart, 10.0)
     cluster.lead()
     cluster.run(10.0)
     assert len(before & ids(cluster)) == (3 if order is UpdateOrder.START_FIRST else 2)
@@ -62,7 +62,7 @@ def test_a_failing_restart_keeps_the_version_and_goes_on_when_its_slot_recovers(
 def test_a_permanently_failed_slot_blocks_the_restart_and_ends_the_wait(cluster: MiniCluster) -> None:
     updated(cluster, restart=NEVER_RESTART)
     cluster.programs["web new"] = CRASHES
-    change_service(cluster, restarted, 20.0)
+    change_service(cluster, apply_restart, 20.0)
     standing = compute_convergence(web(cluster), cluster.tasks(), cluster.store.all(Node))
     assert (standing.outdated, len(standing.failures), standing.is_over) == (2, 1, True)
 
@@ -71,21 +71,21 @@ def test_a_restart_stops_at_the_first_slot_that_loses_its_node(cluster: MiniClus
     start_old_version(cluster)
     for node in cluster.agents:
         cluster.edit_node(node, availability=Availability.PAUSE)
-    change_service(cluster, restarted, 20.0)
+    change_service(cluster, apply_restart, 20.0)
     assert versions(cluster) == ["old"] * 2
 
 
 def test_a_restart_keeps_the_pace_of_an_update(cluster: MiniCluster) -> None:
     start_old_version(cluster, update=UpdateConfig(delay_ns=10 * SECOND_NS))
     before, left = ids(cluster), []
-    change_service(cluster, restarted)
+    change_service(cluster, apply_restart)
     for _ in range(3):
         cluster.run(8.0)
         left.append(len(before & ids(cluster)))
     assert (left, web(cluster).update_status) == ([2, 1, 0], None)
 
 
-@pytest.mark.parametrize("orders", [(restarted,), (stopped, started)])
+@pytest.mark.parametrize("orders", [(apply_restart,), (apply_stop, apply_start)])
 def test_a_crash_soon_after_a_restart_pauses_nothing(cluster: MiniCluster, orders: tuple[ServiceChange, ...]) -> None:
     start_old_version(cluster, restart=NEVER_RESTART)
     cluster.programs["web old"] = Program(ends=4.0, code=1)
@@ -99,7 +99,7 @@ def test_a_crash_soon_after_a_restart_pauses_nothing(cluster: MiniCluster, order
 def test_a_failing_forced_update_pauses_on_its_version(cluster: MiniCluster) -> None:
     updated(cluster)
     cluster.programs["web new"] = CRASHES
-    change_service(cluster, lambda service: forced(service, with_forced_update(service.spec)), 20.0)
+    change_service(cluster, lambda service: apply_force(service, with_forced_update(service.spec)), 20.0)
     assert (status_of(cluster).state, set(versions(cluster))) == (UpdateState.PAUSED, {"new"})
 
 
@@ -108,7 +108,7 @@ def test_a_dependent_is_restarted_once_and_without_an_update(cluster: MiniCluste
     cluster.service("app", depends_on=(Dependency("web", restart=True),))
     cluster.run(5.0)
     before = ids(cluster, "app")
-    change_service(cluster, restarted, 20.0)
+    change_service(cluster, apply_restart, 20.0)
     app = cluster.store.by_name(Service, "app")
     assert (app.spec.task_template.force_update, app.update_status) == (1, None)
     assert len(ids(cluster, "app") - before) == 1
@@ -128,7 +128,9 @@ def test_a_node_that_missed_a_completed_update_does_not_roll_it_back(cluster: Mi
     assert (status_of(cluster), versions(cluster)) == (status, ["new"] * 3)
 
 
-@pytest.mark.parametrize(("pause", "resume"), [(stopped, started), (scale(0), scale(3)), (restarted, restarted)])
+@pytest.mark.parametrize(
+    ("pause", "resume"), [(apply_stop, apply_start), (scale(0), scale(3)), (apply_restart, apply_restart)]
+)
 @pytest.mark.parametrize(
     "after_s", [None, 0.0, 0.2], ids=["before the update", "before the leader's look", "in the update"]
 )
@@ -168,7 +170,7 @@ def test_an_interrupted_update_gets_its_verdict(
     assert state is UpdateState.PAUSED or versions(cluster) == [left] * 3
 
 
-@pytest.mark.parametrize(("pause", "resume"), [(stopped, started), (scale(0), scale(3))])
+@pytest.mark.parametrize(("pause", "resume"), [(apply_stop, apply_start), (scale(0), scale(3))])
 @pytest.mark.parametrize(("program", "state"), [(CRASHES, UpdateState.PAUSED), (Program(), UpdateState.COMPLETED)])
 def test_a_paused_update_is_over_only_when_its_version_works(
     cluster: MiniCluster, pause: ServiceChange, resume: ServiceChange, program: Program, state: UpdateState

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service
-from swarmtui.objects.updates import started, stopped
+from swarmtui.objects.updates import apply_start, apply_stop
 from tests.manager.minicluster import MiniCluster
 
 
@@ -15,7 +15,7 @@ def test_a_service_starts_in_the_slots_that_it_was_stopped_in(cluster: MiniClust
     cluster.scale("web", 1)
     cluster.run(10.0)
     assert [task.slot for task in cluster.running()] == [2]
-    for change in (stopped, started):
+    for change in (apply_stop, apply_start):
         stored = cluster.store.get(Service, service.id)
         cluster.apply(Update(change(stored), version=stored.version))
         cluster.run(1.0)

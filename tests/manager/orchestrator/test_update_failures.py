@@ -11,7 +11,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ReplicatedMode, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, TaskState, UpdateOrder, UpdateState
-from swarmtui.objects.updates import rolled_back, with_spec
+from swarmtui.objects.updates import apply_rollback, with_spec
 from tests.manager.minicluster import MiniCluster, Program, make_spec
 from tests.manager.orchestrator.update_helpers import (
     ROLL_BACK,
@@ -187,7 +187,7 @@ def test_an_update_is_rolled_back_by_hand_and_forward_again(cluster: MiniCluster
     for version in ("old", "good"):
         cluster.run(10.0)
         service = web(cluster)
-        cluster.apply(Update(rolled_back(service, 0.0), version=service.version))
+        cluster.apply(Update(apply_rollback(service, 0.0), version=service.version))
         cluster.run(10.0)
         assert versions(cluster) == [version] * 3
         assert status_of(cluster).state is UpdateState.ROLLBACK_COMPLETED
@@ -201,7 +201,7 @@ def test_a_rollback_uses_the_rollback_config(cluster: MiniCluster) -> None:
     deploy(cluster, "good")
     cluster.run(20.0)
     service = web(cluster)
-    cluster.apply(Update(rolled_back(service, 0.0), version=service.version))
+    cluster.apply(Update(apply_rollback(service, 0.0), version=service.version))
     cluster.run(0.1)
     assert versions(cluster) == ["old"] * 3
 
@@ -274,7 +274,7 @@ def test_a_rollback_keeps_its_pace_under_every_new_leader(
     cluster.run(1.0)
     deploy(cluster, "good")
     cluster.run(20.0)
-    cluster.apply(Update(rolled_back(web(cluster), 0.0), version=web(cluster).version))
+    cluster.apply(Update(apply_rollback(web(cluster), 0.0), version=web(cluster).version))
     for step in range(1, int(18 / every_s)):
         cluster.run(every_s)
         cluster.lead()

@@ -14,7 +14,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.specs import UpdateConfig
 from swarmtui.objects.states import TaskState, UpdateOrder, UpdateState
-from swarmtui.objects.updates import resumed
+from swarmtui.objects.updates import apply_resume
 from tests.manager.minicluster import MiniCluster, Program
 from tests.manager.orchestrator.update_helpers import (
     NEVER_RESTART,
@@ -152,7 +152,7 @@ def test_a_resumed_update_tries_its_failed_slot_again(cluster: MiniCluster, orde
     cluster.run(5.0)
     assert status_of(cluster).state is UpdateState.PAUSED
     cluster.programs["web bad"] = Program()
-    cluster.apply(Update(resumed(web(cluster)), version=web(cluster).version))
+    cluster.apply(Update(apply_resume(web(cluster)), version=web(cluster).version))
     cluster.run(15.0)
     assert (status_of(cluster).state, versions(cluster)) == (UpdateState.COMPLETED, ["bad"] * 3)
 
