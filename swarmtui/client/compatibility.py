@@ -61,21 +61,21 @@ class VersionCheck:
         host = running_host(self._directory)
         if host is None or rank(host.version) >= rank(__version__):
             self._up_to_date_until = trio.current_time() + RECHECK_S
-        elif missing := unsupported(request, host.version):
+        elif missing := unsupported_features(request, host.version):
             problem = f"the cluster runs an older swarmtui ({host.version}) that does not support {', '.join(missing)}"
             raise Refused(OLDER_CLUSTER, f"{problem}; upgrade it to {__version__} with: swarmtui up")
 
 
-def unsupported(request: object, version: str) -> list[str]:
+def unsupported_features(request: object, version: str) -> list[str]:
     """Return the names of the features that the request needs and this version lacks."""
     if version == FIRST_RELEASE and _starts_node(request):
         # Nodes of the first release load their launcher from the installed package, and cannot run a newer one.
         return ["starting a node after a newer version is installed"]
-    return sorted(set(_unknown_names(request, schema_of(version))))
+    return sorted(set(_unknown_names(request, schema_for_version(version))))
 
 
 @cache
-def schema_of(version: str) -> Schema:
+def schema_for_version(version: str) -> Schema:
     """Return the classes, fields and enum members that this version understands."""
     schema: dict[str, set[str]] = {}
     for release, added in json.loads(RELEASES_FILE.read_bytes()).items():

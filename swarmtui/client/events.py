@@ -47,7 +47,7 @@ async def merged_events(
     if not follow or end <= began:
         return
     # Events are in order, so this keeps each source's highest sequence number.
-    last = {_source_of(cluster, event): event.seq for event in buffered}
+    last = {_event_source(cluster, event): event.seq for event in buffered}
     # Remember the journalled events, because a node that answers late may send them again.
     seen = {(event.node, event.seq, event.time) for event in journalled}
     send, receive = trio.open_memory_channel[Event](BUFFER_EVENTS)
@@ -100,7 +100,7 @@ def _sources(cluster: Connections) -> list[str]:
     return [HOST, *(node.name for node in cluster.manifest.nodes)]
 
 
-def _source_of(cluster: Connections, event: Event) -> str:
+def _event_source(cluster: Connections, event: Event) -> str:
     return event.node if cluster.manifest.node(event.node) is not None else HOST
 
 
@@ -138,7 +138,7 @@ async def _buffered_events(cluster: Connections) -> list[Event]:
 
 async def _journalled_events(cluster: Connections, buffered: list[Event]) -> list[Event]:
     """Return the journalled events that are older than each source's buffered events."""
-    oldest = {_source_of(cluster, event): event for event in reversed(buffered)}
+    oldest = {_event_source(cluster, event): event for event in reversed(buffered)}
     if HOST not in oldest:
         return []  # the host did not answer just now, so do not wait for its journals
     journalled: list[Event] = []

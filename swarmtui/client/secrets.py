@@ -18,7 +18,7 @@ from swarmtui.objects.secret_references import (
     BYTES_MAX,
     KINDS,
     check_value_name,
-    newest_generations,
+    newest,
     service_references,
     with_references,
 )
@@ -53,7 +53,7 @@ class Values(Generic[V]):
     async def list(self) -> Sequence[V]:
         """Return all secrets or configs, sorted by name. A secret's `data` is empty."""
         records = (await self._state.records(self._kind)).records
-        found = newest_generations(one for one in records if isinstance(one, self._cls))
+        found = newest(one for one in records if isinstance(one, self._cls))
         return [found[key] for key in sorted(found)]
 
     async def inspect(self, name: str) -> V:
@@ -199,7 +199,7 @@ def find_value(kind: str, argument: str, values: Sequence[V]) -> V:
 async def reference_binder(cluster: ClusterCalls) -> Callable[[ServiceSpec], ServiceSpec]:
     """Return a function that binds a spec's unbound references to the newest values, or raises Refused."""
     records = (await cluster.records(*KINDS)).records
-    values = newest_generations(one for one in records if isinstance(one, Secret | Config))
+    values = newest(one for one in records if isinstance(one, Secret | Config))
 
     def bound(kind: str, reference: FileReference) -> FileReference:
         if reference.id:

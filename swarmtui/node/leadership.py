@@ -15,7 +15,7 @@ import trio
 
 from swarmtui.manager.leadership import LeadershipLost, OutcomeUnknown, ProposalRefused
 from swarmtui.manager.membership import MembershipRequest, Memberships, Refusal
-from swarmtui.node.members import memberships_of, to_raft_change
+from swarmtui.node.members import current_memberships, to_raft_change
 from swarmtui.node.replication.consensus import Consensus
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
@@ -100,7 +100,7 @@ class ConsensusMembers:
         self._on_change: Callable[[], None] | None = None
 
     def memberships(self) -> Memberships:
-        return memberships_of(self._consensus.core)
+        return current_memberships(self._consensus.core)
 
     def is_ready(self, node_id: str) -> bool:
         return node_id == self._own_id or self._is_connected_manager(node_id)

@@ -53,7 +53,7 @@ def initial_configuration(manifest: Manifest, own: NodeEntry) -> Configuration |
     return Configuration(others) if others else None
 
 
-def memberships_of(core: RaftCore) -> Memberships:
+def current_memberships(core: RaftCore) -> Memberships:
     members = core.members
     current, votes = members.current, members.current.voter_ids
     memberships = tuple(Membership(one.id, one.name, one.address, one.id in votes) for one in current.members)

@@ -91,7 +91,7 @@ class Node:
         peer_events = PeerEvents(self._on_peer_connected, self._on_peer_disconnected, self._on_peer_refused)
         self.peers = Peers(entry.id, self._dial, self._serve_peer, peer_events)
         self.sessions = SessionRouter(
-            entry.id, self.peers.send_agent, self._to_local_agent, self._probe, self._provide_value
+            entry.id, self.peers.send_agent, self._send_to_local_agent, self._probe, self._provide_value
         )
         self._connector = AgentConnector(self._send_from_agent, self._managers_for_agent)
         self.agent: Agent = make_agent(self._connector)
@@ -317,7 +317,7 @@ class Node:
         self.sessions.from_agent(self.entry.id, message)
         return True
 
-    def _to_local_agent(self, message: DispatchMessage) -> None:
+    def _send_to_local_agent(self, message: DispatchMessage) -> None:
         self._to_agent(self.entry.id, message)
 
     def _to_agent(self, via: str, message: DispatchMessage) -> None:

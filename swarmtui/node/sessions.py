@@ -97,7 +97,7 @@ class SessionRouter:
     ) -> None:
         self._node_id = node_id
         self._send_to_peer = send_to_peer
-        self._to_local_agent = to_local_agent
+        self._send_to_local_agent = to_local_agent
         self._probe = probe
         self._provide_value = provide_value
         self._leader = ""
@@ -145,7 +145,7 @@ class SessionRouter:
 
     def _to_agent(self, node_id: str, message: DispatchMessage) -> None:
         if node_id == self._node_id:
-            self._to_local_agent(message)
+            self._send_to_local_agent(message)
         else:
             self._send_to_peer(node_id, message)
 

@@ -83,7 +83,7 @@ def without_values(spec: ContainerSpec) -> ContainerSpec:
     return attrs.evolve(spec, secrets=secrets, configs=configs)
 
 
-def newest_generations(values: Iterable[V]) -> dict[tuple[str, str], V]:
+def newest(values: Iterable[V]) -> dict[tuple[str, str], V]:
     """Return the newest generation of each value, keyed by kind and lowercase name."""
     return {(one.TABLE, one.name.lower()): one for one in sorted(values, key=lambda one: one.generation)}
 

@@ -186,11 +186,8 @@ def apply_rollback(service: Service, wall: float, why: str = "") -> Service:
 def apply_force(service: Service, spec: ServiceSpec) -> Service:
     """Apply `force`, along with any other changes in `spec`. New tasks resolve the image's name again."""
     changed = attrs.evolve(with_spec(service, spec), image_id="")
-    return (
-        _with_update_status(changed)
-        if is_only_restarted(changed) and not changed.wants_no_tasks
-        else apply_resume(changed)
-    )
+    needs_status = is_only_restarted(changed) and not changed.wants_no_tasks
+    return _with_update_status(changed) if needs_status else apply_resume(changed)
 
 
 def apply_restart(service: Service, spec: ServiceSpec | None = None) -> Service:

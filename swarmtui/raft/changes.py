@@ -90,7 +90,7 @@ class Move:
 Change = AddLearner | AddVoter | Demote | Remove | Move
 
 
-def subject(change: Change) -> str:
+def affected_member_id(change: Change) -> str:
     """Return the id of the member that `change` affects."""
     return change.id if isinstance(change, Demote | Remove) else change.member.id
 
@@ -99,7 +99,7 @@ def next_configuration(current: Configuration, changes: Sequence[Change]) -> Con
     """Return the configuration that results from applying all `changes` at once. Raises InvalidChange."""
     if not changes:
         raise InvalidChange(Why("members/nothing"))
-    subjects = [subject(change) for change in changes]
+    subjects = [affected_member_id(change) for change in changes]
     if len(set(subjects)) != len(subjects):
         raise InvalidChange(Why("members/twice", named=" ".join(subjects)))
     if len(current.removed) >= REMOVED_MAX and any(isinstance(change, Remove) for change in changes):
@@ -116,7 +116,7 @@ def next_configuration(current: Configuration, changes: Sequence[Change]) -> Con
     return draft.finish()
 
 
-def promoted(current: Configuration, ids: Collection[str]) -> Configuration:
+def promote_learners(current: Configuration, ids: Collection[str]) -> Configuration:
     """Return the configuration in which these learners vote and the replaced voters do not. Raises InvalidChange."""
     draft = _Draft(current)
     for id in ids:

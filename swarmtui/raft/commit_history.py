@@ -18,7 +18,7 @@ class CommitHistory:
         """Record the commit of entries (after, index]. `held` is each member's matchIndex."""
         self._commits.append((after, index, tuple([id for id, last in held.items() if last >= index])))
 
-    def commit_of(self, index: int) -> tuple[int, tuple[str, ...]]:
+    def find_commit(self, index: int) -> tuple[int, tuple[str, ...]]:
         """Return the commitIndex that first covered entry `index`, and the members that had reached it.
 
         Return (0, ()) if another leader committed the entry or the record has been dropped.

@@ -53,7 +53,7 @@ def pre_vote_early(core: RaftState) -> None:
     early, role = core.early_pre_vote, core.role
     if early is None or core.now < early.due_at:
         return
-    if not early.next_attempt(core.options, core.now):
+    if not early.schedule_next_attempt(core.options, core.now):
         core.early_pre_vote = None
     if isinstance(role, Follower | Candidate):
         core.begin_election(early.cause, timer=role.timer)

@@ -13,7 +13,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.raft import log_changes, own_membership
-from swarmtui.raft.changes import InvalidChange, leave_joint, next_configuration, promoted, why_unsafe_step
+from swarmtui.raft.changes import InvalidChange, leave_joint, next_configuration, promote_learners, why_unsafe_step
 from swarmtui.raft.configuration import Configuration, encode_configuration
 from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.entries import Entry, EntryKind
@@ -187,7 +187,7 @@ class LeaderMembership:
             self._promote(current, ready)
 
     def _promote(self, current: Configuration, ready: list[str]) -> None:
-        wanted = promoted(current, ready)
+        wanted = promote_learners(current, ready)
         why = self._why_not_appendable(wanted)
         if why is not None and not self._replaces_only_voter(why, current):
             others = [promotion.id for promotion in current.promotions if promotion.instead_of != self.core.node_id]

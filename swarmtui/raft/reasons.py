@@ -127,7 +127,7 @@ class Why:
         return REASONS[self.name].format(**self.operands)
 
 
-def heard(name: str, operands: Mapping[str, Any]) -> Why:
+def reason_from_peer(name: str, operands: Mapping[str, Any]) -> Why:
     """Build a reason received from a peer, falling back to its raw name and operands if it cannot be formatted."""
     why = Why(name, **operands)
     try:

@@ -162,7 +162,7 @@ class RaftState(ABC):
         return oldest is not None and self.now >= oldest + self.disk_patience_s
 
     def new_timer(self) -> ElectionTimer:
-        return ElectionTimer.drawn(self.options, self.draw, self.now)
+        return ElectionTimer.randomized(self.options, self.draw, self.now)
 
     # ---- role transitions, implemented in `core` ----
 

@@ -22,7 +22,7 @@ class ElectionTimer:
         return self.started_at + self.total_s
 
     @classmethod
-    def drawn(cls, options: RaftOptions, draw: Callable[[], float], now: float) -> ElectionTimer:
+    def randomized(cls, options: RaftOptions, draw: Callable[[], float], now: float) -> ElectionTimer:
         """Return a random timer of one to two election timeouts, which makes split votes rare (section 5.2)."""
         return cls(now, options.election_timeout_s * (1 + draw()))
 
@@ -35,7 +35,7 @@ class EarlyPreVote:
     due_at: float
     attempts: int = 0
 
-    def next_attempt(self, options: RaftOptions, now: float) -> bool:
+    def schedule_next_attempt(self, options: RaftOptions, now: float) -> bool:
         """Schedule the next attempt. Return False if there are no retries left."""
         if self.attempts >= len(options.early_retries_s):
             return False

@@ -11,7 +11,7 @@ from swarmtui.manager.leadership import SessionKey
 from swarmtui.manager.manager import Manager
 from swarmtui.manager.membership import MembershipRequest, Memberships, Refusal
 from swarmtui.manager.reconciler import Moment
-from swarmtui.node.members import memberships_of, to_raft_change
+from swarmtui.node.members import current_memberships, to_raft_change
 from swarmtui.objects.dispatch import DispatchMessage
 from swarmtui.objects.operations import Result
 from swarmtui.raft.effects import Refused, Role
@@ -181,7 +181,7 @@ class LeaderMembers:
     def memberships(self) -> Memberships:
         core = self.leading.node.core
         assert core is not None
-        return memberships_of(core)
+        return current_memberships(core)
 
     def is_ready(self, node_id: str) -> bool:
         """Whether the node is running and reachable from the leader in both directions."""

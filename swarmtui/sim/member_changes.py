@@ -17,8 +17,8 @@ from swarmtui.raft.changes import (
     InvalidChange,
     Move,
     Remove,
+    affected_member_id,
     next_configuration,
-    subject,
 )
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.quorum import majority
@@ -60,7 +60,7 @@ class MemberChanges:
         for _ in range(self.rng.choice([1, 1, 1, 2, 3])):
             change = self._draw_change(current)
             if change is not None:
-                changes[subject(change)] = change
+                changes[affected_member_id(change)] = change
         return changes
 
     def _draw_joint_change(self, current: Configuration) -> dict[str, Change]:
@@ -71,7 +71,7 @@ class MemberChanges:
         for _ in range(self.rng.randint(0, len(changes))):
             change = AddVoter(self.choose_newcomer(current)) if self._may_add_node else None
             if change is not None:
-                changes[subject(change)] = change
+                changes[affected_member_id(change)] = change
         for learner in current.learners:
             if self.rng.random() < 0.7 and learner.id not in changes:
                 changes[learner.id] = AddVoter(learner)

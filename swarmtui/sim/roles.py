@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 import attrs
 
 from swarmtui.manager.membership import Memberships
-from swarmtui.node.members import memberships_of
+from swarmtui.node.members import current_memberships
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import NodeRole
@@ -126,7 +126,7 @@ class Roles:
             return ""
         if store.index < core.log.last:
             return "pending log entries, which may change a role"
-        nodes, memberships, agents = store.all(Node), memberships_of(core), self.agents
+        nodes, memberships, agents = store.all(Node), current_memberships(core), self.agents
         if nodes and self._correct_if_needed(nodes, memberships):
             return "unfulfilled role changes"
         for node in nodes:

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 import attrs
 
 from swarmtui.manager.reconciler import cluster_of
+from swarmtui.objects import updates
 from swarmtui.objects.operations import Create, Operation, Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service
@@ -25,16 +26,7 @@ from swarmtui.objects.specs import (
     with_forced_update,
 )
 from swarmtui.objects.states import Availability, FailureAction, RestartCondition, UpdateOrder
-from swarmtui.objects.updates import (
-    apply_force,
-    apply_restart,
-    apply_resume,
-    apply_rollback,
-    apply_start,
-    apply_stop,
-    awaits_update,
-    with_spec,
-)
+from swarmtui.objects.updates import apply_force, apply_restart, apply_resume, apply_rollback, apply_start, apply_stop
 from swarmtui.sim.agents import SimulatedAgent
 from swarmtui.sim.node_faults import NodeFaults
 from swarmtui.sim.programs import Program
@@ -85,7 +77,7 @@ class UpdateOperator:
             return ()
         if service.wants_no_tasks and chance < 0.75:
             return (Update(self._start_or_rescale(service), version=service.version),)
-        if (is_under_way or awaits_update(service)) and chance < 0.8:
+        if (is_under_way or updates.awaits_update(service)) and chance < 0.8:
             return ()
         order = self._random_service_change if self.rng.random() < 0.55 else self._random_lifecycle_command
         return (Update(order(service), version=service.version),)
@@ -99,12 +91,11 @@ class UpdateOperator:
     def _start_or_rescale(self, service: Service) -> Service:
         if service.stopped:
             return apply_start(service)
-        return with_spec(service, attrs.evolve(service.spec, mode=self._random_replicas()))
+        return updates.with_spec(service, attrs.evolve(service.spec, mode=self._random_replicas()))
 
     def _random_lifecycle_command(self, service: Service) -> Service:
-        order = self.rng.choice(
-            [apply_restart, apply_restart, apply_start, apply_stop, apply_resume, _with_forced_label, _scaled_to_zero]
-        )
+        commands = [apply_restart, apply_restart, apply_start, apply_stop, apply_resume]
+        order = self.rng.choice([*commands, _with_forced_label, _scaled_to_zero])
         self.cluster.counts[f"orders {order.__name__.lstrip('_')}"] += 1
         return order(service)
 
@@ -123,9 +114,9 @@ class UpdateOperator:
         if chance < 0.15 and service.previous_spec is not None:
             return apply_rollback(service, self.scheduling.wall)
         if chance < 0.3 and isinstance(service.mode, ReplicatedMode):
-            return with_spec(service, attrs.evolve(service.spec, mode=self._random_replicas()))
+            return updates.with_spec(service, attrs.evolve(service.spec, mode=self._random_replicas()))
         program = self.rng.choice([Program.GOOD, Program.GOOD, *Program])
-        return with_spec(service, self._new_version(service.spec, program))
+        return updates.with_spec(service, self._new_version(service.spec, program))
 
     def _random_replicas(self) -> ReplicatedMode:
         return ReplicatedMode(self.rng.randint(1, REPLICAS_MAX))
@@ -155,4 +146,4 @@ def _with_forced_label(service: Service) -> Service:
 def _scaled_to_zero(service: Service) -> Service:
     if not isinstance(service.mode, ReplicatedMode):
         return apply_stop(service)
-    return with_spec(service, attrs.evolve(service.spec, mode=ReplicatedMode(0)))
+    return updates.with_spec(service, attrs.evolve(service.spec, mode=ReplicatedMode(0)))

@@ -160,14 +160,14 @@ class SnapshotFiles:
         arriving = self._partial.path.name if self._partial is not None else ""
         with _ErrorGuard(self, "deletion", self.path):
             parts = [name for name in self.files.names(self.path) if _PART.fullmatch(name) and name != arriving]
-            older = [name for name in self._snapshot_names() if _index_of(name) < self.base_index]
+            older = [name for name in self._snapshot_names() if _index_in_name(name) < self.base_index]
             gone = [name for name in older if not self._is_being_sent(name)]
-            gone += [name for name in parts if _index_of(name) <= self.base_index]
+            gone += [name for name in parts if _index_in_name(name) <= self.base_index]
             if gone:
                 self.discarded.unlink_all(self.path, gone)
 
     def _is_being_sent(self, name: str) -> bool:
-        return _index_of(name) in self._sending
+        return _index_in_name(name) in self._sending
 
     # ---- receiving from the leader
 
@@ -266,7 +266,7 @@ class SnapshotFiles:
 
     def _snapshot_names(self) -> list[str]:
         """Return the snapshots' file names, oldest first."""
-        return sorted((name for name in self.files.names(self.path) if _NAME.fullmatch(name)), key=_index_of)
+        return sorted((name for name in self.files.names(self.path) if _NAME.fullmatch(name)), key=_index_in_name)
 
     def _read_mark(self, path: Path) -> SnapshotMark:
         size = self.files.size(path)
@@ -298,7 +298,7 @@ class SnapshotFiles:
         return mark
 
 
-def _index_of(name: str) -> int:
+def _index_in_name(name: str) -> int:
     return int(name.split("-", 1)[0])
 
 

@@ -16,7 +16,7 @@ TASK = Task.TABLE
 ENTRY_TRANSACTIONS_MAX = 10_000
 
 
-def written(transaction: Transaction) -> list[tuple[str, str]]:
+def written_objects(transaction: Transaction) -> list[tuple[str, str]]:
     """Return the (table, ID) of each object that the transaction may write."""
     objects: list[tuple[str, str]] = []
     for operation in transaction.operations:

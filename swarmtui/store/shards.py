@@ -116,7 +116,7 @@ class Shards:
         """Write a row and return the one that it replaces, if any."""
         part = self._parts[hash(key) & _MASK]
         before = part.get(key)
-        if before is not None and self.is_viewed:
+        if before is not None and self.has_frozen_views:
             self.preserve_for_snapshots(before)
         part[key] = row
         if before is None:
@@ -125,7 +125,7 @@ class Shards:
         return before
 
     @property
-    def is_viewed(self) -> bool:
+    def has_frozen_views(self) -> bool:
         """Whether any frozen view of these rows is still in use."""
         if self._views:
             self._views = [view for view in self._views if (frozen := view()) is not None and not frozen.is_released]
@@ -152,7 +152,7 @@ class Shards:
 
     def remove(self, key: str) -> None:
         part = self._parts[hash(key) & _MASK]
-        if self.is_viewed:
+        if self.has_frozen_views:
             self.preserve_for_snapshots(part[key])
         del part[key]
         self.length -= 1

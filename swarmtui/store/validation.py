@@ -40,7 +40,7 @@ from swarmtui.objects.specs import (
     replicas_of,
 )
 from swarmtui.objects.states import TaskState
-from swarmtui.store.batching import KV, written
+from swarmtui.store.batching import KV, written_objects
 
 ID_LENGTH_MAX = 64
 LABELS_MAX = 256
@@ -82,7 +82,7 @@ def validate_encoded(encoded: bytes) -> tuple[str | None, Collection[tuple[str, 
         transaction = codec.decode(encoded, Transaction)
     except codec.MalformedObject as error:
         return str(error), ()
-    return check(transaction, len(encoded)), written(transaction)
+    return check(transaction, len(encoded)), written_objects(transaction)
 
 
 def _is_certainly_valid(one: OnePut) -> bool:

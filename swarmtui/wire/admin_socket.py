@@ -22,7 +22,7 @@ import trio
 
 from swarmtui.platforms import IS_LINUX
 from swarmtui.util.local_sockets import admin_socket_path, is_own_user, is_private, listen_at, remove
-from swarmtui.wire.certificates import Credentials, Identity, digest_of
+from swarmtui.wire.certificates import Credentials, Identity, credentials_digest
 from swarmtui.wire.roles import PeerRole
 from swarmtui.wire.stream import SocketStream
 
@@ -53,7 +53,7 @@ async def admit(transport: trio.SocketStream, own: Identity, admin_pem: Path) ->
     with contextlib.suppress(OSError):
         if is_own_user(transport.socket):
             presented = await transport.socket.recv(DIGEST_BYTES)
-            if hmac.compare_digest(presented, digest_of(admin_pem.read_bytes())):  # noqa: ASYNC240  (a kilobyte)
+            if hmac.compare_digest(presented, credentials_digest(admin_pem.read_bytes())):  # noqa: ASYNC240  (a kilobyte)
                 await transport.socket.send(f"{own.role} {own.name}".encode().ljust(GREETING_BYTES)[:GREETING_BYTES])
                 admin = Identity(own.cluster, PeerRole.ADMIN, str(PeerRole.ADMIN))
                 return SocketStream(socket.socket(fileno=transport.socket.detach())), admin

@@ -154,10 +154,10 @@ def _load(certificate: Path, authority: Path) -> Credentials:
         server = server_context(certificate, authority) if identity.listens else None
     except ssl.SSLError as error:
         raise NotCertified(f"invalid certificate or key in {certificate} or {authority}: {error.reason}") from None
-    return Credentials(identity, client, server, digest_of(pem))
+    return Credentials(identity, client, server, credentials_digest(pem))
 
 
-def digest_of(pem: bytes) -> bytes:
+def credentials_digest(pem: bytes) -> bytes:
     """Return the digest of a certificate and key. It must be kept as secret as the key."""
     return hashlib.blake2s(pem).digest()
 
@@ -217,7 +217,7 @@ def read_identity(certificate: Path) -> Identity:
     for side in (reader, presenter, reader):  # the three flights of a TLS 1.3 handshake
         with suppress(ssl.SSLWantReadError):
             side.do_handshake()
-    return identity_of(reader.getpeercert())
+    return parse_identity(reader.getpeercert())
 
 
 def _parse_date(date: str) -> float:
@@ -226,7 +226,7 @@ def _parse_date(date: str) -> float:
     return datetime.fromisoformat(f"{year}-{MONTHS.index(month) + 1:02}-{day:0>2}T{time}Z").timestamp()
 
 
-def identity_of(peer_certificate: Mapping[str, Any] | None) -> Identity:
+def parse_identity(peer_certificate: Mapping[str, Any] | None) -> Identity:
     """Return the identity in a certificate as returned by `getpeercert`. Raises NotCertified."""
     if not peer_certificate:
         raise NotCertified("no certificate was presented")

@@ -31,7 +31,7 @@ from swarmtui.objects.operations import Result, Verdict
 from swarmtui.objects.records import KeyValue
 from swarmtui.objects.transactions import Bundle
 from swarmtui.raft.entries import MalformedEntry, decode_entries, encode_entries
-from swarmtui.raft.reasons import Why, heard
+from swarmtui.raft.reasons import Why, reason_from_peer
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.key_calls import Attestation, KeyRows
 from swarmtui.wire.messages import Cancel, Ended, Failed, Goodbye, Hello, More, Reply, Request
@@ -112,7 +112,7 @@ def _read_reason(encoded: Any, _: Any) -> Why:
     for value in operands.values():
         if type(value) not in (int, float) and (type(value) is not str or len(value) > REASON_TEXT_MAX):
             raise MalformedMessage(f"a reason's operand must be a number or at most {REASON_TEXT_MAX} characters")
-    return heard(name, operands)
+    return reason_from_peer(name, operands)
 
 
 converter.register_unstructure_hook(Why, _write_reason)

@@ -45,7 +45,7 @@ class LinkFaults:
 
     def set(self, faults: Iterable[LinkFault]) -> None:
         """Replace all faults. Raises ValueError if a value is out of range."""
-        table = {fault.peer_id: _validated(fault) for fault in faults}
+        table = {fault.peer_id: _validate_fault(fault) for fault in faults}
         if len(table) > FAULTS_MAX:
             raise ValueError(f"{len(table)} link faults, at most {FAULTS_MAX}")
         self._faults = table
@@ -100,7 +100,7 @@ class LinkFaults:
                 await self._changed.wait()
 
 
-def _validated(fault: LinkFault) -> LinkFault:
+def _validate_fault(fault: LinkFault) -> LinkFault:
     if not (0 <= fault.loss <= 1):
         raise ValueError(f"loss {fault.loss:g} is not between 0 and 1")
     if not (0 <= fault.delay_ms <= DELAY_MS_MAX and 0 <= fault.jitter_ms <= DELAY_MS_MAX):

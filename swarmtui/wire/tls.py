@@ -10,7 +10,7 @@ from typing import Any
 
 import trio
 
-from swarmtui.wire.certificates import Identity, NotCertified, identity_of
+from swarmtui.wire.certificates import Identity, NotCertified, parse_identity
 from swarmtui.wire.stream import RECEIVE_BYTES_MAX, SocketStream
 
 HandshakeLock = AbstractAsyncContextManager[None]
@@ -89,7 +89,7 @@ async def handshake(
     stream = TlsStream(sock, context, server_side=dialled is None, hostname=dialled)
     try:
         await stream.handshake(lock)
-        return stream, identity_of(stream.peer_certificate())
+        return stream, parse_identity(stream.peer_certificate())
     except (ssl.SSLError, trio.BrokenResourceError, trio.ClosedResourceError) as error:
         stream.close()
         raise _handshake_error(error, dialled) from None

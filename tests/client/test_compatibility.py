@@ -8,7 +8,7 @@ import attrs
 import pytest
 
 from swarmtui.client import Refused, compatibility
-from swarmtui.client.compatibility import OPTIONAL, RELEASES_FILE, unsupported
+from swarmtui.client.compatibility import OPTIONAL, RELEASES_FILE, unsupported_features
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.records import Service
@@ -47,14 +47,14 @@ def creation(**spec) -> Transaction:
     ],
 )
 def test_features_missing_from_the_first_release_are_named(asked, missing):
-    assert unsupported(asked, "0.1.0") == missing
-    assert unsupported(asked, "0.5.0") == []
+    assert unsupported_features(asked, "0.1.0") == missing
+    assert unsupported_features(asked, "0.5.0") == []
 
 
 def test_a_future_field_is_refused_only_when_it_is_set():
     future = attrs.make_class("ContainerSpec", {"gpus": attrs.field(factory=dict)}, bases=(ContainerSpec,), frozen=True)
-    assert unsupported(creation(task_template=TaskSpec(future())), "0.5.0") == []
-    assert unsupported(creation(task_template=TaskSpec(future(gpus={"count": 1}))), "0.5.0") == ["gpus"]
+    assert unsupported_features(creation(task_template=TaskSpec(future())), "0.5.0") == []
+    assert unsupported_features(creation(task_template=TaskSpec(future(gpus={"count": 1}))), "0.5.0") == ["gpus"]
 
 
 def test_this_version_is_listed_in_releases_json():

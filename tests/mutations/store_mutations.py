@@ -198,7 +198,7 @@ MUTATIONS = (
         name="frozen-rows-are-replaced",
         rule="what was frozen never changes",
         file="swarmtui/store/shards.py",
-        old="        if before is not None and self.is_viewed:",
+        old="        if before is not None and self.has_frozen_views:",
         new="        if False:",
         tests=(*SNAPSHOT, "tests/store/test_shards.py"),
     ),
@@ -207,7 +207,7 @@ MUTATIONS = (
         rule="what was frozen never changes",
         file="swarmtui/store/shards.py",
         old="""        part = self._parts[hash(key) & _MASK]
-        if self.is_viewed:""",
+        if self.has_frozen_views:""",
         new="""        part = self._parts[hash(key) & _MASK]
         if False:""",
         tests=(*SNAPSHOT, "tests/store/test_shards.py"),
@@ -216,11 +216,11 @@ MUTATIONS = (
         name="row-put-aside-when-it-is-gone",
         rule="a reader of a view finds every row at every moment",
         file="swarmtui/store/shards.py",
-        old="""        if self.is_viewed:
+        old="""        if self.has_frozen_views:
             self.preserve_for_snapshots(part[key])
         del part[key]""",
         new="""        row = part.pop(key)
-        if self.is_viewed:
+        if self.has_frozen_views:
             self.preserve_for_snapshots(row)""",
         tests=(*SNAPSHOT, "tests/store/test_shards.py"),
     ),

@@ -16,10 +16,10 @@ from swarmtui.raft.changes import (
     InvalidChange,
     Move,
     Remove,
+    affected_member_id,
     leave_joint,
     next_configuration,
-    promoted,
-    subject,
+    promote_learners,
     why_unsafe_step,
 )
 from swarmtui.raft.configuration import (
@@ -131,15 +131,15 @@ def test_a_change_gives_each_member_the_requested_role(now, requested):
         then = leave_joint(next_configuration(now, requested))
     except InvalidChange:
         return
-    named = {subject(change) for change in requested}
-    entering = {subject(change) for change in requested if isinstance(change, AddVoter)}
+    named = {affected_member_id(change) for change in requested}
+    entering = {affected_member_id(change) for change in requested if isinstance(change, AddVoter)}
     try:
-        then = leave_joint(promoted(then, entering))
+        then = leave_joint(promote_learners(then, entering))
     except InvalidChange:
         return
     voters, learners = {one.id for one in then.voters}, {one.id for one in then.learners}
     for change in requested:
-        id = subject(change)
+        id = affected_member_id(change)
         match change:
             case AddLearner():
                 assert id in learners
@@ -163,7 +163,7 @@ def test_promotions_are_safe_steps(now, data):
     if not ids:
         return
     ready = data.draw(st.lists(st.sampled_from(ids), unique=True, min_size=1))
-    then = promoted(now, ready)
+    then = promote_learners(now, ready)
     check_step(now, then)
     assert {member.id for member in then.voters} >= set(ready)
 
@@ -186,7 +186,7 @@ def test_voter_enters_as_a_learner():
 def test_replaced_voter_stays_until_the_other_may_vote():
     wanted = next_configuration(configuration("123"), (AddVoter(member("n4")), Remove("n3")))
     assert str(wanted) == "voters n1 n2 n3 learners n4+(for n3)"
-    joint = promoted(wanted, ["n4"])
+    joint = promote_learners(wanted, ["n4"])
     assert str(joint) == "voters n1 n2 n4 outgoing n1 n2 n3"
     assert (str(leave_joint(joint)), leave_joint(joint).removed) == ("voters n1 n2 n4", ("n3",))
 
@@ -272,7 +272,7 @@ def test_a_duplicate_or_unrequested_promotion_is_refused():
     with pytest.raises(InvalidChange, match="n4 is already waiting to be promoted"):
         next_configuration(waiting, (AddVoter(member("n4")),))
     with pytest.raises(InvalidChange, match="n3 is not waiting to be promoted"):
-        promoted(configuration("12", "3"), ["n3"])
+        promote_learners(configuration("12", "3"), ["n3"])
 
 
 def test_nothing_is_changed_before_a_joint_configuration_is_left():

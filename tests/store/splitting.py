@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from swarmtui.objects.operations import Transaction
-from swarmtui.store.batching import Batcher, written
+from swarmtui.store.batching import Batcher, written_objects
 
 
 def split(transactions: Sequence[tuple[bytes, Transaction]], bytes_max: int) -> list[list[tuple[bytes, Transaction]]]:
@@ -11,7 +11,7 @@ def split(transactions: Sequence[tuple[bytes, Transaction]], bytes_max: int) -> 
     entries: list[list[tuple[bytes, Transaction]]] = []
     batcher: Batcher | None = None
     for encoded, transaction in transactions:
-        objects = written(transaction)
+        objects = written_objects(transaction)
         if batcher is None or not batcher.add(len(encoded), objects):
             batcher = Batcher(bytes_max)
             batcher.add(len(encoded), objects)

@@ -7,7 +7,7 @@ import pytest
 from swarmtui.objects import codec
 from swarmtui.objects.operations import Operation, Put, Remove, Transaction
 from swarmtui.store import batching
-from swarmtui.store.batching import KV, Batcher, written
+from swarmtui.store.batching import KV, Batcher, written_objects
 from swarmtui.store.validation import KEY_BYTES_MAX, VALUE_BYTES_MAX, check, validate_encoded
 
 
@@ -32,7 +32,7 @@ CASES = {
 @pytest.mark.parametrize(("decoded", "is_valid"), CASES.values(), ids=CASES)
 def test_an_encoded_transaction_is_validated_like_a_decoded_one(decoded: Transaction, is_valid: bool) -> None:
     fault, objects = validate_encoded(codec.encode(decoded))
-    assert (fault, list(objects)) == (check(decoded), written(decoded))
+    assert (fault, list(objects)) == (check(decoded), written_objects(decoded))
     assert (fault is None) is is_valid
 
 

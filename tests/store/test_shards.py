@@ -81,7 +81,7 @@ def test_rows_and_their_dicts_are_not_tracked_by_the_garbage_collector() -> None
 
 def test_only_rows_that_a_live_view_includes_are_preserved() -> None:
     shards = filled(3)
-    assert not shards.is_viewed
+    assert not shards.has_frozen_views
     frozen, other = shards.freeze(1), shards.freeze(1)
     for index in (2, 3):
         shards.put("key-00001", row("key-00001", index))
@@ -95,9 +95,9 @@ def test_only_rows_that_a_live_view_includes_are_preserved() -> None:
     shards.remove("key-00002")
     assert not any(part.get("key-00002") for part in frozen.preserved)
     assert other["key-00002"].version == 1
-    assert shards.is_viewed
+    assert shards.has_frozen_views
     del other
-    assert not shards.is_viewed
+    assert not shards.has_frozen_views
 
 
 def test_a_view_stays_correct_while_another_thread_writes() -> None:

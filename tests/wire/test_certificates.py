@@ -10,8 +10,8 @@ from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.certificates import (
     Identity,
     NotCertified,
-    identity_of,
     load_credentials,
+    parse_identity,
 )
 from tests.certificates import identity_of_pem
 
@@ -80,12 +80,12 @@ def test_the_error_for_a_damaged_certificate_names_its_file(certified, tmp_path)
 
 def test_a_certificate_without_a_valid_identity_is_refused():
     with pytest.raises(NotCertified, match="no certificate"):
-        identity_of(None)
+        parse_identity(None)
     with pytest.raises(NotCertified, match="commonName"):
-        identity_of({"subject": ((("organizationName", "c"),), (("organizationalUnitName", "admin"),))})
+        parse_identity({"subject": ((("organizationName", "c"),), (("organizationalUnitName", "admin"),))})
     subject = {"organizationName": "c", "organizationalUnitName": "king", "commonName": "x"}
     with pytest.raises(NotCertified, match="'king'"):
-        identity_of({"subject": tuple(((key, value),) for key, value in subject.items())})
+        parse_identity({"subject": tuple(((key, value),) for key, value in subject.items())})
 
 
 def test_keys_never_show_in_a_repr():

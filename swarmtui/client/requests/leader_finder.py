@@ -59,7 +59,7 @@ class LeaderFinder:
         """
         refused: tuple[Outcome, ...] = ()
         deadline = self._connections.clock.now() + call.timeout_s
-        if (leader := self._fresh_leader()) is not None:
+        if (leader := self._confirmed_leader_caller()) is not None:
             outcomes = await self._call(leader, call, on_send)
             if outcomes is not None and not _should_try_elsewhere(outcomes):
                 return outcomes
@@ -127,7 +127,7 @@ class LeaderFinder:
             return _unknown_outcomes(manager, str(answer), call)
         return _unknown_outcomes(manager, f"the response was an unexpected {type(answer).__name__}", call)
 
-    def _fresh_leader(self) -> Caller | None:
+    def _confirmed_leader_caller(self) -> Caller | None:
         """Return the connection to the leader, if the leader was confirmed recently enough to need no check."""
         link = self._connections.find_link(self._connections.leader)  # None if it has left the cluster
         if link is None:
@@ -193,7 +193,7 @@ class LeaderFinder:
     async def _confirm_leader(self) -> bool:
         """Whether the known leader still leads, querying it unless it was confirmed recently."""
         leader = self._connections.leader
-        if self._fresh_leader() is not None:
+        if self._confirmed_leader_caller() is not None:
             return True
         if not leader or not self._connections.link(leader).connected:
             return False

@@ -64,12 +64,12 @@ class Watchdog:
                 await self._finder.search()
             for attempt in late:
                 attempt.check_at = trio.current_time() + POLL_INTERVAL_S
-                if self._connections.term_seen > attempt.term or self._is_stranded(attempt):
+                if self._connections.term_seen > attempt.term or self._should_cancel(attempt):
                     self._connections.suspect(attempt.manager)
                     attempt.scope.cancel()
         self._is_running = False
 
-    def _is_stranded(self, attempt: Attempt) -> bool:
+    def _should_cancel(self, attempt: Attempt) -> bool:
         """Whether the attempt's manager has stayed silent and another manager is now the leader."""
         leader, manager = self._connections.leader, attempt.manager
         return leader not in ("", manager) and manager != "" and self._connections.heard_at(manager) < attempt.sent_at

@@ -16,7 +16,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Config, Secret
-from swarmtui.objects.secret_references import newest_generations
+from swarmtui.objects.secret_references import newest
 
 FILTERS: Mapping[str, Match[Secret | Config]] = {
     "id": lambda value, id: value.id.startswith(id),
@@ -69,7 +69,7 @@ async def remove(kind: str, context: Context, request: Request) -> Response:
 
 
 async def _read_newest(kind: str, context: Context) -> list[Secret | Config]:
-    return list(newest_generations((await read(context, kind)).values).values())
+    return list(newest((await read(context, kind)).values).values())
 
 
 def _read_posted(kind: str, request: Request) -> tuple[str, dict[str, str], bytes]:

@@ -24,7 +24,7 @@ from swarmtui.storage.directory import open_node_directory
 from swarmtui.storage.directory_age import OlderDirectory, Seen, accept_as_current, check_age
 from swarmtui.storage.errors import DirectoryInUse, DirectoryMissing, StorageError
 from swarmtui.storage.log import RaftStorage
-from swarmtui.storage.recovery import LogSummary, NoSurvivor, begin_epoch, epoch_of, summarize_log
+from swarmtui.storage.recovery import LogSummary, NoSurvivor, begin_epoch, plan_epoch, summarize_log
 from swarmtui.store import Frozen, MalformedSnapshot, Store
 
 
@@ -135,7 +135,7 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
         with open_node_directory(own.directory):
             storage = RaftStorage.open(own.raft_of(node), node.member_id)
             try:
-                epoch_of(summarize_log(storage.restored), member)  # raises NoSurvivor before the costly replay
+                plan_epoch(summarize_log(storage.restored), member)  # raises NoSurvivor before the costly replay
                 frozen = replay_log(storage)
 
                 def state(index: int, term: int) -> Iterable[bytes]:

@@ -34,7 +34,7 @@ def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) 
 
 
 def _commit_holders_index_and_term(core: RaftCore, index: int) -> tuple[tuple[str, ...], int, int]:
-    counted, holders = core.commits.commit_of(index)
+    counted, holders = core.commits.find_commit(index)
     if not counted:
         return (), 0, 0
     return tuple(map(core.name, holders)), counted, core.log.term_at(counted) or 0
