@@ -119,7 +119,7 @@ class _ManagerRunner:
         try:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._receive_messages, nursery)
-                nursery.start_soon(self._receive_suspensions)
+                nursery.start_soon(self._watch_for_suspensions)
                 await self._reconcile_forever(nursery)
         finally:
             if self._members is not None:
@@ -217,7 +217,7 @@ class _ManagerRunner:
             if has_replies:
                 self._perform_effects(nursery)
 
-    async def _receive_suspensions(self) -> None:
+    async def _watch_for_suspensions(self) -> None:
         async for now in self._gaps:
             self._manager.on_gap(now)
             self._wake()

@@ -37,7 +37,7 @@ class Memberships:
     removed: frozenset[str] = frozenset()
     settled: bool = True
 
-    def of_node(self, node_id: str) -> list[Membership]:
+    def for_node(self, node_id: str) -> list[Membership]:
         return [one for one in self.current if one.node_id == node_id]
 
 

@@ -63,7 +63,7 @@ class Decision:
     alone: bool = False
 
 
-def cluster_of(store: Store) -> Cluster:
+def get_cluster(store: Store) -> Cluster:
     """Return the Cluster record, which holds the cluster's settings. It is created before any loop runs."""
     clusters = store.all(Cluster)
     return clusters[0] if clusters else _DEFAULT_CLUSTER

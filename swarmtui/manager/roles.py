@@ -30,7 +30,7 @@ from swarmtui.manager.membership import (
     Refusal,
     RemoveMember,
 )
-from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler, cluster_of
+from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler, get_cluster
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Cluster, Node
 from swarmtui.objects.states import NodeRole
@@ -133,11 +133,11 @@ class RoleManager(Reconciler):
     # ---- decisions
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
-        if cluster_of(self.store).shutting_down:
+        if get_cluster(self.store).shutting_down:
             return None
         node = self.store.get(Node, key)
         if node is None:
-            self._remove_member(key, self._members.memberships().of_node(key), moment)
+            self._remove_member(key, self._members.memberships().for_node(key), moment)
             return None
         if node.spec.role is NodeRole.MANAGER:
             return self._promote(node, moment)
@@ -145,7 +145,7 @@ class RoleManager(Reconciler):
 
     def _promote(self, node: Node, moment: Moment) -> Decision | None:
         memberships = self._members.memberships()
-        own = next((one for one in memberships.of_node(node.id) if one.id == node.member_id), None)
+        own = next((one for one in memberships.for_node(node.id) if one.id == node.member_id), None)
         if node.role is NodeRole.WORKER:
             promoted = attrs.evolve(node, role=NodeRole.MANAGER, promotions=node.promotions + 1)
             text = f"{node.name} is promoted: it joins as member {promoted.member_id} once it connects as a manager"
@@ -179,7 +179,7 @@ class RoleManager(Reconciler):
 
     def _demote(self, node: Node, moment: Moment) -> Decision | None:
         memberships = self._members.memberships()
-        own = memberships.of_node(node.id)
+        own = memberships.for_node(node.id)
         if own:
             self._remove_member(node.id, own, moment)
             return None

@@ -14,7 +14,7 @@ from typing import ClassVar
 
 import attrs
 
-from swarmtui.manager.reconciler import BATCH_SIZE, ControlLoop, Decision, Moment, Narration, cluster_of
+from swarmtui.manager.reconciler import BATCH_SIZE, ControlLoop, Decision, Moment, Narration, get_cluster
 from swarmtui.manager.tasks import preferred_node
 from swarmtui.objects.operations import OPERATIONS_MAX, Advance, Operation, Require, Verdict
 from swarmtui.objects.records import Cluster, Node, Task, TaskStatus
@@ -119,7 +119,7 @@ class Scheduler(ControlLoop):
 
     def _place_all(self, keys: Sequence[str], moment: Moment) -> list[Decision]:
         tasks = [task for key in keys if (task := self.store.get(Task, key)) is not None and _is_pending(task)]
-        if not tasks or cluster_of(self.store).shutting_down:
+        if not tasks or get_cluster(self.store).shutting_down:
             self._unplaced.update(task.id for task in tasks)
             return []
         groups: dict[Version, list[Task]] = {}

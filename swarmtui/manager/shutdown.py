@@ -8,17 +8,17 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.manager.reconciler import cluster_of
+from swarmtui.manager.reconciler import get_cluster
 from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskState
 from swarmtui.store import Store
 
 
 def is_shutting_down(store: Store) -> bool:
-    return cluster_of(store).shutting_down
+    return get_cluster(store).shutting_down
 
 
-def as_shutdown(status: TaskStatus) -> TaskStatus:
+def exit_as_shutdown(status: TaskStatus) -> TaskStatus:
     """Turn an exit during a cluster shutdown into SHUTDOWN, so that it does not count as a failure."""
     if status.state in (TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED):
         return attrs.evolve(status, state=TaskState.SHUTDOWN)

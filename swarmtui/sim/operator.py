@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 import attrs
 
-from swarmtui.manager.reconciler import cluster_of
+from swarmtui.manager.reconciler import get_cluster
 from swarmtui.objects.operations import Create, Operation, Remove, Transaction, Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, NodeStatus, Service
@@ -164,7 +164,7 @@ class Operator:
         ]
         updates = [Update(after, version=service.version) for service, after in services if after != service]
         updates += self.updates.recovery_operations(store) if self.updates else ()
-        if (settings := cluster_of(store)).shutting_down:
+        if (settings := get_cluster(store)).shutting_down:
             updates.append(Update(attrs.evolve(settings, shutting_down=False), version=settings.version))
         for node in store.all(Node) if self.is_varied or self.updates else ():
             spec = attrs.evolve(node.spec, availability=Availability.ACTIVE, labels={})

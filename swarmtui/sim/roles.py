@@ -130,11 +130,11 @@ class Roles:
         if nodes and self._correct_if_needed(nodes, memberships):
             return "unfulfilled role changes"
         for node in nodes:
-            own = [one for one in memberships.of_node(node.id) if one.id == node.member_id and one.votes]
+            own = [one for one in memberships.for_node(node.id) if one.id == node.member_id and one.votes]
             if node.role is not node.spec.role:
                 return f"{node.name}: wanted as {node.spec.role}, recorded as {node.role}"
-            if bool(own) is not (node.role is NodeRole.MANAGER) or len(memberships.of_node(node.id)) != len(own):
-                return f"{node.name}: {node.role}, and its memberships are {memberships.of_node(node.id)}"
+            if bool(own) is not (node.role is NodeRole.MANAGER) or len(memberships.for_node(node.id)) != len(own):
+                return f"{node.name}: {node.role}, and its memberships are {memberships.for_node(node.id)}"
             if own and agents[node.id].node.id != node.member_id:
                 return f"{node.name}: runs as {agents[node.id].node.id}, its membership is that of {node.member_id}"
         return ""
@@ -149,7 +149,7 @@ class Roles:
                 self._request_correction(node, NodeRole.WORKER)
                 return True
         if all(node.spec.role is NodeRole.WORKER for node in nodes):
-            self._request_correction(next(node for node in nodes if memberships.of_node(node.id)), NodeRole.MANAGER)
+            self._request_correction(next(node for node in nodes if memberships.for_node(node.id)), NodeRole.MANAGER)
             return True
         return False
 

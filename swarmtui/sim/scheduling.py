@@ -16,7 +16,7 @@ from collections import Counter
 from functools import partial
 
 from swarmtui.manager.nodes import is_down
-from swarmtui.manager.reconciler import cluster_of
+from swarmtui.manager.reconciler import get_cluster
 from swarmtui.manager.tasks import SlotKey, slot_key
 from swarmtui.objects.dispatch import DispatchMessage
 from swarmtui.objects.matching import matches_spec
@@ -212,5 +212,5 @@ def _why_not_reaped(store: Store) -> str:
         if store.get(Service, task.service_id) is None or task.desired_state is TaskState.REMOVE:
             return f"{task.id} deleted"
         lengths[slot_key(task)] += 1
-    limit = cluster_of(store).task_history_limit
+    limit = get_cluster(store).task_history_limit
     return next((f"a shorter history of {slot}" for slot, length in lengths.items() if length > limit), "")

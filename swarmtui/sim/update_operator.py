@@ -9,7 +9,7 @@ from collections.abc import Mapping
 
 import attrs
 
-from swarmtui.manager.reconciler import cluster_of
+from swarmtui.manager.reconciler import get_cluster
 from swarmtui.objects import updates
 from swarmtui.objects.operations import Create, Operation, Update
 from swarmtui.objects.quantities import SECOND_NS
@@ -59,7 +59,7 @@ class UpdateOperator:
         return [Create(Service(id=spec.name, spec=self._new_version(spec, Program.GOOD))) for spec in specs]
 
     def random_operations(self, store: Store) -> tuple[Operation, ...]:
-        settings, chance = cluster_of(store), self.rng.random()
+        settings, chance = get_cluster(store), self.rng.random()
         if settings.shutting_down and settings.version not in self._downs:
             self._downs.add(settings.version)
             self._shut_down_cluster()

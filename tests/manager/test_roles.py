@@ -171,7 +171,7 @@ def test_a_node_that_is_promoted_again_gets_a_new_member_id(harness: RoleManager
         harness.want("n3", NodeRole.MANAGER)
         harness.table.ready.add("n3")
         harness.settle()
-        assert [one.id for one in harness.table.memberships().of_node("n3")] == [f"n3.{number}"]
+        assert [one.id for one in harness.table.memberships().for_node("n3")] == [f"n3.{number}"]
 
 
 def test_a_refusal_is_logged_once_and_retried_with_backoff(harness: RoleManagerHarness):

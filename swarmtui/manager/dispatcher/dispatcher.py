@@ -21,7 +21,7 @@ from swarmtui.manager.dispatcher.node_health import NodeHealthMonitor
 from swarmtui.manager.dispatcher.reports import Reports
 from swarmtui.manager.dispatcher.sessions import RegistrationLimit, Session, manager_address
 from swarmtui.manager.leadership import SessionBroken, SessionKey
-from swarmtui.manager.reconciler import Moment, Narration, cluster_of
+from swarmtui.manager.reconciler import Moment, Narration, get_cluster
 from swarmtui.manager.tasks import is_runnable
 from swarmtui.objects.dispatch import (
     Beat,
@@ -210,7 +210,7 @@ class Dispatcher:
         earlier = self._sessions.get(key.node_id)
         if earlier is not None and earlier.key != key:
             self._send(earlier.key, SessionEnded(earlier.key.session, "the node opened a newer session"))
-        cluster = cluster_of(self._store)
+        cluster = get_cluster(self._store)
         self._sessions[key.node_id] = Session(key, message)
         self._health.on_registered(message, moment)
         self._send(key, Registered(key.session, self._term, cluster.agent_heartbeat_s, cluster.node_timeout_s))

@@ -18,7 +18,7 @@ from typing import ClassVar
 import attrs
 
 from swarmtui.manager.dispatcher.silence_clock import SilenceClock
-from swarmtui.manager.reconciler import Decision, Moment, Reconciler, cluster_of
+from swarmtui.manager.reconciler import Decision, Moment, Reconciler, get_cluster
 from swarmtui.manager.shutdown import is_shutting_down
 from swarmtui.objects.dispatch import NEW_LEADER_PATIENCE, Register
 from swarmtui.objects.operations import Update
@@ -70,7 +70,7 @@ class NodeHealthMonitor(Reconciler):
         self._registered[node_id] = register
         self._missing.pop(node_id, None)
         self._verdicts.pop(node_id, None)
-        self.silence.start(node_id, moment.now, cluster_of(self.store).node_timeout_s)
+        self.silence.start(node_id, moment.now, get_cluster(self.store).node_timeout_s)
         self.mark_dirty([node_id])
 
     def on_session_ended(self, node_id: str, reason: str, moment: Moment) -> None:
@@ -101,7 +101,7 @@ class NodeHealthMonitor(Reconciler):
         missing.pause_s = min(missing.pause_s * 2, PROBE_MAX_S)
 
     def _refusal_means_down(self) -> bool:
-        cluster = cluster_of(self.store)
+        cluster = get_cluster(self.store)
         return cluster.death_is_down and not cluster.shutting_down
 
     def _set_verdict(self, node_id: str, state: NodeState, why: str) -> None:
@@ -174,21 +174,21 @@ class NodeHealthMonitor(Reconciler):
             case Node() as node if change.before is None and node.id not in self._registered:
                 self._expect_registration([node], moment)
             case Cluster():
-                timeout_s = cluster_of(self.store).node_timeout_s
+                timeout_s = get_cluster(self.store).node_timeout_s
                 for node_id in self._registered:
                     self.silence.start(node_id, moment.now, timeout_s)
 
     def rescan(self, moment: Moment) -> None:
         nodes = self.store.all(Node)
-        self._expect_registration([node for node in nodes if not self._is_known(node.id)], moment)
+        self._expect_registration([node for node in nodes if not self._is_tracked(node.id)], moment)
         self.mark_dirty(node.id for node in nodes)
 
-    def _is_known(self, node_id: str) -> bool:
+    def _is_tracked(self, node_id: str) -> bool:
         return node_id in self._registered or node_id in self._missing or node_id in self._verdicts
 
     def _expect_registration(self, nodes: Iterable[Node], moment: Moment) -> None:
         """Give unregistered nodes extra time to register with this new leader, and probe those that were connected."""
-        timeout_s = NEW_LEADER_PATIENCE * cluster_of(self.store).node_timeout_s
+        timeout_s = NEW_LEADER_PATIENCE * get_cluster(self.store).node_timeout_s
         for node in nodes:
             if node.status.state is NodeState.DOWN:
                 continue

@@ -57,7 +57,7 @@ class Session:
                 return None
             self.complete_due = self.managers_due = False
             tasks = tuple(task for task in store.tasks(node_id=self.key.node_id) if was_assigned(task))
-            return self._assignment(store, term, tasks, (), manager_addresses(store), complete=True)
+            return self._build_assignment(store, term, tasks, (), manager_addresses(store), complete=True)
         managers = manager_addresses(store) if self.managers_due else {}
         self.managers_due = False
         if not self._changed and not self._removed and not managers:
@@ -65,9 +65,9 @@ class Session:
         tasks, removed = tuple(self._changed.values()), tuple(self._removed)
         self._changed.clear()
         self._removed.clear()
-        return self._assignment(store, term, tasks, removed, managers, complete=False)
+        return self._build_assignment(store, term, tasks, removed, managers, complete=False)
 
-    def _assignment(
+    def _build_assignment(
         self,
         store: Store,
         term: int,

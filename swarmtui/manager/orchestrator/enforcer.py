@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from swarmtui.manager.nodes import ENDS_MAX, end_task
-from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler, cluster_of
+from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler, get_cluster
 from swarmtui.manager.tasks import creation_order, current_placement, task_name
 from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.operations import Advance, Require
@@ -39,7 +39,7 @@ class Enforcer(Reconciler):
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
         node = self.store.get(Node, key)
-        if node is None or node.spec.availability is not Availability.ACTIVE or cluster_of(self.store).shutting_down:
+        if node is None or node.spec.availability is not Availability.ACTIVE or get_cluster(self.store).shutting_down:
             return None
         victims = self._tasks_to_evict(node)
         if not victims:

@@ -17,7 +17,7 @@ from swarmtui.manager.nodes import is_invalid, is_paused
 from swarmtui.manager.orchestrator.replicated import Orchestrator
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
-from swarmtui.manager.reconciler import IncrementalDecision, Moment, cluster_of
+from swarmtui.manager.reconciler import IncrementalDecision, Moment, get_cluster
 from swarmtui.manager.tasks import has_ended, set_all_desired
 from swarmtui.objects.constraints import satisfies
 from swarmtui.objects.operations import Create
@@ -35,7 +35,7 @@ class GlobalOrchestrator(Orchestrator):
 
     def decide_incrementally(self, key: str, moment: Moment) -> IncrementalDecision:
         service = self.store.get(Service, key)
-        if service is None or not isinstance(service.mode, GlobalMode) or cluster_of(self.store).shutting_down:
+        if service is None or not isinstance(service.mode, GlobalMode) or get_cluster(self.store).shutting_down:
             return None
         if service.held:
             return None
@@ -60,8 +60,8 @@ class GlobalOrchestrator(Orchestrator):
         steps += [slots.remove(slot) for slot in grouped.values() if slot.node_id not in nodes]
         placement = service.spec.task_template.placement
         if not present and not restarting and any(satisfies(node, placement) for node in nodes.values()):
-            return self.decision(service, steps, UpdatePlan())  # updates wait for a suitable node
-        return self.decision(service, steps, self._updater.plan(slots, present, restarting))
+            return self.to_decision(service, steps, UpdatePlan())  # updates wait for a suitable node
+        return self.to_decision(service, steps, self._updater.plan(slots, present, restarting))
 
 
 def step_for_node(slots: Slots, slot: Slot, node: Node) -> Step | None:
@@ -77,10 +77,10 @@ def step_for_node(slots: Slots, slot: Slot, node: Node) -> Step | None:
 
 def suitability_changed(before: object, after: object) -> bool:
     """Whether a change to a node may affect which global tasks it should run."""
-    return not isinstance(before, Node) or not isinstance(after, Node) or _suitability(before) != _suitability(after)
+    return not isinstance(before, Node) or not isinstance(after, Node) or _node_fields(before) != _node_fields(after)
 
 
-def _suitability(node: Node) -> tuple[object, ...]:
+def _node_fields(node: Node) -> tuple[object, ...]:
     return (
         is_invalid(node),
         node.spec.availability,

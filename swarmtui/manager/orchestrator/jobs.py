@@ -23,7 +23,7 @@ from swarmtui.manager.orchestrator.global_ import step_for_node, suitability_cha
 from swarmtui.manager.orchestrator.replicated import Orchestrator
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
-from swarmtui.manager.reconciler import Decision, IncrementalDecision, Moment, Narration, cluster_of
+from swarmtui.manager.reconciler import Decision, IncrementalDecision, Moment, Narration, get_cluster
 from swarmtui.manager.tasks import is_runnable, is_stopped, set_desired
 from swarmtui.objects.jobs import is_run_requested, job_status_of, run_progress, work_digest
 from swarmtui.objects.operations import OPERATIONS_MAX, Create
@@ -49,7 +49,7 @@ class JobOrchestrator(Orchestrator):
 
     def decide_incrementally(self, key: str, moment: Moment) -> IncrementalDecision:
         service = self.store.get(Service, key)
-        if service is None or not isinstance(service.mode, JobMode) or cluster_of(self.store).shutting_down:
+        if service is None or not isinstance(service.mode, JobMode) or get_cluster(self.store).shutting_down:
             return None
         if service.held:
             return None
@@ -66,7 +66,7 @@ class JobOrchestrator(Orchestrator):
             return self._write_status(service, final, f"run {status.iteration} finished: {run}")
         if is_busy and not status.is_running:
             return self._write_status(service, attrs.evolve(status, ended_at=0.0), f"run {status.iteration} resumed")
-        return self._follow_schedule(service, mode, moment) or self.decision(service, steps, UpdatePlan())
+        return self._follow_schedule(service, mode, moment) or self.to_decision(service, steps, UpdatePlan())
 
     # ---- runs
 
@@ -109,7 +109,7 @@ class JobOrchestrator(Orchestrator):
             return None
         narration = Narration("service", f"job {service.name}: {text}", service.id, {"name": service.name})
         plan = UpdatePlan(service=attrs.evolve(service, job_status=status), begins=is_update)
-        return self.decision(service, [Step(narrations=(narration,))] if text else [], plan)
+        return self.to_decision(service, [Step(narrations=(narration,))] if text else [], plan)
 
     # ---- tasks
 

@@ -16,7 +16,7 @@ from typing import ClassVar
 from swarmtui.manager.nodes import is_drained
 from swarmtui.manager.orchestrator.update_outcomes import deciding_task, monitored_tasks
 from swarmtui.manager.orchestrator.update_status import is_under_way
-from swarmtui.manager.reconciler import Decision, Moment, Reconciler, cluster_of
+from swarmtui.manager.reconciler import Decision, Moment, Reconciler, get_cluster
 from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, slot_key, slot_tasks
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import OPERATIONS_MAX, Remove
@@ -39,7 +39,7 @@ class Reaper(Reconciler):
             case Task() as task if change.after is not None:
                 if is_removable(task):
                     self.mark_dirty([_task_key(task)])
-                elif _adds_history(change.before, task):
+                elif _may_need_pruning(change.before, task):
                     self.mark_dirty([_slot_key(task)])
             case Service() as service:
                 before = change.before
@@ -114,7 +114,7 @@ class Reaper(Reconciler):
         return deciding_task(monitored)
 
     def _history_limit(self, service: Service | None) -> int:
-        limit = cluster_of(self.store).task_history_limit
+        limit = get_cluster(self.store).task_history_limit
         attempts = _max_attempts(service) if service is not None else 0
         return max(limit, attempts + 1) if limit >= 0 and attempts else limit
 
@@ -131,7 +131,7 @@ def _is_past_task(task: Task) -> bool:
     return not is_runnable(task) and (has_ended(task) or task.status.state < TaskState.ASSIGNED)
 
 
-def _adds_history(before: object, task: Task) -> bool:
+def _may_need_pruning(before: object, task: Task) -> bool:
     """Whether the task is new or has just become a past task, so that its slot's history may need pruning."""
     return not isinstance(before, Task) or (_is_past_task(task) and not _is_past_task(before))
 

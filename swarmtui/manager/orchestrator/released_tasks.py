@@ -17,7 +17,7 @@ from typing import ClassVar
 
 from swarmtui.manager.nodes import is_down
 from swarmtui.manager.orchestrator.restart import Cause, delay_s, restart_cause
-from swarmtui.manager.reconciler import Decision, Moment, Reconciler, cluster_of
+from swarmtui.manager.reconciler import Decision, Moment, Reconciler, get_cluster
 from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, is_stopped, slot_key, slot_tasks
 from swarmtui.objects.dependencies import RecordLookup, seconds_until_met, unmet_dependencies
 from swarmtui.objects.matching import matches_spec
@@ -99,7 +99,7 @@ class Releaser(Reconciler):
         task = self.store.get(Task, key)
         if task is None or not _is_waiting(task):
             return None
-        if cluster_of(self.store).shutting_down:
+        if get_cluster(self.store).shutting_down:
             return None
         others = self._retired_tasks(task)
         first_seen, not_before = self._first_seen_and_release_times(task, others, moment)
@@ -156,7 +156,7 @@ class Releaser(Reconciler):
             node = self.store.get(Node, older[-1].node_id) if older[-1].node_id else None
             cause = restart_cause(older[-1], node)
             if cause is not None:
-                delay = delay_s(cause, older[-1], node, service, cluster_of(self.store))
+                delay = delay_s(cause, older[-1], node, service, get_cluster(self.store))
                 waited_s = moment.wall - older[-1].status.timestamp
                 if cause is Cause.ENDED and waited_s > 0:
                     delay = max(0.0, delay - waited_s)

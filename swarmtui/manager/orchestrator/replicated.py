@@ -24,7 +24,7 @@ from swarmtui.manager.reconciler import (
     Moment,
     Narration,
     Reconciler,
-    cluster_of,
+    get_cluster,
 )
 from swarmtui.manager.sizes import tasks_per_transaction
 from swarmtui.manager.tasks import has_ended, is_runnable, set_all_desired, set_desired, slot_key, slot_tasks
@@ -96,15 +96,15 @@ class Orchestrator(Reconciler):
         self.mark_dirty(task.service_id for task in self.store.tasks())
 
     def slots(self, service: Service, moment: Moment) -> Slots:
-        return Slots(self.store, service, cluster_of(self.store), moment, self.new_id, self._ended_since)
+        return Slots(self.store, service, get_cluster(self.store), moment, self.new_id, self._ended_since)
 
     def stop_all(self, service: Service) -> Decision | None:
         """Shut down all tasks of a stopped service. They are not removed, so its slots keep their history."""
         runnable = [task for task in self.store.tasks(service_id=service.id) if is_runnable(task)]
         steps = [Step(set_desired(task, TaskState.SHUTDOWN)) for task in runnable]
-        return self.decision(service, steps, idle_plan(service))
+        return self.to_decision(service, steps, idle_plan(service))
 
-    def decision(self, service: Service, steps: Iterable[Step], plan: UpdatePlan) -> Decision | None:
+    def to_decision(self, service: Service, steps: Iterable[Step], plan: UpdatePlan) -> Decision | None:
         """Combine as many whole steps as fit into one transaction, which fails if the service's spec has changed."""
         if plan.fails and plan.service is not None:
             return Decision((service.id,), (Update(plan.service, version=service.version),))
@@ -162,7 +162,7 @@ class ReplicatedOrchestrator(Orchestrator):
 
     def decide_incrementally(self, key: str, moment: Moment) -> IncrementalDecision:
         """Decide what one service needs: first scaling, then restarts and moves, then its rolling update."""
-        if cluster_of(self.store).shutting_down:
+        if get_cluster(self.store).shutting_down:
             return None
         service = self.store.get(Service, key)
         if service is None:
@@ -187,7 +187,7 @@ class ReplicatedOrchestrator(Orchestrator):
         for number, slot in enumerate(kept, start=1):
             if operation_count >= OPERATIONS_MAX:
                 # The transaction is full. The remaining slots are handled once it is applied.
-                return self.decision(service, steps, UpdatePlan())
+                return self.to_decision(service, steps, UpdatePlan())
             move = drain_step(slots, slot) or moves.steps.get(slot.number)
             step = move or slots.restart(slot)
             operation_count += len(step.operations)
@@ -196,7 +196,7 @@ class ReplicatedOrchestrator(Orchestrator):
                 steps.append(step)
             if number % BATCH_SIZE == 0:
                 yield
-        return self.decision(service, steps, moves.merge_into(self._updater.plan(slots, present, restarting), slots))
+        return self.to_decision(service, steps, moves.merge_into(self._updater.plan(slots, present, restarting), slots))
 
     def _remove_all(self, service_id: str) -> Decision | None:
         tasks = [task for task in self.store.tasks(service_id=service_id) if task.desired_state < TaskState.REMOVE]

@@ -114,13 +114,13 @@ class Slots:
             by_slot.setdefault((task.slot, "" if task.slot else task.node_id), []).append(task)
         slots: dict[tuple[int, str], Slot] = {}
         for key, found in by_slot.items():
-            slots[key] = self._slot(key, found)
+            slots[key] = self._build_slot(key, found)
             if len(slots) % BATCH_SIZE == 0:
                 yield
         self._grouped = slots.values()
         return slots
 
-    def _slot(self, key: tuple[int, str], found: list[Task]) -> Slot:
+    def _build_slot(self, key: tuple[int, str], found: list[Task]) -> Slot:
         if len(found) > 1:
             found.sort(key=creation_order)
         elif is_runnable(found[0]):  # fast path for the usual case
@@ -157,7 +157,7 @@ class Slots:
                 deadline = wait_until if deadline is None else min(deadline, wait_until)
                 continue
             operations += set_desired(task, TaskState.SHUTDOWN)
-            if replaced or (alive and not self._is_new_attempt(task, slot)):
+            if replaced or (alive and not self._is_only_new_task(task, slot)):
                 continue  # another task already fills the slot
             if not may_restart(task, cause, slot.tasks, self.service, self.cluster):
                 if not (self.service.is_job and task.status.state is TaskState.COMPLETE):
@@ -170,7 +170,7 @@ class Slots:
             replaced = True
         return Step(tuple(operations), tuple(narrations), deadline)
 
-    def _is_new_attempt(self, task: Task, slot: Slot) -> bool:
+    def _is_only_new_task(self, task: Task, slot: Slot) -> bool:
         """Whether this is the slot's only up-to-date runnable task. If so, it is retried even if an old task runs."""
         return self.matches_spec(task) and not any(
             self.matches_spec(other) for other in slot.runnable if other.id != task.id
@@ -281,7 +281,7 @@ class Slots:
                 text = f"{name} is being replaced: {where} {'is down' if is_down(node) else 'was restarted'}"
             case Cause.DRAINED:
                 text = f"{name} is being replaced: {where} is drained"
-        return self._narration(text, task, cause)
+        return self._build_narration(text, task, cause)
 
     def _narrate_vacating(self, task: Task, cause: Cause) -> Narration:
         node = self.node(task.node_id)
@@ -290,7 +290,7 @@ class Slots:
             how = f"is stopping: {where} is drained"
         else:
             how = f"is lost: {where} {'is down' if is_down(node) else 'was restarted'}"
-        return self._narration(f"{task_name(task, node)} {how}", task, cause)
+        return self._build_narration(f"{task_name(task, node)} {how}", task, cause)
 
     def _narrate_finished(self, task: Task, cause: Cause, slot: Slot) -> Narration:
         policy = self.service.spec.task_template.restart_policy
@@ -298,7 +298,7 @@ class Slots:
         if policy.max_attempts and self._attempts_before(task, slot) >= policy.max_attempts:
             why = f"all {policy.max_attempts} restart attempts used"
         name = task_name(task, self.node(task.node_id))
-        return self._narration(f"{name} is not restarted ({why}): {why_ended(task)}", task, cause)
+        return self._build_narration(f"{name} is not restarted ({why}): {why_ended(task)}", task, cause)
 
     def _attempts_before(self, task: Task, slot: Slot) -> int:
         return attempts_before(task, slot.tasks, self.service, self.cluster)
@@ -307,6 +307,6 @@ class Slots:
         node = self.node(task.node_id)
         return node.name if node is not None else task.node_id or "its node"
 
-    def _narration(self, text: str, task: Task, cause: Cause) -> Narration:
+    def _build_narration(self, text: str, task: Task, cause: Cause) -> Narration:
         data = {"name": task.name, "service": task.service_id, "node": task.node_id, "cause": cause.value}
         return Narration("task", text, object=task.id, data=data)

@@ -21,20 +21,20 @@ from collections.abc import Iterable, Sequence
 import attrs
 
 from swarmtui.manager.orchestrator.slots import NO_STEP, Slot, Slots, Step
-from swarmtui.manager.orchestrator.update_outcomes import Outcome, Outcomes, outcome_of, outcomes_of
+from swarmtui.manager.orchestrator.update_outcomes import Outcome, Outcomes, collect_outcomes, task_outcome
 from swarmtui.manager.orchestrator.update_slots import (
     Stage,
-    fits_nowhere,
+    find_new_task,
+    fits_no_node,
     had_node,
     has_node,
     has_old_task,
     is_failing,
     is_first_attempt,
     is_outdated,
-    is_up,
-    new_task_of,
+    is_serving,
     replace_outdated,
-    stage_of,
+    slot_stage,
     tasks_to_shut_down,
     waits_for_dependency,
 )
@@ -119,7 +119,7 @@ class _Rollout:
         self.status, self.config = current_update(slots.service), active_update_config(slots.service)
         self._slots, self._present, self._restarting, self._finished_at = slots, present, restarting, finished_at
         self._wanted = (*present, *restarting)
-        stages = [(slot, stage_of(slots, slot)) for slot in present]
+        stages = [(slot, slot_stage(slots, slot)) for slot in present]
         # Slots without a node come first. Otherwise their outdated tasks would take the room that other slots free up.
         self._next = sorted((slot for slot, stage in stages if stage is Stage.NEXT), key=has_node)
         self._replaced = [slot for slot in restarting if is_outdated(slots, slot)]
@@ -129,11 +129,11 @@ class _Rollout:
         self._finished = [
             (task, self._finish_time(task)) for task in self._tasks_created_by_update() if _has_started_or_ended(task)
         ]
-        self._is_proven = any(self._shows_version_works(task, when) for task, when in self._finished)
+        self._is_proven = any(self._proves_new_version(task, when) for task, when in self._finished)
         self._steps: list[Step] = []
         self._busy: list[Slot] = []
         for slot, stage in taken:
-            step = self._hand_over(slot)
+            step = self._shut_down_old_tasks(slot)
             if step is not NO_STEP:
                 self._steps.append(step)
             if (stage is Stage.STARTING or step.deadline) and slot.runnable and is_first_attempt(slots, slot):
@@ -163,14 +163,14 @@ class _Rollout:
         slots = self._slots
         placed = _count_placed_slots(slots.service, self._wanted)
         spare = max(0, len(self._wanted) - placed)
-        busy = len(self._busy) - min(sum(map(fits_nowhere, self._busy)), spare)
+        busy = len(self._busy) - min(sum(map(fits_no_node, self._busy)), spare)
         busy += sum(_is_interrupted(slots, slot) for slot in self._restarting)
         outdated = len(self._next) + len(self._replaced)
         # An update that supersedes another may have no tasks to replace, but may still have tasks to monitor.
         concerned = outdated or len(outcomes.pending) + len(outcomes.failed)
         beginning = begin_update(slots, self.status, concerned, placed) if concerned else None
         is_in_progress = bool(not self.is_all_new or busy or self._steps or beginning)
-        if not is_in_progress and not _awaits_outcomes(outcomes.pending, spare, len(self._wanted)):
+        if not is_in_progress and not _must_wait_for_slots(outcomes.pending, spare, len(self._wanted)):
             return UpdatePlan(service=complete_update(slots))
         steps, deadline = self._start_replacements(busy)
         return UpdatePlan(steps, beginning, deadline, begins=beginning is not None and outdated > 0)
@@ -178,13 +178,13 @@ class _Rollout:
     def outcomes(self) -> Outcomes:
         service = self._slots.service
         is_monitored = has_open_update(service) and self.config.failure_action is not FailureAction.CONTINUE
-        return outcomes_of(self._slots, self._wanted, start_version(service)) if is_monitored else Outcomes()
+        return collect_outcomes(self._slots, self._wanted, start_version(service)) if is_monitored else Outcomes()
 
     # ---- steps
 
-    def _hand_over(self, slot: Slot) -> Step:
+    def _shut_down_old_tasks(self, slot: Slot) -> Step:
         """Shut down the slot's old tasks. With start-first, wait until the new task is healthy."""
-        slots, new = self._slots, new_task_of(self._slots, slot)
+        slots, new = self._slots, find_new_task(self._slots, slot)
         assert new is not None
         is_on_trial = self.config.order is UpdateOrder.START_FIRST and not self._is_proven
         if is_on_trial and has_old_task(slots, slot) and (healthy_at := self._healthy_at(new)) > slots.moment.now:
@@ -233,11 +233,11 @@ class _Rollout:
             return [task for task in tasks if self._slots.matches_spec(task)]
         return []
 
-    def _shows_version_works(self, task: Task, finished_at: float) -> bool:
+    def _proves_new_version(self, task: Task, finished_at: float) -> bool:
         slots = self._slots
         is_checked = enabled_health_check(task.spec.container_spec) is not None
         is_healthy = is_checked or finished_at + HEALTHY_AFTER_S <= slots.moment.now
-        return is_healthy and is_up(task) and not slots.is_lost(task) and slots.matches_spec(task)
+        return is_healthy and is_serving(task) and not slots.is_lost(task) and slots.matches_spec(task)
 
     def _healthy_at(self, task: Task) -> float:
         """Return the time from which a running task without a health check counts as healthy; 0 for other tasks."""
@@ -266,21 +266,21 @@ def _task_that_fails_update(status: UpdateStatus, config: UpdateConfig, failed: 
     return max(failed, key=lambda task: task.status.timestamp)
 
 
-def _awaits_outcomes(pending: Sequence[Slot], spare: int, wanted: int) -> bool:
+def _must_wait_for_slots(pending: Sequence[Slot], spare: int, wanted: int) -> bool:
     """Whether the update must wait for the pending slots. Up to `spare` slots may lack a node, but not all slots."""
-    return bool(pending) and (len(pending) > min(spare, wanted - 1) or not all(map(fits_nowhere, pending)))
+    return bool(pending) and (len(pending) > min(spare, wanted - 1) or not all(map(fits_no_node, pending)))
 
 
 def _has_recovered(slots: Slots, slot: Slot) -> bool:
     """Whether the slot runs a healthy, up-to-date task that has passed any monitor period."""
-    up = [task for task in slot.runnable if is_up(task) and slots.matches_spec(task)]
+    up = [task for task in slot.runnable if is_serving(task) and slots.matches_spec(task)]
     return any(task.status.passed_monitor or not task.monitor_s for task in up)
 
 
 def _is_interrupted(slots: Slots, slot: Slot) -> bool:
     """Whether the slot's new task is being replaced before it has passed or failed."""
     return is_under_way(slots.service) and any(
-        task.by_update and task.monitor_s and slots.matches_spec(task) and outcome_of(task) is Outcome.PENDING
+        task.by_update and task.monitor_s and slots.matches_spec(task) and task_outcome(task) is Outcome.PENDING
         for task in slot.runnable
     )
 

@@ -44,7 +44,7 @@ class Outcomes:
     failed: Sequence[Task] = ()
 
 
-def outcome_of(task: Task) -> Outcome:
+def task_outcome(task: Task) -> Outcome:
     if task.status.passed_monitor:
         return Outcome.PASSED
     if task.status.state is TaskState.COMPLETE and task.spec.restart_policy.condition is not RestartCondition.ANY:
@@ -66,16 +66,16 @@ def monitored_tasks(by_age: Sequence[Task], since: int, matches_spec: Callable[[
 
 
 def deciding_task(monitored: Sequence[Task]) -> Task | None:
-    return next((task for task in monitored if outcome_of(task) is not Outcome.PENDING), None)
+    return next((task for task in monitored if task_outcome(task) is not Outcome.PENDING), None)
 
 
-def outcomes_of(slots: Slots, wanted: Sequence[Slot], since: int) -> Outcomes:
+def collect_outcomes(slots: Slots, wanted: Sequence[Slot], since: int) -> Outcomes:
     pending: list[Slot] = []
     failed: list[Task] = []
     for slot in wanted:
         monitored = monitored_tasks(slot.tasks, since, slots.matches_spec)
         if (decides := deciding_task(monitored)) is not None:
-            if outcome_of(decides) is Outcome.FAILED:
+            if task_outcome(decides) is Outcome.FAILED:
                 failed.append(decides)
         elif monitored and _is_lost_for_good(slots, slot, monitored[-1]):
             failed.append(monitored[-1])
@@ -92,7 +92,7 @@ def _is_lost_for_good(slots: Slots, slot: Slot, task: Task) -> bool:
 
 
 def why_failed(slots: Slots, task: Task) -> str:
-    if outcome_of(task) is Outcome.FAILED:
+    if task_outcome(task) is Outcome.FAILED:
         return task.status.error or why_ended(task)
     node = slots.node(task.node_id)
     how = "was drained" if is_drained(node) and not is_down(node) else "went down"

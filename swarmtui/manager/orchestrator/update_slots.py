@@ -16,7 +16,7 @@ from collections.abc import Sequence
 
 from swarmtui.manager.orchestrator.restart import may_restart, restart_cause
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
-from swarmtui.manager.orchestrator.update_outcomes import Outcome, outcome_of
+from swarmtui.manager.orchestrator.update_outcomes import Outcome, task_outcome
 from swarmtui.manager.orchestrator.update_status import is_under_way, start_version
 from swarmtui.manager.reconciler import Narration
 from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, set_all_desired, task_name
@@ -36,17 +36,17 @@ class Stage(enum.Enum):
     LEFT_ALONE = enum.auto()
 
 
-def stage_of(slots: Slots, slot: Slot) -> Stage:
+def slot_stage(slots: Slots, slot: Slot) -> Stage:
     if _is_done(slots, slot):
         return Stage.DONE
     if _needs_retry(slots, slot):
         return Stage.NEXT
-    if (new := new_task_of(slots, slot)) is None:
+    if (new := find_new_task(slots, slot)) is None:
         return Stage.LEFT_ALONE if _is_out_of_restarts(slots, slot) else Stage.NEXT
     return Stage.HANDING_OVER if new.status.state >= TaskState.RUNNING else Stage.STARTING
 
 
-def new_task_of(slots: Slots, slot: Slot) -> Task | None:
+def find_new_task(slots: Slots, slot: Slot) -> Task | None:
     """Return the up-to-date task that should take over the slot, if there is one."""
     up_to_date = [task for task in _current_tasks(slot) if slots.matches_spec(task)]
     return _most_advanced_task(up_to_date) if up_to_date else None
@@ -64,16 +64,16 @@ def has_old_task(slots: Slots, slot: Slot) -> bool:
 
 def tasks_to_shut_down(slots: Slots, slot: Slot, new: Task, config: UpdateConfig) -> list[Task]:
     """Return the tasks other than `new` that should be shut down now."""
-    keeps_old = config.order is UpdateOrder.START_FIRST and not is_up(new)
+    keeps_old = config.order is UpdateOrder.START_FIRST and not is_serving(new)
     return [task for task in slot.runnable if task is not new and (slots.matches_spec(task) or not keeps_old)]
 
 
 def is_failing(slots: Slots, slot: Slot) -> bool:
     """Whether an up-to-date task has failed in this slot and none is running."""
     tried = _up_to_date_attempts(slots, slot)
-    if not tried or any(map(is_up, tried)) or outcome_of(tried[-1]) is Outcome.PASSED:
+    if not tried or any(map(is_serving, tried)) or task_outcome(tried[-1]) is Outcome.PASSED:
         return False
-    return any(outcome_of(task) is Outcome.FAILED for task in tried)
+    return any(task_outcome(task) is Outcome.FAILED for task in tried)
 
 
 def had_node(slots: Slots, slot: Slot) -> bool:
@@ -82,7 +82,7 @@ def had_node(slots: Slots, slot: Slot) -> bool:
     return has_node(slot) or (last_old is not None and bool(last_old.node_id))
 
 
-def is_up(task: Task) -> bool:
+def is_serving(task: Task) -> bool:
     return is_runnable(task) and task.status.state is TaskState.RUNNING and not is_unhealthy(task)
 
 
@@ -96,7 +96,7 @@ def has_node(slot: Slot) -> bool:
     return any(task.node_id for task in _current_tasks(slot))
 
 
-def fits_nowhere(slot: Slot) -> bool:
+def fits_no_node(slot: Slot) -> bool:
     return not has_node(slot) and any(task.status.error for task in slot.runnable)
 
 
@@ -161,5 +161,5 @@ def _needs_retry(slots: Slots, slot: Slot) -> bool:
     last = slot.tasks[-1]
     if not is_under_way(slots.service) or last.version > start_version(slots.service):
         return False
-    has_failed = bool(last.monitor_s) and outcome_of(last) is not Outcome.PASSED
+    has_failed = bool(last.monitor_s) and task_outcome(last) is not Outcome.PASSED
     return has_failed and slots.matches_spec(last) and not any(map(slots.matches_spec, slot.runnable))
