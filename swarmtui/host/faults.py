@@ -227,7 +227,7 @@ class FaultTable:
         """Set slow motion for all nodes. It replaces any earlier pace fault, so one undo returns to full speed."""
         if not 1 <= pace <= PACE_MAX:
             raise InvalidFault(f"invalid pace '{pace:g}': must be between 1 and {PACE_MAX}")
-        table = self.at_full_speed()
+        table = self.without_slow_motion()
         if pace == 1:
             return table
         table = table._add_fault(FaultKind.PACE, "pace stop" if stop else f"pace {pace:g}", now, for_s, ())
@@ -257,12 +257,12 @@ class FaultTable:
     def expire(self, now: float) -> FaultTable:
         return attrs.evolve(self, faults=tuple(f for f in self.faults if f.until is None or f.until > now))
 
-    def at_full_speed(self) -> FaultTable:
+    def without_slow_motion(self) -> FaultTable:
         return attrs.evolve(self, faults=tuple(f for f in self.faults if f.kind is not FaultKind.PACE))
 
     def without_power_faults(self) -> FaultTable:
         """Remove kills, pauses, stops and slow motion, as `up` does. Link faults remain."""
-        return attrs.evolve(self, faults=tuple(f for f in self.at_full_speed().faults if not f.kind.is_power))
+        return attrs.evolve(self, faults=tuple(f for f in self.without_slow_motion().faults if not f.kind.is_power))
 
     def clamp_start_times(self, now: float) -> FaultTable:
         """Cap all start times at `now`, so that setting the clock back does not prolong a fault."""

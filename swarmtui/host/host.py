@@ -35,7 +35,7 @@ from swarmtui.host.faults import FaultTable
 from swarmtui.host.feed import Feed
 from swarmtui.host.forking.spawning import ForkServer, Spawn
 from swarmtui.host.journal import HostJournal
-from swarmtui.host.leftovers import end_leftovers, read_processes, write_processes
+from swarmtui.host.leftovers import kill_leftovers, read_processes, write_processes
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
@@ -186,7 +186,7 @@ class Host:
         self._network.release()
         self._shutdown.requested.set()
 
-    async def wait_down(self) -> None:
+    async def wait_until_down(self) -> None:
         """Wait until every node has stopped."""
         await self._shutdown.done.wait()
 
@@ -212,7 +212,7 @@ class Host:
 
     async def _kill_leftovers(self) -> None:
         ran = read_processes(self.layout).values()
-        await end_leftovers(ran, self.manifest.id, self._emit)
+        await kill_leftovers(ran, self.manifest.id, self._emit)
         self._bridge.clear_files()
 
     async def _start_all(self) -> None:
@@ -296,7 +296,7 @@ class Host:
 
     def _is_node_usable(self, node_id: str) -> bool:
         """Whether the node is running. Nodes on other machines are assumed to be."""
-        return self.power.power_of(node_id) in (Power.RUNNING, None)
+        return self.power.power_state(node_id) in (Power.RUNNING, None)
 
     def _node_pids(self) -> set[int]:
         return {name.pid for supervisor in self.power.supervisors.values() if (name := supervisor.process_name)}

@@ -37,7 +37,7 @@ def read_processes(layout: Layout) -> dict[str, ProcessName]:
         return {}
 
 
-async def end_leftovers(ran: Iterable[ProcessName], cluster_id: str, report: Callable[[str], object]) -> None:
+async def kill_leftovers(ran: Iterable[ProcessName], cluster_id: str, report: Callable[[str], object]) -> None:
     """Kill the node processes in `ran`, their descendants and all of the cluster's tasks. Report each kill."""
     nodes = [process for name in ran if (process := name.find()) is not None]
     trees = [process for node in nodes for process in processes.descendants(node)]

@@ -101,13 +101,13 @@ class NodeControl:
 
     def startup_faults(self, node_id: str) -> SetLinkFaults:
         """Return the link faults and pace that a starting node must enforce, and record them as sent."""
-        state = self._confirmed[node_id] = self._wanted_states()[node_id]
+        state = self._confirmed[node_id] = self._wanted_link_faults()[node_id]
         return state
 
-    def _wanted_states(self) -> dict[str, SetLinkFaults]:
+    def _wanted_link_faults(self) -> dict[str, SetLinkFaults]:
         return {id: SetLinkFaults(links, self._pacing.stretch) for id, links in self.links().items()}
 
-    def power_of(self, node_id: str) -> host_calls.Power | None:
+    def power_state(self, node_id: str) -> host_calls.Power | None:
         """Return a node's power state, or None if it is not on this machine."""
         name = self._names.get(node_id)
         return None if name is None else self.supervisors[name].power
@@ -223,7 +223,7 @@ class NodeControl:
         return self._pacing.renew(holder)
 
     def end_slow_motion(self, why: str) -> None:
-        self._set_table(self._table.at_full_speed(), why)
+        self._set_table(self._table.without_slow_motion(), why)
 
     async def heal(self, call: host_calls.Heal) -> str:
         """End all faults, or those of the named nodes, services and slots. Also start nodes that exited by
@@ -371,7 +371,7 @@ class NodeControl:
         with trio.move_on_after(PUSH_TIMEOUT_S):
             while True:
                 changed = self._changed
-                links = self._wanted_states()
+                links = self._wanted_link_faults()
                 running = [
                     supervisor.node.id
                     for supervisor in self.supervisors.values()

@@ -45,11 +45,11 @@ class NodeRegistry:
 
     # ---------------------------------------------------------------------------------------------------------- queries
 
-    def record_of(self, node_id: str) -> Node | None:
+    def node_record(self, node_id: str) -> Node | None:
         return self._feed.best.nodes.get(node_id)
 
-    def power_of(self, node_id: str) -> Power | None:
-        return self._power.power_of(node_id)
+    def power_state(self, node_id: str) -> Power | None:
+        return self._power.power_state(node_id)
 
     def manager_addresses(self) -> dict[str, str]:
         """Return the addresses of the local managers by node ID. Each node receives them at startup."""

@@ -32,7 +32,7 @@ def is_forwarded(config: PortConfig) -> bool:
     return bool(config.published_port) and config.protocol == "tcp" and not is_bound_directly(config)
 
 
-def targets_of(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
+def select_targets(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
     """Return the healthy tasks in a stable order. If a Compose service has none, return its running containers.
 
     Compose does the same, because a health check may be broken, or may pass only after setup through this port.

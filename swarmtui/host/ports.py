@@ -25,7 +25,7 @@ from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
 from swarmtui.host.network.proxy import Connection, Proxy
 from swarmtui.host.network.relay import BROKEN
-from swarmtui.host.port_targets import Target, is_forwarded, targets_of
+from swarmtui.host.port_targets import Target, is_forwarded, select_targets
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import PublishMode
@@ -107,7 +107,7 @@ class PublishedPorts:
     def _usable_targets(self, published: _Published) -> list[Target]:
         own = (task for task in self._view().tasks.values() if task.service_id == published.service.id)
         tasks = (task for task in own if self._usable(task.node_id) and (task.node_id, task.id) not in self._drained)
-        return targets_of(tasks, published.config)
+        return select_targets(tasks, published.config)
 
     # ------------------------------------------------------------------------------------------------------- changes
 

@@ -14,7 +14,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.host.events import EventRing
 from swarmtui.host.forking import preload
-from swarmtui.host.forking.spawning import ForkServer, spawn_forks, spawn_fresh
+from swarmtui.host.forking.spawning import ForkServer, forking_spawner, interpreter_spawner
 from swarmtui.host.host import Host
 from swarmtui.host.log import HostLog
 from swarmtui.host.provision.node_directories import reconcile_manifest
@@ -26,10 +26,10 @@ def serve_directory(directory: Path, command: Callable[[Path], Sequence[str]], c
     """Run the host until it shuts down, and return the exit status. `control` is the socket to the fork server."""
     layout = Layout(directory)
     log = HostLog(layout.host_log)
-    spawn, fork_server = spawn_fresh(command), None
+    spawn, fork_server = interpreter_spawner(command), None
     if control is not None:
         fork_server = ForkServer(control)
-        spawn = spawn_forks(fork_server, spawn)
+        spawn = forking_spawner(fork_server, spawn)
     try:
         log.open()
         preload.warm_up()

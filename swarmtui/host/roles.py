@@ -38,8 +38,8 @@ class Roles(Protocol):
     layout: Layout
     manifest: Manifest
 
-    def record_of(self, node_id: str) -> Node | None: ...
-    def power_of(self, node_id: str) -> Power | None: ...
+    def node_record(self, node_id: str) -> Node | None: ...
+    def power_state(self, node_id: str) -> Power | None: ...
     def on_entry_changed(self, manifest: Manifest, entry: NodeEntry) -> None:
         """Adopt a new manifest in which `entry` has changed."""
 
@@ -67,7 +67,7 @@ class RoleKeeper:
             for entry in self._host.manifest.nodes:
                 await self._sync_role(entry.id)
             self._unnotified = {
-                id for id in self._unnotified if self._host.power_of(id) in (Power.RUNNING, Power.PAUSED)
+                id for id in self._unnotified if self._host.power_state(id) in (Power.RUNNING, Power.PAUSED)
             }
             pause_s = RETRY_S if self._unnotified else RETRY_DISK_S if self._failed else float("inf")
             with trio.move_on_after(pause_s):
@@ -75,11 +75,11 @@ class RoleKeeper:
 
     async def _sync_role(self, node_id: str) -> None:
         async with self._get_lock():
-            entry, record = self._host.manifest.node(node_id), self._host.record_of(node_id)
+            entry, record = self._host.manifest.node(node_id), self._host.node_record(node_id)
             if entry is not None and record is not None and has_new_role(entry, record):
                 self._write_role(entry, record)
         entry = self._host.manifest.node(node_id)
-        if entry is not None and node_id in self._unnotified and self._host.power_of(node_id) is Power.RUNNING:
+        if entry is not None and node_id in self._unnotified and self._host.power_state(node_id) is Power.RUNNING:
             try:
                 await self._calls.read_role(entry)
             except NotReached:

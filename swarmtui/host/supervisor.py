@@ -207,7 +207,7 @@ class NodeSupervisor:
     async def _start(self) -> None:
         if self._nursery is None:
             raise PowerRefused("the host is shutting down")
-        if why := self._start_error():
+        if why := self._why_cannot_start():
             self._set_power(Power.REFUSED, why)
             raise PowerRefused(f"{self.node.name} is refused: {why}")
         self.trim_log()
@@ -230,7 +230,7 @@ class NodeSupervisor:
             except (trio.BrokenResourceError, trio.ClosedResourceError):
                 await run.ended.wait()  # the process has already exited, and `_watch_process` reports why
 
-    def _start_error(self) -> str:
+    def _why_cannot_start(self) -> str:
         """Return why this node cannot start, or "" if it can."""
         try:
             return self._check(self.node)

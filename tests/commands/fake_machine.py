@@ -113,7 +113,7 @@ class FakeMachine:
         assert self.cluster is not None
         self.cluster.running = False
 
-    async def end_leftovers(self, directory: Path) -> Sequence[str]:
+    async def kill_leftovers(self, directory: Path) -> Sequence[str]:
         left, self.left_over = self.left_over, ()
         return left
 

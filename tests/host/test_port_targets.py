@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.host.port_targets import targets_of
+from swarmtui.host.port_targets import select_targets
 from swarmtui.objects.compose_containers import COMPOSE_LABEL
 from swarmtui.objects.health import UNHEALTHY
 from swarmtui.objects.records import Task, TaskStatus
@@ -23,7 +23,7 @@ def container(slot: int, state: TaskState, spec: TaskSpec = COMPOSE, error: str 
 
 
 def ports(config: PortConfig, *tasks: Task) -> list[int]:
-    return [target.port for target in targets_of(tasks, config)]
+    return [target.port for target in select_targets(tasks, config)]
 
 
 @pytest.mark.parametrize(

@@ -73,7 +73,7 @@ class Machine(Protocol):
         """Shut down a host process that does not respond."""
         ...
 
-    async def end_leftovers(self, directory: Path) -> Sequence[str]:
+    async def kill_leftovers(self, directory: Path) -> Sequence[str]:
         """Terminate the nodes and tasks that outlived the host process, and return a description of each."""
         ...
 

@@ -16,7 +16,7 @@ from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.layout import Layout
 from swarmtui.engine.leftovers import remove_all_containers
 from swarmtui.host import processes
-from swarmtui.host.leftovers import end_leftovers, read_processes
+from swarmtui.host.leftovers import kill_leftovers, read_processes
 
 
 async def wake_host(directory: Path, limit_s: float = START_LIMIT_S) -> HostInfo | None:
@@ -58,7 +58,7 @@ async def clean_up_after_host(directory: Path, cluster_id: str) -> list[str]:
     lock = os.open(directory / LOCK_NAME, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, PRIVATE_FILE)
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        await end_leftovers(read_processes(layout).values(), cluster_id, found.append)
+        await kill_leftovers(read_processes(layout).values(), cluster_id, found.append)
         nodes = sorted(layout.nodes.iterdir()) if layout.nodes.is_dir() else []
         await remove_all_containers(nodes, cluster_id, found.append)
     except BlockingIOError:

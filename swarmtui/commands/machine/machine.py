@@ -103,9 +103,9 @@ class ThisMachine:
             raise CommandFailed(str(error)) from None
 
     def cluster_file_from_backup(self, backup: Backup) -> ClusterFile:
-        from swarmtui.host.provision.restore import cluster_file_of
+        from swarmtui.host.provision.restore import build_cluster_file
 
-        return cluster_file_of(backup.head)
+        return build_cluster_file(backup.head)
 
     def manifest(self, directory: Path) -> Manifest:
         from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
@@ -156,7 +156,7 @@ class ThisMachine:
         if info is not None:
             signal_shutdown(info)
 
-    async def end_leftovers(self, directory: Path) -> Sequence[str]:
+    async def kill_leftovers(self, directory: Path) -> Sequence[str]:
         from swarmtui.commands.machine.force_down import clean_up_after_host
         from swarmtui.commands.machine.start_host import HostFailed
 

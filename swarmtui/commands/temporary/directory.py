@@ -64,7 +64,7 @@ async def _delete_cluster(context: Context, base: Path) -> None:
         if await context.machine.wake_host(directory):
             await shut_down(context, directory, manifest.name)
         else:
-            await context.machine.end_leftovers(directory)
+            await context.machine.kill_leftovers(directory)
         if volume_engines(directory):
             from swarmtui.commands.deploy.volumes import delete_container_volumes  # loads an HTTP client
 

@@ -47,9 +47,9 @@ async def run_down(context: Context, arguments: Arguments) -> None:
             await apply_down_options(context, arguments, directory)
         await shut_down(context, directory, name, with_progress=True)
     elif clear_exited_marker(directory):
-        await machine.end_leftovers(directory)
+        await machine.kill_leftovers(directory)
         context.out.show(Line(f"{name} is down"))
-    elif await machine.end_leftovers(directory):
+    elif await machine.kill_leftovers(directory):
         context.out.show(Line(f"{name} is down; its host had already exited"))
     else:
         context.out.show(Note(f"{name} is not running"))

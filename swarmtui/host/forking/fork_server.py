@@ -34,7 +34,7 @@ from pathlib import Path
 from typing import Any, NamedTuple, NoReturn
 
 from swarmtui.host.forking.command_socket import CommandSocket
-from swarmtui.host.forking.forks import ENDING_SIGNALS, close_files, reset_signals, set_title, tidy_memory
+from swarmtui.host.forking.forks import ENDING_SIGNALS, close_files, release_memory, reset_signals, set_title
 from swarmtui.util.descriptors import nonblocking_pipe
 from swarmtui.util.local_sockets import fingerprint, is_warm_enabled, remove_abandoned
 
@@ -67,7 +67,7 @@ def prepare(program: str, warm: tuple[str, ...]) -> Prepared:
     gc.collect(1)
     gc.set_threshold(*thresholds)
     gc.freeze()  # keeps the existing objects' pages shared with the forks
-    tidy_memory()
+    release_memory()
     return Prepared(run, program.removesuffix(".__main__"), imported)
 
 

@@ -17,7 +17,7 @@ TITLE_ROOM = (" " * 4096,) if IS_LINUX else ()
 ENDING_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 
 
-def tidy_memory() -> None:
+def release_memory() -> None:
     """Release caches and free memory before forking."""
     # Clear the type cache now: evicting an entry in a fork would change a refcount and copy a shared page.
     (getattr(sys, "_clear_internal_caches", None) or sys._clear_type_cache)()

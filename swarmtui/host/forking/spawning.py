@@ -93,7 +93,7 @@ class FreshProcess:
         return status
 
 
-def spawn_fresh(command: Callable[[Path], Sequence[str]]) -> Spawn:
+def interpreter_spawner(command: Callable[[Path], Sequence[str]]) -> Spawn:
     """Return a Spawn that runs each node with the command line that `command` builds."""
 
     async def spawn(directory: Path, log: int) -> NodeProcess:
@@ -231,7 +231,7 @@ class ForkServer:
                 fork.exit_reported.set()
 
 
-def spawn_forks(fork_server: ForkServer, otherwise: Spawn) -> Spawn:
+def forking_spawner(fork_server: ForkServer, otherwise: Spawn) -> Spawn:
     """Return a Spawn that uses the fork server, and falls back to `otherwise` once the server is gone."""
 
     async def spawn(directory: Path, log: int) -> NodeProcess:

@@ -40,7 +40,7 @@ class Survey:
 
 def survey(index: TaskIndex, containers: Sequence[Container]) -> Survey:
     """Scan the sockets of every task's processes. Blocks, and may raise OSError."""
-    tasks = {pid: task for pid in pids() if isinstance(task := index.task_of(pid), Task)}
+    tasks = {pid: task for pid in pids() if isinstance(task := index.find_task(pid), Task)}
     sockets = sockets_of(tasks)
     owners = {ends: tasks[pid] for pid, own in sockets.items() for ends in own or ()}
     direct = {

@@ -37,7 +37,7 @@ class Callers:
 
     def _find_socket_owners(self, sockets: Collection[Ends], index: TaskIndex) -> dict[Ends, Task | NoTask]:
         pids = find_owners(sockets, self._recent)
-        tasks = {pid: index.task_of(pid) for pid in set(pids.values()) - {HIDDEN}}
+        tasks = {pid: index.find_task(pid) for pid in set(pids.values()) - {HIDDEN}}
         self._recent = list(dict.fromkeys([*tasks, *self._recent]))[:RECENT_MAX]
         return {ends: tasks.get(pid, NoTask.OUTSIDER) for ends, pid in pids.items()}
 

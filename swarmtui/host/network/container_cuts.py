@@ -57,10 +57,10 @@ class ContainerCuts:
         self,
         cluster_id: str,
         containers: Callable[[], Awaitable[Sequence[Container]]],
-        place_of: Callable[[Task], Place],
+        get_place: Callable[[Task], Place],
         report: Callable[[str], object],
     ) -> None:
-        self._cluster_id, self._containers, self._place_of, self._report = cluster_id, containers, place_of, report
+        self._cluster_id, self._containers, self._get_place, self._report = cluster_id, containers, get_place, report
         self._rules: Sequence[TrafficRule] = ()  # the active network cuts; delays are left out
         self._owners: dict[Address, Place] = {}
         # The addresses that each container blocks, keyed by `Container.run`; None while unknown.
@@ -145,13 +145,13 @@ class ContainerCuts:
             await self._ensure_helper_image(address)
         await self._block_all(due, wanted)
         for task in filter(None, (container.task for container in new)):
-            self._report(f"the cut now applies to {self._place_of(task)}; packets may have passed while it started")
+            self._report(f"the cut now applies to {self._get_place(task)}; packets may have passed while it started")
 
     def _addresses_to_block(
         self, rules: Sequence[TrafficRule], containers: Sequence[Container]
     ) -> dict[str, frozenset[str]]:
         """Return the addresses to block, by `Container.run`."""
-        places = {one.run: self._place_of(one.task) for one in containers if one.task is not None}
+        places = {one.run: self._get_place(one.task) for one in containers if one.task is not None}
         for container in containers:
             for address in container.all_addresses:
                 self._owners.pop(address, None)

@@ -34,7 +34,7 @@ class Coverage:
     services: Mapping[str, Service]
     bridged: Collection[str]
 
-    def refusal(self, rule: TrafficRule) -> str:
+    def why_refused(self, rule: TrafficRule) -> str:
         """Return why this fault between services cannot be applied, or "" if it can."""
         ends = [end for side in rule.sides for end in side]
         if missing := [end.name for end in ends if end.name not in self.services]:
@@ -45,7 +45,7 @@ class Coverage:
             return "every task is on one side; list only the services of one side"
         if not_delayed := _container_delay_warning(rule, pairs):
             return not_delayed
-        if self.cuts_containers(rule) or any(self._passes_proxy(caller, target) for caller, target in pairs):
+        if self.cuts_containers(rule) or any(self._goes_through_proxy(caller, target) for caller, target in pairs):
             return ""
         if missed := next(self._shared_network_warnings(rule, places), "") or self._unbridged_warning(pairs):
             return missed
@@ -60,7 +60,7 @@ class Coverage:
         pairs = self._separated_service_pairs(rule, self._possible_places(rule) if places is None else places)
         return rule.delay is None and any(_service_networks(one) & _service_networks(other) for one, other in pairs)
 
-    def gaps(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
+    def missed_traffic(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
         """Yield a warning for each kind of traffic that the rule misses. `listening` names services with open ports."""
         pairs = self._separated_service_pairs(rule, places)
         yield from filter(None, [_container_delay_warning(rule, pairs), self._unbridged_warning(pairs)])
@@ -84,7 +84,7 @@ class Coverage:
         names = {(one, other) for (one, side), (other, other_side) in permutations(sides, 2) if side != other_side}
         return [(self.services[one], self.services[other]) for one, other in sorted(names)]
 
-    def _passes_proxy(self, caller: Service, target: Service) -> bool:
+    def _goes_through_proxy(self, caller: Service, target: Service) -> bool:
         ports = target.spec.endpoint_spec.ports
         if not _is_container(caller):
             return any(map(is_forwarded, ports))
@@ -97,7 +97,7 @@ class Coverage:
     def _shared_network_warnings(self, rule: TrafficRule, places: Collection[Place]) -> Iterator[str]:
         """Yield a warning for each container service that the cut misses because it has no network of its own."""
 
-        def sides_of(name: str) -> set[int | None]:
+        def service_sides(name: str) -> set[int | None]:
             return {rule.side_of(place) for place in places if place.service == name}
 
         pairs = self._separated_service_pairs(rule, places)
@@ -106,7 +106,7 @@ class Coverage:
             missed = "so this fault does not cut it off from other containers"
             if owner := shared_service(spec.network_mode):
                 owner = prefix_of(stack_of(spec.labels)) + owner
-                if sides_of(owner) != sides_of(name):
+                if service_sides(owner) != service_sides(name):
                     yield f"{name} shares the network of {owner}, {missed}; a fault of {owner} affects both"
             elif spec.network_mode == "host" or spec.network_mode.startswith(CONTAINER_MODE):
                 yield f"{name} has network_mode {spec.network_mode}, {missed}; attach it to a network"

@@ -33,8 +33,8 @@ class Connection:
 class Proxy:
     """Applies network faults to connections. Call `accept`, dial a task from `filter_reachable`, then `forward`."""
 
-    def __init__(self, callers: Callers, place_of: Callable[[Task], Place]) -> None:
-        self._callers, self._place_of = callers, place_of
+    def __init__(self, callers: Callers, get_place: Callable[[Task], Place]) -> None:
+        self._callers, self._get_place = callers, get_place
         self._rules: Sequence[TrafficRule] = ()
         self._connections: set[Connection] = set()
         self._unidentified: set[Connection] = set()  # waiting for the next caller lookup
@@ -59,7 +59,7 @@ class Proxy:
 
     def count_blocked_connections(self, rule: TrafficRule) -> int:
         """Return the number of connections that this rule's cut is blocking."""
-        held = Counter((one.caller, self._place_of(one.targets[0])) for one in self._connections if one.relay.is_cut)
+        held = Counter((one.caller, self._get_place(one.targets[0])) for one in self._connections if one.relay.is_cut)
         return sum(count for (caller, target), count in held.items() if _conditions([rule], caller, target).is_cut)
 
     def wake(self) -> None:
@@ -103,7 +103,7 @@ class Proxy:
     # ------------------------------------------------------------------------------------------------------- callers
 
     def _is_affected(self, connection: Connection) -> bool:
-        places = [self._place_of(task) for task in connection.targets]
+        places = [self._get_place(task) for task in connection.targets]
         return any(rule.side_of(place) is not None for rule in self._rules for place in places)
 
     async def _identify_callers(self, connections: Collection[Connection]) -> None:
@@ -128,7 +128,7 @@ class Proxy:
         connection.relay.set_conditions(min(each, key=lambda conditions: conditions.is_cut, default=UNAFFECTED))
 
     def _conditions(self, connection: Connection, target: Task) -> Conditions:
-        return _conditions(self._rules, connection.caller, self._place_of(target))
+        return _conditions(self._rules, connection.caller, self._get_place(target))
 
 
 def _conditions(rules: Sequence[TrafficRule], caller: Caller | None, target: Place) -> Conditions:

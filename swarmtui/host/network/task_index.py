@@ -28,7 +28,7 @@ class NoTask(enum.Enum):
     UNKNOWN = enum.auto()  # the caller has exited, or its task is not known yet
 
 
-def place_of(task: Task, view: View) -> Place:
+def get_place(task: Task, view: View) -> Place:
     node = view.nodes.get(task.node_id)
     return Place.of(task, node.name if node else task.node_id)
 
@@ -39,7 +39,7 @@ class TaskIndex:
     def __init__(self, view: View, cluster_id: str, node_pids: Collection[int]) -> None:
         self._cluster_id, self._node_pids = cluster_id, node_pids
         self.services = {service.name: service for service in view.services.values()}
-        self.places = {id: place_of(task, view) for id, task in view.tasks.items()}
+        self.places = {id: get_place(task, view) for id, task in view.tasks.items()}
         assigned = {id: task for id, task in view.tasks.items() if task.status.state >= TaskState.ASSIGNED}
         self.live = {id: task for id, task in assigned.items() if not task.status.state.is_terminal}
         self._by_session = {
@@ -48,7 +48,7 @@ class TaskIndex:
         self._by_mark = {mark_for(cluster_id, task.node_id, id): task for id, task in view.tasks.items()}
         self._by_label = {label_for(mark): task for mark, task in self._by_mark.items()}
 
-    def task_of(self, pid: int) -> Task | NoTask:
+    def find_task(self, pid: int) -> Task | NoTask:
         """Find the task that a process or one of its ancestors belongs to. Blocks."""
         for generation in range(ANCESTORS_MAX):
             if pid in self._node_pids:  # a node's child is the launcher, whose descendants are tasks

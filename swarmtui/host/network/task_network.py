@@ -20,7 +20,7 @@ from swarmtui.host.network.container_cuts import ContainerCuts
 from swarmtui.host.network.containers import Container, ContainersUnknown, running_containers
 from swarmtui.host.network.coverage import Coverage
 from swarmtui.host.network.proxy import Proxy
-from swarmtui.host.network.task_index import TaskIndex, place_of
+from swarmtui.host.network.task_index import TaskIndex, get_place
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.traffic import TrafficRule
 from swarmtui.util.threads import run_in_thread
@@ -60,11 +60,11 @@ class TaskNetwork:
     ) -> None:
         self._directory, self._cluster_id, self._view, self._node_pids = directory, cluster_id, view, node_pids
         self._events = events
-        self.proxy = Proxy(Callers(self._build_task_index, self._list_containers), lambda task: place_of(task, view()))
+        self.proxy = Proxy(Callers(self._build_task_index, self._list_containers), lambda task: get_place(task, view()))
         self._cuts = ContainerCuts(
             cluster_id,
             lambda: self._list_containers(self._build_task_index(), with_others=True),
-            lambda task: place_of(task, view()),
+            lambda task: get_place(task, view()),
             lambda text: events.emit("host", text),
         )
         self._faults: dict[int, _Applied] = {}  # by ID, oldest first
@@ -82,7 +82,7 @@ class TaskNetwork:
         """Validate a traffic fault, and block the container traffic that it cuts. Raises InvalidFault on failure."""
         await trio.lowlevel.checkpoint()
         coverage = self._build_coverage(self._build_task_index())
-        if refusal := coverage.refusal(rule):
+        if refusal := coverage.why_refused(rule):
             raise InvalidFault(refusal)
         if coverage.cuts_containers(rule):
             await self._cuts.prepare(rule)
@@ -161,7 +161,7 @@ class TaskNetwork:
         for id, fault in self._faults.items():
             rule = fault.rule
             direct = [one for one in (*fault.direct, *found.direct) if rule.separates(one.caller, one.target)]
-            gaps = list(coverage.gaps(rule, places, listening))
+            gaps = list(coverage.missed_traffic(rule, places, listening))
             gaps += [LOSS_NOT_APPLIED] if fault.has_loss and id in separating else []
             problem = "has a process that this user cannot inspect, so this fault may miss its connections"
             gaps += sorted(f"{place} {problem}" for place in found.hidden if rule.side_of(place) is not None)

@@ -125,7 +125,7 @@ def read_copy(directory: Path) -> Backup:
     raise CreationFailed(f"cannot read any manager's data in the copy {directory}; {advice}")
 
 
-def cluster_file_of(head: Head) -> ClusterFile:
+def build_cluster_file(head: Head) -> ClusterFile:
     """Build a cluster file from a backup's nodes and settings. Addresses are left out, so new ones are chosen."""
     manifest = head.manifest
     return ClusterFile(

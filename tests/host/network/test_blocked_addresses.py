@@ -169,12 +169,12 @@ def coverage() -> Coverage:
     ],
 )
 def test_a_fault_that_no_helper_could_apply_is_refused(rule: TrafficRule, refusal: str) -> None:
-    assert refusal in coverage().refusal(rule)
+    assert refusal in coverage().why_refused(rule)
 
 
 def test_a_partition_warns_only_of_a_sidecar_on_another_side_than_its_service() -> None:
     places = [Place("n1", name, "1") for name in ("web", "db", "sidecar")]
     for side, count in (("web", 1), ("web sidecar", 0)):
         rule = cut(side, "", has_rest=True)
-        assert coverage().refusal(rule) == ""
-        assert len(list(coverage().gaps(rule, places, ()))) == count
+        assert coverage().why_refused(rule) == ""
+        assert len(list(coverage().missed_traffic(rule, places, ()))) == count

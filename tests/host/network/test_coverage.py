@@ -34,31 +34,31 @@ def cut(one: str, other: str) -> TrafficRule:
 
 
 def test_one_forwarded_port_is_enough_and_a_mere_client_gets_no_warning() -> None:
-    assert not BRIDGED.refusal(cut("client", "forwarded"))
-    assert not list(BRIDGED.gaps(cut("client", "forwarded"), PLACES, ()))
+    assert not BRIDGED.why_refused(cut("client", "forwarded"))
+    assert not list(BRIDGED.missed_traffic(cut("client", "forwarded"), PLACES, ()))
 
 
 def test_a_cut_between_processes_without_a_forwarded_port_is_refused() -> None:
-    assert BRIDGED.refusal(cut("client", "own")).startswith("swarmtui forwards no port between client and own")
-    assert BRIDGED.refusal(cut("udp", "own")).startswith("swarmtui forwards no port between own and udp")
-    assert BRIDGED.refusal(cut("client", "gone")) == "no such service: gone"
+    assert BRIDGED.why_refused(cut("client", "own")).startswith("swarmtui forwards no port between client and own")
+    assert BRIDGED.why_refused(cut("udp", "own")).startswith("swarmtui forwards no port between own and udp")
+    assert BRIDGED.why_refused(cut("client", "gone")) == "no such service: gone"
 
 
 def test_the_refusal_for_a_procfile_says_how_to_publish_a_port() -> None:
     template = TaskSpec(ContainerSpec(env=("PORT={{add 4999 .Task.Slot}}",)), runtime=Runtime.PROCESS)
     lines = {name: Service(id=name, spec=ServiceSpec(name, task_template=template)) for name in ("api", "web")}
-    assert Coverage(lines, ()).refusal(cut("web", "api")).endswith("swarmtui up -f Procfile -f dev.yaml")
-    assert "Procfile" not in BRIDGED.refusal(cut("client", "own"))
+    assert Coverage(lines, ()).why_refused(cut("web", "api")).endswith("swarmtui up -f Procfile -f dev.yaml")
+    assert "Procfile" not in BRIDGED.why_refused(cut("client", "own"))
 
 
 def test_a_service_that_listens_without_a_forwarded_port_gets_a_warning() -> None:
     for name, listening in (("own", ()), ("client", ("client",))):
-        (gap,) = BRIDGED.gaps(cut("forwarded", name), PLACES, listening)
+        (gap,) = BRIDGED.missed_traffic(cut("forwarded", name), PLACES, listening)
         assert gap.startswith(f"{name} has no port that swarmtui forwards")
         assert '"PORT:auto"' in gap
 
 
 def test_a_container_is_cut_from_a_process_only_where_the_host_listens_on_its_bridge() -> None:
-    assert not BRIDGED.refusal(cut("box", "own"))
-    assert not list(BRIDGED.gaps(cut("box", "own"), PLACES, ()))
-    assert UNBRIDGED.refusal(cut("box", "own")).startswith("faults do not affect connections from box to processes")
+    assert not BRIDGED.why_refused(cut("box", "own"))
+    assert not list(BRIDGED.missed_traffic(cut("box", "own"), PLACES, ()))
+    assert UNBRIDGED.why_refused(cut("box", "own")).startswith("faults do not affect connections from box to processes")

@@ -13,7 +13,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.host.provision.create import ClusterExists, CreationFailed, create_cluster
 from swarmtui.host.provision.recovery import replay_log
-from swarmtui.host.provision.restore import Planter, cluster_file_of, initial_state, read_backup, read_copy
+from swarmtui.host.provision.restore import Planter, build_cluster_file, initial_state, read_backup, read_copy
 from swarmtui.objects.codec import encode
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.operations import Create, Put, Transaction
@@ -142,7 +142,7 @@ def test_locks_of_the_old_cluster_are_free_in_the_new_one(backup: Path, tmp_path
 
 def test_without_a_cluster_file_the_backups_nodes_and_settings_are_used(backup: Path) -> None:
     read = read_backup(backup)
-    wish = cluster_file_of(read.head)
+    wish = build_cluster_file(read.head)
     assert [(node.name, node.role, node.address) for node in wish.nodes] == [
         (node.name, node.role, None) for node in read.head.manifest.nodes
     ]
@@ -160,7 +160,7 @@ def test_a_nodes_changed_availability_and_labels_are_restored(backup: Path, tmp_
         for node in old.nodes[:2]
     }
     state = attrs.evolve(read.state, tables={**read.state.tables, Node.TABLE: changed})
-    manifest = create_cluster(cluster_file_of(read.head), _directory(tmp_path / "new"))
+    manifest = create_cluster(build_cluster_file(read.head), _directory(tmp_path / "new"))
     n1, n2, n3, n4 = manifest.nodes
     manifest = attrs.evolve(manifest, nodes=(n1, attrs.evolve(n2, labels={"said": "anew"}), n3, n4))
     born = initial_state(state, manifest, old).tables[Node.TABLE]
@@ -262,7 +262,7 @@ def test_replacing_a_copy_keeps_its_keys_and_volumes_across_a_crash(
     def separate(step: Callable[[str], None]) -> Manifest:
         found = read_copy(layout.directory)
         return create_cluster(
-            cluster_file_of(found.head), base, plant=Planter(found), may_replace=may_replace, step=step
+            build_cluster_file(found.head), base, plant=Planter(found), may_replace=may_replace, step=step
         )
 
     if crash_at:
