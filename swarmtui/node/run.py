@@ -54,7 +54,7 @@ def warm_up() -> None:
     """Do the initialization that all nodes share, once, in the fork server."""
     prepare()
     converter.get_structure_hook(Handover)
-    launcher_program.compiled()
+    launcher_program.compiled_code()
 
 
 def run(directory: Path, launcher: LauncherLink) -> None:

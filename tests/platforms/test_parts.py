@@ -67,7 +67,7 @@ def test_without_a_subreaper_an_orphan_needs_the_tasks_session_or_mark(monkeypat
     monkeypatch.setattr(launcher_trees, "ADOPTS_ORPHANS", False)
     monkeypatch.setattr(launcher_trees, "os", SimpleNamespace(getpid=lambda: 50))
     monkeypatch.setattr(launcher_trees, "read_mark", {row[0]: row[3] for row in rows}.get)
-    found = launcher_trees.members(launcher_trees.Root(60, "c/n/t", 60), [], 50, table)
+    found = launcher_trees.task_processes(launcher_trees.Root(60, "c/n/t", 60), [], 50, table)
     assert sorted(process.pid for process in found) == [60, 61, 62, 63]
 
 

@@ -20,13 +20,13 @@ import attrs
 import trio
 
 from swarmtui.agent.containers.cleanup import record_engine, register_removal
-from swarmtui.agent.containers.naming import take_name
+from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.networks import Networking, prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.reuse import ReusedContainer, StoppedContainers
-from swarmtui.agent.containers.volumes import check_volumes, kill_abandoned_users
+from swarmtui.agent.containers.volumes import check_volumes, kill_abandoned_writers
 from swarmtui.agent.launcher.cgroups import out_of_memory_text
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.task.environment import TaskEnvironment
@@ -191,7 +191,7 @@ class ContainerWorkload:
             self._id = await self._create()
         self._output = await self._engine.output(self._id, is_terminal=self._plan.config["Tty"])
         if state is None or not state.get("Running"):
-            await take_name(self._engine, self._id, self._plan.config["Labels"])
+            await rename_container(self._engine, self._id, self._plan.config["Labels"])
             await self._networking.connect(self._engine, self._id)
             await self._copy_synced_files()
             await self._engine.start(self._id)
@@ -244,7 +244,7 @@ class ContainerWorkload:
 
     async def _create(self) -> str:
         await check_volumes(self._engine, self._plan.task, self._plan.config, self._env)
-        await kill_abandoned_users(self._engine, self._plan.task, self._plan.config, self._env)
+        await kill_abandoned_writers(self._engine, self._plan.task, self._plan.config, self._env)
         self._networking = await prepare_networking(self._engine, self._env, self._plan)
         if self._reused is not None:
             return self._reused.id

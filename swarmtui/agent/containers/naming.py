@@ -13,7 +13,7 @@ from swarmtui.engine.labels import CLUSTER, SLOT
 from swarmtui.objects.compose_containers import NAME_LABEL
 
 
-async def take_name(engine: Engine, container: str, labels: Mapping[str, str]) -> None:
+async def rename_container(engine: Engine, container: str, labels: Mapping[str, str]) -> None:
     """Rename the container to the name in its labels. Raises EngineAway.
 
     If the slot's previous container or a stopped container of this cluster has the name, that container is renamed

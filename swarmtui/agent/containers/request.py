@@ -77,7 +77,7 @@ def make_config(
         "User": spec.user,
         "WorkingDir": fill(spec.dir),
         "Labels": {
-            **_default_name(task, env),
+            **_default_name_label(task, env),
             **spec.labels,
             CLUSTER: env.manifest.id,
             NODE: env.node.id,
@@ -110,7 +110,7 @@ def make_config(
     return {**config, "Hostname": fill(config["Hostname"])}
 
 
-def _default_name(task: Task, env: TaskEnvironment) -> dict[str, str]:
+def _default_name_label(task: Task, env: TaskEnvironment) -> dict[str, str]:
     """Return the label that gives the container Compose's default name. A `container_name` overrides it."""
     if env.manifest.uses_compose_names and follows_compose(task.spec):
         return {NAME_LABEL: compose_container_name(task.service_name, task.slot, env.manifest)}

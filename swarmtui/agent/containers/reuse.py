@@ -14,7 +14,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.agent.containers.hidden_state import hidden_directories_exist
-from swarmtui.agent.containers.naming import take_name
+from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.ports import is_free
@@ -89,7 +89,7 @@ class StoppedContainers:
             return
         await engine.remove(container)
         for survivor in running[:1]:  # After a failed update, the old container gets its name back.
-            await take_name(engine, survivor["Id"], survivor["Labels"])
+            await rename_container(engine, survivor["Id"], survivor["Labels"])
 
     async def discard(self, engine: Engine, task_id: str) -> None:
         """Remove the task's link and kept container. If the engine is unreachable, `down` removes the container."""

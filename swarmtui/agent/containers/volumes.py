@@ -121,7 +121,7 @@ def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[Wr
     )
 
 
-async def kill_abandoned_users(engine: Engine, task: Task, config: Mapping[str, Any], env: TaskEnvironment) -> None:
+async def kill_abandoned_writers(engine: Engine, task: Task, config: Mapping[str, Any], env: TaskEnvironment) -> None:
     """Kill any container that a dead node left writing to this task's private volumes.
 
     A dead node's launcher may not have removed them yet, or may have died too. Call this after `check_volumes`. Raises

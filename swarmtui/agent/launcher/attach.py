@@ -183,7 +183,7 @@ class Attachments:
             elif "eof" in frame:
                 self._end_input(attachment.running)
             elif isinstance(size := frame.get("size"), list) and len(size) == 2:
-                set_size(attachment.running.input, size[0], size[1])
+                set_terminal_size(attachment.running.input, size[0], size[1])
 
     def _write_input(self, running: RunningTask, data: bytes) -> None:
         """Write to the task's standard input, buffering what does not fit."""
@@ -218,7 +218,7 @@ class Attachments:
             running.input = -1
 
 
-def set_size(terminal: int, rows: int, columns: int) -> None:
+def set_terminal_size(terminal: int, rows: int, columns: int) -> None:
     """Set a terminal's window size. Does nothing if the descriptor is not a terminal."""
     import fcntl
     import termios

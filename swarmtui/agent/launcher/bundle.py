@@ -50,7 +50,7 @@ main()
 
 
 @cache
-def compiled() -> bytes:
+def compiled_code() -> bytes:
     """Return the marshalled code of the launcher and its imports. The first call reads the package from disk."""
     codes = {package: compile("", package, "exec") for package in PACKAGES}
     pending = [PROGRAM]
@@ -70,7 +70,7 @@ def compiled() -> bytes:
 @contextlib.contextmanager
 def launcher_program() -> Iterator[tuple[list[str], tuple[int, ...]]]:
     """Yield the launcher's command line and the descriptors that it must inherit. Raises OSError."""
-    with _open_anonymous_file(compiled()) as codes:
+    with _open_anonymous_file(compiled_code()) as codes:
         text = SCRIPT.format(codes=codes, packages=PACKAGES, program=PROGRAM, libraries=LIBRARY_PATH)
         with _open_anonymous_file(text.encode()) as script:
             yield [sys.executable, "-S", "-I", f"/dev/fd/{script}"], (script, codes)

@@ -90,7 +90,7 @@ class Launcher:
         now = time.monotonic()
         throttled = self._update_polled_pipes(now)
         ready = {descriptor for descriptor, _ in self._poll.poll(self._poll_timeout_ms(now, throttled))}
-        if self._node.fileno() in ready and not self._serve_node():
+        if self._node.fileno() in ready and not self._handle_node_requests():
             return False
         if self._wakeup_fd in ready:
             with contextlib.suppress(BlockingIOError):
@@ -128,7 +128,7 @@ class Launcher:
         """Poll only the pipes of tasks that are not throttled. Return True if any task is throttled."""
         throttled = False
         for descriptor, running in self._pipes.items():
-            if running.recorder.throttled(now) or self._attachments.should_throttle(running.task, now):
+            if running.recorder.is_throttled(now) or self._attachments.should_throttle(running.task, now):
                 throttled = True
                 self._unwatch(descriptor)
             else:
@@ -151,7 +151,7 @@ class Launcher:
 
     # ---- requests ----
 
-    def _serve_node(self) -> bool:
+    def _handle_node_requests(self) -> bool:
         """Handle the node's pending requests. Return False if the node is gone or has violated the protocol."""
         try:
             data, received, _, _ = socket.recv_fds(self._node, RECEIVE_BYTES, FDS_PER_REQUEST_MAX)

@@ -81,7 +81,7 @@ class Recorder:
         """The output since the last newline."""
         return b"".join(self._partial.values())
 
-    def throttled(self, now: float) -> bool:
+    def is_throttled(self, now: float) -> bool:
         """Return whether the task has exceeded its output rate, in which case its pipes must not be read."""
         self._allowance = min(OUTPUT_BURST_BYTES, self._allowance + (now - self._refilled_at) * OUTPUT_BYTES_PER_S)
         self._refilled_at = now

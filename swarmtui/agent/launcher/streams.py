@@ -11,7 +11,7 @@ from __future__ import annotations
 import contextlib
 import os
 
-from swarmtui.agent.launcher.attach import set_size
+from swarmtui.agent.launcher.attach import set_terminal_size
 
 ROWS, COLUMNS = 24, 80  # terminal size until a client attaches
 
@@ -54,7 +54,7 @@ class Streams:
 
     def _open_terminal(self) -> None:
         ours, theirs = self._track_descriptors(os.openpty())
-        set_size(ours, ROWS, COLUMNS)
+        set_terminal_size(ours, ROWS, COLUMNS)
         self._stdin = os.dup(ours)
         self._opened.append(self._stdin)
         self._outputs = {ours: "stdout"}

@@ -161,7 +161,7 @@ class Tasks:
         return [other.root for other in self.by_name.values() if other is not running]
 
     def _find_processes(self, running: RunningTask, table: Table | None = None) -> list[Process]:
-        return trees.members(running.root, self._roots_of_other_tasks(running), self._pid, table)
+        return trees.task_processes(running.root, self._roots_of_other_tasks(running), self._pid, table)
 
     # ---- exits ----
 
@@ -191,7 +191,7 @@ class Tasks:
                 os.killpg(pid, signal.SIGKILL)
         return pid
 
-    def _is_proven_empty(self, running: RunningTask, table: Table | None) -> bool:
+    def _has_no_processes(self, running: RunningTask, table: Table | None) -> bool:
         """Whether the task has no process left. That takes one complete scan, or several that may have missed one."""
         is_complete = table is not None and not table.vanished
         return running.empty_scans > 0 and (is_complete or running.empty_scans >= EMPTY_SCANS_MAX)
@@ -209,13 +209,13 @@ class Tasks:
             left = [one for one in found if one.pid not in unkillable]
             running.empty_scans = 0 if left else running.empty_scans + 1
             self._add_daemon_hint(running, left)
-            if now < running.ended_at + LINGER_S and not self._is_proven_empty(running, table):
+            if now < running.ended_at + LINGER_S and not self._has_no_processes(running, table):
                 trees.kill(left, self._group)
                 running.check_at = now + running.pause_s
                 running.pause_s = min(running.pause_s * 2, ENDING_PAUSE_MAX_S) if left else ENDING_PAUSE_S
                 continue
             running.release_limits()
-            self._give_up(running, unkillable, [one.pid for one in left])
+            self._abandon_processes(running, unkillable, [one.pid for one in left])
             del self.by_name[running.task]
             self._ended(running, len(left))
 
@@ -228,7 +228,7 @@ class Tasks:
                 "run the program in the foreground"
             )
 
-    def _give_up(self, running: RunningTask, unkillable: list[int], stuck: list[int]) -> None:
+    def _abandon_processes(self, running: RunningTask, unkillable: list[int], stuck: list[int]) -> None:
         """Stop waiting for processes that cannot be killed, and keep them from being attributed to another task."""
         self._given_up.update(unkillable, stuck)
         if unkillable:

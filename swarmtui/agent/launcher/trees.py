@@ -62,7 +62,7 @@ class Root:
         return label == self.label if label else None
 
 
-def members(root: Root, others: list[Root], launcher: int, table: Table | None = None) -> list[Process]:
+def task_processes(root: Root, others: list[Root], launcher: int, table: Table | None = None) -> list[Process]:
     """Return the live processes of a task. `others` are the other live tasks; `table` is a fresh scan, if available."""
     table = scan() if table is None else table
     owned = {other.pid for other in others}
@@ -121,11 +121,11 @@ def count_new_threads(roots: list[Root], launcher: int, within_s: float) -> dict
         if owner is None:
             owner = next((root.pid for root in roots if root.is_marked(top)), None)
         if owner is not None:
-            found[owner] += _new_threads(process, since)
+            found[owner] += _count_threads_since(process, since)
     return found
 
 
-def _new_threads(process: Process, since: int) -> int:
+def _count_threads_since(process: Process, since: int) -> int:
     """Count the process's threads that started at or after `since`. An old process with few threads counts as 0."""
     if process.start >= since:
         return process.threads
@@ -171,7 +171,7 @@ def freeze(root: Root, others: list[Root], launcher: int) -> None:
     """Send SIGSTOP to all processes of a task, rescanning until no new one appears."""
     stopped: set[int] = set()
     for _ in range(FREEZE_PASSES_MAX):
-        fresh = [process for process in members(root, others, launcher) if process.pid not in stopped]
+        fresh = [process for process in task_processes(root, others, launcher) if process.pid not in stopped]
         if not fresh:
             return
         send(fresh, signal.SIGSTOP)
@@ -179,7 +179,7 @@ def freeze(root: Root, others: list[Root], launcher: int) -> None:
 
 
 def thaw(root: Root, others: list[Root], launcher: int) -> None:
-    send(members(root, others, launcher), signal.SIGCONT)
+    send(task_processes(root, others, launcher), signal.SIGCONT)
 
 
 def kill_all(launcher: int, roots: Sequence[Root] = ()) -> list[int]:

@@ -41,7 +41,7 @@ class ProcessPorts:
     async def connect(self, named: int) -> tuple[trio.SocketStream, int]:
         """Connect to the task on the port `named` in its health check. Implements `port_probes.Connect`."""
         port = self._targets.get(named, named)
-        own = await self._own_addresses(port)
+        own = await self._task_addresses(port)
         if stream := await loopback.connect(port, (address for address in loopback.ADDRESSES if address in own)):
             return stream, port
         raise NothingListens(port)
@@ -51,12 +51,12 @@ class ProcessPorts:
         if (why := await probe()) or not self._port:
             return why
         try:
-            await self._own_addresses(self._port)
+            await self._task_addresses(self._port)
         except NotConnected as error:
             return str(error)
         return ""
 
-    async def _own_addresses(self, port: int) -> set[str]:
+    async def _task_addresses(self, port: int) -> set[str]:
         """Return the addresses on which the task listens. Raises NotConnected if only another process listens."""
         if own := await run_in_thread(self._listeners.find, port):
             return own

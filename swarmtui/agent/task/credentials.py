@@ -35,15 +35,15 @@ def make_task_credentials(env: TaskEnvironment, private: Path) -> None:
     task_credentials = credentials_directory(private)
     for directory in (task_credentials, task_credentials / "ca"):
         directory.mkdir(mode=0o700, exist_ok=True)
-    if not _link(task_credentials / MANIFEST_NAME, env.state_directory / MANIFEST_NAME):
+    if not _make_relative_link(task_credentials / MANIFEST_NAME, env.state_directory / MANIFEST_NAME):
         replace_file(task_credentials / MANIFEST_NAME, encode_json(env.manifest).encode(), durable=False)
-    _link(task_credentials / CERTIFICATE_NAME, env.directory / CERTIFICATE_NAME)
+    _make_relative_link(task_credentials / CERTIFICATE_NAME, env.directory / CERTIFICATE_NAME)
     authority = env.directory / AUTHORITY_NAME
     if authority.is_file():
         replace_file(task_credentials / "ca" / AUTHORITY_NAME, authority.read_bytes(), durable=False)
 
 
-def _link(link: Path, original: Path) -> bool:
+def _make_relative_link(link: Path, original: Path) -> bool:
     """Create a relative link, so that the project can be moved. Return False if `original` does not exist."""
     link.unlink(missing_ok=True)
     if original.is_file():

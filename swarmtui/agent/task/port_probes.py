@@ -56,7 +56,7 @@ async def check_http(connect: Connect, address: str) -> str:
     async with stream:
         try:
             await stream.send_all(request.encode())
-            status = await _final_status(stream)
+            status = await _read_http_status(stream)
         except (trio.BrokenResourceError, OSError):
             status = 0
     if not status:
@@ -72,7 +72,7 @@ def _port_number(text: str) -> int:
         raise NotConnected(f"invalid port in the health check: {error}") from None
 
 
-async def _final_status(stream: trio.SocketStream) -> int:
+async def _read_http_status(stream: trio.SocketStream) -> int:
     """Return the response's status code, skipping 1xx responses, or 0 if the response is not HTTP."""
     data = b""
     while True:

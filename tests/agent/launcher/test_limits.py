@@ -147,8 +147,8 @@ def test_only_recently_started_processes_and_threads_are_counted(monkeypatch: py
     roots = [trees.Root(pid, str(pid), 0) for pid in (10, 500, 700)]
     assert trees.count_new_threads(roots, 1, 60) == {10: 0, 500: 300, 700: 0}
     newest = me.start + 100 * 3600 * 24  # a day later, when these threads are old
-    assert trees._new_threads(row(me.pid, 1, 1, 1, 0, False, 61), newest) == 0
-    assert trees._new_threads(row(me.pid, 1, 1, 1, 0, False, 61), me.start) >= 61
+    assert trees._count_threads_since(row(me.pid, 1, 1, 1, 0, False, 61), newest) == 0
+    assert trees._count_threads_since(row(me.pid, 1, 1, 1, 0, False, 61), me.start) >= 61
     done.set()
 
 

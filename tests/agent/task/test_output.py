@@ -180,13 +180,13 @@ def test_three_files_at_most_are_kept(tmp_path: Path, pipes: Pipes) -> None:
 def test_a_task_that_floods_its_output_is_throttled(tmp_path: Path) -> None:
     pipes = Pipes(tmp_path, 100 * 1024 * 1024)
     now = pipes.recorder._refilled_at
-    assert not pipes.recorder.throttled(now)
+    assert not pipes.recorder.is_throttled(now)
     written = 0
-    while not pipes.recorder.throttled(now):
+    while not pipes.recorder.is_throttled(now):
         pipes.write(b"y\n" * 4000)
         written = (tmp_path / "output.jsonl").stat().st_size
         assert written < 10 * OUTPUT_BYTES_PER_S
-    assert not pipes.recorder.throttled(now + 0.1)
+    assert not pipes.recorder.is_throttled(now + 0.1)
     pipes.close()
 
 

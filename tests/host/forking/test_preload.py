@@ -28,7 +28,7 @@ SPAWN = {"n": 1, "do": "spawn", "task": "t", "argv": ["/bin/ls", "/proc/self/fd"
 def test_a_launcher_starts_from_memory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, has_memfd: bool) -> None:
     if not has_memfd:
         monkeypatch.delattr(os, "memfd_create", raising=False)  # some builds of Python lack it
-    launcher_program.compiled()
+    launcher_program.compiled_code()
     monkeypatch.setattr(launcher_program, "PACKAGE_PARENT", tmp_path)
     ours, theirs = socket.socketpair()
     with ours, theirs, program() as (command, descriptors):
