@@ -31,7 +31,7 @@ from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.agent.task.volume_claims import VolumeClaims
 from swarmtui.agent.task_runner import MESSAGES, TaskRunner
 from swarmtui.agent.task_secrets import TaskSecrets
-from swarmtui.engine.leftovers import keeps_stopped_containers, remove_left_containers
+from swarmtui.engine.leftovers import keeps_stopped_containers, remove_node_containers
 from swarmtui.objects.dispatch import Assignment
 from swarmtui.objects.events import Narrate
 from swarmtui.objects.manifest import NodeEntry
@@ -205,7 +205,7 @@ class Agent:
     async def _remove_containers(self) -> None:
         """Remove this node's containers now. Leaving that to the launcher's cleanup program would be slower."""
         with trio.move_on_after(LAST_REMOVAL_S), contextlib.suppress(LauncherLost, LauncherRefused):
-            is_done = keeps_stopped_containers(self._directory.parent.parent) or await remove_left_containers(
+            is_done = keeps_stopped_containers(self._directory.parent.parent) or await remove_node_containers(
                 self._directory, self._cluster_id, self._node.id, lambda text: None
             )
             if is_done and self._launcher is not None:
@@ -218,7 +218,7 @@ class Agent:
         await self._kill_leftovers()
         await run_in_thread(remove_secrets, self._tasks_directory)
         await run_in_thread(self._claims.remove_stale)
-        await remove_left_containers(self._directory, self._cluster_id, self._node.id, self._log_cleanup)
+        await remove_node_containers(self._directory, self._cluster_id, self._node.id, self._log_cleanup)
         for task_id, status in (await run_in_thread(load_statuses, self._tasks_directory)).items():
             if status is None:
                 self._never_started.add(task_id)

@@ -22,7 +22,7 @@ from swarmtui.client.secrets import Values
 from swarmtui.client.services import Services
 from swarmtui.client.status import ClusterStatus
 from swarmtui.client.tasks import Tasks
-from swarmtui.datadir.credentials import credentials_of
+from swarmtui.datadir.credentials import load_role_credentials
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.one_put import OnePut
@@ -44,7 +44,7 @@ async def connect_to(path: Path, role: str = "", *, prefers_socket: bool = False
     manifest = read_manifest(path)
     role = role or _default_role(path)
     try:
-        credentials = credentials_of(path, role)
+        credentials = load_role_credentials(path, role)
     except (OSError, NotCertified) as error:
         reason = (error.strerror if isinstance(error, OSError) else None) or error
         raise NoCluster(f"cannot read the {role} certificate in {path}: {reason}") from None

@@ -212,7 +212,7 @@ def no_cluster_yet_message(file: Path, other: Path) -> str:
 def holds_cluster(directory: Path) -> bool:
     """Whether the directory is a cluster's `.swarmtui/`. Raises NoCluster if it is the user's own but unreadable."""
     try:
-        return manifest_file.holds_manifest(directory)
+        return manifest_file.has_manifest(directory)
     except PermissionError:
         if directory.name == DIRECTORY_NAME and directory_identity.is_writable_only_by_us(directory):
             raise NoCluster(f"cannot read {directory}: Permission denied; swarmtui created it with chmod 700") from None

@@ -11,7 +11,7 @@ from swarmtui.wire.certificates import Credentials, NotCertified, load_credentia
 from swarmtui.wire.roles import CLIENT_ROLES
 
 
-def credentials_of(directory: Path, role: str, *, now: float | None = None) -> Credentials:
+def load_role_credentials(directory: Path, role: str, *, now: float | None = None) -> Credentials:
     """Load the credentials for a role from a `.swarmtui/` or a task's directory. Raises NotCertified or OSError.
 
     An expired or missing certificate is reissued if the authority's key is readable.
@@ -22,15 +22,15 @@ def credentials_of(directory: Path, role: str, *, now: float | None = None) -> C
         if found.identity.until > (wall_time() if now is None else now):
             return found
     except (OSError, NotCertified):
-        if not _may_issue(layout, role):
+        if not _can_issue_certificate(layout, role):
             raise
     else:
-        if not _may_issue(layout, role):
+        if not _can_issue_certificate(layout, role):
             return found  # the server will report that the certificate has expired
     from swarmtui.datadir.certificates import reissue_credentials  # imported late, because `cryptography` is slow
 
     return reissue_credentials(layout, role, now)
 
 
-def _may_issue(layout: Layout, role: str) -> bool:
+def _can_issue_certificate(layout: Layout, role: str) -> bool:
     return role in CLIENT_ROLES and os.access(layout.authority_key, os.R_OK)

@@ -12,7 +12,7 @@ PRIVATE_DIRECTORY = 0o700
 LAST_LINE_MAX = 2000  # characters; enough for an error that names a file and ends with advice
 
 
-def write_new(path: Path, data: bytes) -> None:
+def create_private_file(path: Path, data: bytes) -> None:
     """Create and sync a file that only its owner can read. Fails if the file exists."""
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, PRIVATE_FILE)
     with os.fdopen(descriptor, "wb") as file:

@@ -103,7 +103,7 @@ class NodeLayout:
     def authority_certificate(self) -> Path:
         return self.directory / "ca.pem"
 
-    def raft_of(self, node: NodeEntry) -> Path:
+    def raft_path(self, node: NodeEntry) -> Path:
         """Return the directory of the log and snapshots for the node's current Raft membership."""
         return self.directory / raft_directory(node.promotions)
 

@@ -22,7 +22,7 @@ class UnreadableCluster(Exception):
     """The directory holds no readable cluster, or one with a newer format. The message says what to do."""
 
 
-def holds_manifest(directory: Path) -> bool:
+def has_manifest(directory: Path) -> bool:
     """Whether this `.swarmtui/` has a `cluster.json`, or nodes to rebuild it from. Raises PermissionError."""
     layout = Layout(directory)
     return layout.manifest.is_file() or any(layout.nodes.glob("*/node.json"))

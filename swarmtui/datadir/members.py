@@ -22,7 +22,7 @@ REJOIN_ADVICE = "to use it again: swarmtui node demote {name} && swarmtui start 
 def why_removed(layout: Layout, manifest: Manifest, node: NodeEntry) -> str:
     """Return an error message if another manager's snapshot lists this manager as removed, or else ""."""
     for other in manifest.managers:
-        newest = _newest_snapshot(layout.node(other.name).raft_of(other)) if other.id != node.id else None
+        newest = _newest_snapshot(layout.node(other.name).raft_path(other)) if other.id != node.id else None
         if newest is not None and node.member_id in newest.configuration.removed:
             went_on = f"{other.name} continued without it at index {newest.index}"
             return f"it was removed from the cluster: {went_on}; {REJOIN_ADVICE.format(name=node.name)}"

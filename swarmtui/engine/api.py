@@ -169,7 +169,7 @@ class Engine:
 
         This reads up to the `die` event instead of up to a time, because the engine's clock may be minutes off ours.
         """
-        query = {"since": _timestamp(started_at), "filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
+        query = {"since": _to_since(started_at), "filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
         found = []
         with trio.move_on_after(EVENTS_TIMEOUT_S), suppress(EngineRefused):
             async with (
@@ -220,7 +220,7 @@ class Engine:
 
     async def logs(self, id: str, since: str, *, is_terminal: bool = False) -> Output:
         """Like `output`, but from the time `since`. The engine refuses this if the logging driver keeps nothing."""
-        query = {"follow": "1", "stdout": "1", "stderr": "1", "since": _timestamp(since)}
+        query = {"follow": "1", "stdout": "1", "stderr": "1", "since": _to_since(since)}
         response = await self._send("GET", f"/containers/{id}/logs", query, may_block=True)
         return Output(response, read_chunks(response), is_terminal)
 
@@ -423,7 +423,7 @@ def _encode_body(body: Mapping[str, Any] | IO[bytes] | None) -> tuple[bytes | As
     return pieces(), body.seek(0, os.SEEK_END), "application/x-tar"
 
 
-def _timestamp(time: str) -> str:
+def _to_since(time: str) -> str:
     """Convert a time from a container's `State` to the format of the `since` parameter."""
     return f"{max(0.0, datetime.fromisoformat(time).timestamp()) if time else 0.0:.6f}"
 

@@ -68,11 +68,11 @@ async def wait_until_forwarded(directory: Path, gateway: str, stack: str) -> Non
     A container may connect to a process as soon as it starts, so the forwarding must be ready first.
     """
     with trio.move_on_after(HOST_TIMEOUT_S), contextlib.suppress(OSError):
-        while not _is_ready(_read_names_file(directory, stack), gateway):  # noqa: ASYNC110  (another process's)
+        while not _is_forwarding_ready(_read_names_file(directory, stack), gateway):  # noqa: ASYNC110  (another process's)
             await trio.sleep(HOST_POLL_INTERVAL_S)
 
 
-def _is_ready(words: list[bytes], gateway: str) -> bool:
+def _is_forwarding_ready(words: list[bytes], gateway: str) -> bool:
     """Whether the host forwards from this gateway, or the stack has no process services to forward to."""
     return len(words) == 1 or (len(words) > 1 and gateway.encode() in words[0].split(b","))
 

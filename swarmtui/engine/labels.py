@@ -35,7 +35,7 @@ class Owner(enum.Enum):
     UNKNOWN = "something else"
 
 
-def owner_of(labels: Mapping[str, str] | None, manifest: Manifest) -> Owner:
+def owner_from_labels(labels: Mapping[str, str] | None, manifest: Manifest) -> Owner:
     labels = labels or {}
     if CLUSTER in labels:
         return Owner.THIS_CLUSTER if labels[CLUSTER] == manifest.id else Owner.OTHER_CLUSTER

@@ -31,7 +31,7 @@ def node_engines(directory: Path) -> list[str]:
     return sorted({read_text_or_empty(note) for note in directory.glob(f"nodes/*/{ENGINE_NAME}")} - {""})
 
 
-async def remove_left_containers(
+async def remove_node_containers(
     directory: Path, cluster_id: str, node_id: str, report: Callable[[str], object]
 ) -> bool:
     """Remove a stopped node's containers. Return True if the node has used an engine and no container remains."""

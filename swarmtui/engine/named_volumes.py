@@ -28,7 +28,7 @@ from swarmtui.engine.labels import (
     Owner,
     compose_name,
     own_name,
-    owner_of,
+    owner_from_labels,
 )
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import Mount
@@ -50,7 +50,7 @@ def is_named_volume(mount: Mount) -> bool:
 async def volume_owner(engine: Engine, name: str, manifest: Manifest) -> Owner | None:
     """Return who created a volume, or None if it does not exist."""
     volume = await engine.volume(name)
-    return None if volume is None else owner_of(volume.get("Labels"), manifest)
+    return None if volume is None else owner_from_labels(volume.get("Labels"), manifest)
 
 
 async def find_volume(engine: Engine, mount: Mount, manifest: Manifest) -> NamedVolume:

@@ -29,9 +29,9 @@ class _HelperFailed(Exception):
     pass
 
 
-def login_for(image: str, environment: Mapping[str, str]) -> Login:
+def read_registry_login(image: str, environment: Mapping[str, str]) -> Login:
     """Return the credentials for this image's registry. Blocks while a credential helper runs."""
-    server = registry_of(image)
+    server = image_registry(image)
     config = read_docker_config(environment)
     helpers, logins = config.get("credHelpers"), config.get("auths")
     helper = (helpers.get(server) if isinstance(helpers, dict) else None) or config.get("credsStore")
@@ -47,7 +47,7 @@ def login_for(image: str, environment: Mapping[str, str]) -> Login:
     return Login(base64.urlsafe_b64encode(json.dumps({**found, "serveraddress": server}).encode()).decode(), problem)
 
 
-def registry_of(image: str) -> str:
+def image_registry(image: str) -> str:
     """Return an image's registry, such as `ghcr.io` for `ghcr.io/me/app:1`. The default is Docker Hub."""
     first, slash, _ = image.partition("/")
     is_host = slash and ("." in first or ":" in first or first == "localhost")

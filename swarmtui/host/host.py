@@ -22,7 +22,7 @@ import trio
 
 from swarmtui.agent.task.sweep import find_marked
 from swarmtui.datadir.certificates import Renewals
-from swarmtui.datadir.credentials import credentials_of
+from swarmtui.datadir.credentials import load_role_credentials
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.members import why_removed
 from swarmtui.datadir.output_directory import claim_output, journal_directory, prune_orphans
@@ -80,7 +80,7 @@ class Host:
         self.layout = Layout(directory)
         self.events = events
         self.node_registry = NodeRegistry(self.layout, manifest, events)
-        self._credentials = credentials_of(directory, "host")
+        self._credentials = load_role_credentials(directory, "host")
         self._node_client = NodeClient(self._credentials)
         self._feed = Feed(manifest.managers, self._node_client, self._on_records_changed)
         self._renewals = Renewals(self.layout, self._emit)

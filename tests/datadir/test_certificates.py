@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.datadir.certificates import CHECK_INTERVAL_S, Renewals
-from swarmtui.datadir.credentials import credentials_of
+from swarmtui.datadir.credentials import load_role_credentials
 from swarmtui.datadir.layout import Layout
 from swarmtui.host.provision.create import create_cluster
 from swarmtui.objects.manifest import Manifest
@@ -93,13 +93,13 @@ def test_one_unwritable_certificate_does_not_block_the_others(cluster: Cluster) 
 def test_the_owner_of_the_directory_gets_a_new_certificate_when_the_old_one_has_ended(cluster: Cluster) -> None:
     directory, begun = cluster.layout.directory, cluster.manifest.created_at
     before = cluster.layout.certificate("admin").read_bytes()
-    credentials_of(directory, "admin", now=begun + 89 * DAY_S)
+    load_role_credentials(directory, "admin", now=begun + 89 * DAY_S)
     assert cluster.layout.certificate("admin").read_bytes() == before
-    found = credentials_of(directory, "admin", now=begun + 100 * DAY_S)
+    found = load_role_credentials(directory, "admin", now=begun + 100 * DAY_S)
     assert round((found.identity.until - begun) / DAY_S) == 190
     assert stat.S_IMODE(cluster.layout.certificate("admin").stat().st_mode) == 0o600
     cluster.layout.certificate("observer").unlink()
-    assert credentials_of(directory, "observer").identity.role == "observer"
+    assert load_role_credentials(directory, "observer").identity.role == "observer"
 
 
 def test_a_full_disk_does_not_lock_the_owner_out(cluster: Cluster, monkeypatch) -> None:
@@ -108,7 +108,7 @@ def test_a_full_disk_does_not_lock_the_owner_out(cluster: Cluster, monkeypatch) 
 
     monkeypatch.setattr("swarmtui.datadir.certificates.replace_file", full)
     late = cluster.manifest.created_at + 100 * DAY_S
-    assert credentials_of(cluster.layout.directory, "admin", now=late).identity.until > late
+    assert load_role_credentials(cluster.layout.directory, "admin", now=late).identity.until > late
 
 
 def test_the_renewal_lock_works_on_nfs(cluster: Cluster, monkeypatch) -> None:
@@ -127,9 +127,9 @@ def test_the_renewal_lock_works_on_nfs(cluster: Cluster, monkeypatch) -> None:
 def test_without_the_authoritys_key_nothing_is_reissued(cluster: Cluster) -> None:
     cluster.layout.authority_key.unlink()
     directory, late = cluster.layout.directory, cluster.manifest.created_at + 100 * DAY_S
-    assert credentials_of(directory, "admin", now=late).identity.until < late
+    assert load_role_credentials(directory, "admin", now=late).identity.until < late
     cluster.layout.certificate("admin").write_text("rubbish")
     with pytest.raises(NotCertified):
-        credentials_of(directory, "admin")
+        load_role_credentials(directory, "admin")
     with pytest.raises(FileNotFoundError):
-        credentials_of(directory, "king")
+        load_role_credentials(directory, "king")

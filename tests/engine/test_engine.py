@@ -16,7 +16,7 @@ from swarmtui.commands.machine.force_down import clean_up_after_host
 from swarmtui.engine.address import NoEngine, find_engine, unreachable_text
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.image_pull import PullProgress
-from swarmtui.engine.registry_login import login_for, registry_of
+from swarmtui.engine.registry_login import image_registry, read_registry_login
 from swarmtui.engine.removal import remove_containers
 from tests.agent.canned_engine import Response, canned_engine, json_response
 
@@ -101,14 +101,14 @@ def test_a_login_is_read_where_docker_login_wrote_it(tmp_path: Path) -> None:
     environment = {"HOME": str(tmp_path), "PATH": f"{tmp_path}:/usr/bin:/bin"}
 
     def login(image: str) -> dict[str, str]:
-        header = login_for(image, environment).header
+        header = read_registry_login(image, environment).header
         return json.loads(base64.urlsafe_b64decode(header)) if header else {}
 
     assert login("ghcr.io/me/app:1") == {"username": "me", "password": "pass:word", "serveraddress": "ghcr.io"}
     assert login("old.io/app")["username"] == "me"
-    assert registry_of("docker.io/me/app") == registry_of("me/app")
+    assert image_registry("docker.io/me/app") == image_registry("me/app")
     assert login("redis:7") == login("empty.io/x") == {}
-    assert registry_of("redis:7") == registry_of("me/app") == "https://index.docker.io/v1/"
+    assert image_registry("redis:7") == image_registry("me/app") == "https://index.docker.io/v1/"
 
 
 # ------------------------------------------------------------------------------------------------------------- requests

@@ -27,7 +27,7 @@ from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.image_platform import is_for_platform
 from swarmtui.engine.image_pull import PullProgress
 from swarmtui.engine.labels import container_name
-from swarmtui.engine.registry_login import login_for
+from swarmtui.engine.registry_login import read_registry_login
 from swarmtui.objects.health import Kind, merge_health_checks
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig
@@ -172,7 +172,7 @@ async def _ensure_image(
     if spec.pull_policy == "never":
         wanted = f"{name} for {spec.platform}" if spec.platform else name
         raise TaskRejected(f"image {wanted} not found, and pull_policy is never")
-    login = await run_in_thread(login_for, name, environment)
+    login = await run_in_thread(read_registry_login, name, environment)
     try:
         progress = PullProgress(name)
         on_progress(progress.text)

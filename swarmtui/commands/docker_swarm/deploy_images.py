@@ -10,7 +10,7 @@ import trio
 from swarmtui.commands.docker_swarm.deploy_plan import Plan
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import Refused, Unreachable
-from swarmtui.engine.registry_login import Login, login_for, registry_of
+from swarmtui.engine.registry_login import Login, image_registry, read_registry_login
 
 
 async def find_login(image: str, environment: Mapping[str, str]) -> Login:
@@ -18,7 +18,7 @@ async def find_login(image: str, environment: Mapping[str, str]) -> Login:
 
     Pass --with-registry-auth only if there is one, or docker replaces the service's stored login with an empty one.
     """
-    return await trio.to_thread.run_sync(login_for, image, environment, abandon_on_cancel=True)
+    return await trio.to_thread.run_sync(read_registry_login, image, environment, abandon_on_cancel=True)
 
 
 class Registries:
@@ -30,7 +30,7 @@ class Registries:
         self._answers: dict[str, Any] = {}
 
     async def login(self, image: str) -> Login:
-        if (registry := registry_of(image)) not in self._logins:
+        if (registry := image_registry(image)) not in self._logins:
             self._logins[registry] = await find_login(image, self._environment)
         return self._logins[registry]
 

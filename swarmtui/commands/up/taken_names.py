@@ -17,7 +17,7 @@ from swarmtui.commands.up.existing_data import named_mounts
 from swarmtui.datadir.layout import Layout
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-from swarmtui.engine.labels import CLUSTER, Owner, compose_container_name, compose_name, own_name, owner_of
+from swarmtui.engine.labels import CLUSTER, Owner, compose_container_name, compose_name, own_name, owner_from_labels
 from swarmtui.engine.named_volumes import find_volume, volume_owner
 from swarmtui.engine.networks import preferred_name
 from swarmtui.objects.compose_containers import NAME_LABEL, follows_compose
@@ -61,7 +61,7 @@ async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, r
 async def _network_name_notes(engine: Engine, manifest: Manifest, services: Collection[ServiceSpec]) -> list[str]:
     networks = (one.network for service in services for one in service.task_template.container_spec.attachments)
     keys = {name: network.key for network in networks if (name := preferred_name(network, manifest, ""))}
-    owners = {one["Name"]: owner_of(one.get("Labels"), manifest) for one in await engine.list_networks({})}
+    owners = {one["Name"]: owner_from_labels(one.get("Labels"), manifest) for one in await engine.list_networks({})}
     return [
         f"network {name} was created by {owner.value}, so this cluster uses {own_name(key, manifest)}"
         for name, key in keys.items()

@@ -30,7 +30,7 @@ from typing import TYPE_CHECKING
 from swarmtui.agent.task.ports import is_free
 from swarmtui.datadir.certificates import certificate_role, read_authority
 from swarmtui.datadir.directory_identity import is_writable_only_by_us
-from swarmtui.datadir.files import PRIVATE_DIRECTORY, sync_directories, write_new
+from swarmtui.datadir.files import PRIVATE_DIRECTORY, create_private_file, sync_directories
 from swarmtui.datadir.layout import DIRECTORY_NAME, NEW_DIRECTORY_NAME, OLD_DIRECTORY_NAME, Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
 from swarmtui.datadir.output_directory import remove_output
@@ -162,17 +162,17 @@ def _write_and_sync(layout: Layout, manifest: Manifest, plant: Plant | None, ste
 def _write_files(layout: Layout, manifest: Manifest, step: Step) -> None:
     step("directory")
     layout.directory.mkdir(mode=PRIVATE_DIRECTORY)
-    write_new(layout.directory / ".gitignore", b"*\n")
+    create_private_file(layout.directory / ".gitignore", b"*\n")
     step("cluster.json")
-    write_new(layout.manifest, encode_manifest(manifest))
+    create_private_file(layout.manifest, encode_manifest(manifest))
     step("authority")
     authority = create_authority(manifest.id)
     layout.authority.mkdir(mode=PRIVATE_DIRECTORY)
-    write_new(layout.authority_certificate, authority.certificate_pem)
-    write_new(layout.authority_key, authority.key_pem)
+    create_private_file(layout.authority_certificate, authority.certificate_pem)
+    create_private_file(layout.authority_key, authority.key_pem)
     for role in CLIENT_ROLES:
         step(f"{role}.pem")
-        write_new(layout.certificate(role), authority.issue(role).pem)
+        create_private_file(layout.certificate(role), authority.issue(role).pem)
     layout.nodes.mkdir(mode=PRIVATE_DIRECTORY)
     for node in manifest.nodes:
         step(f"nodes/{node.name}")
@@ -188,13 +188,13 @@ def write_node(
     """
     layout.directory.mkdir(mode=PRIVATE_DIRECTORY)
     layout.tasks.mkdir(mode=PRIVATE_DIRECTORY)
-    write_new(layout.node_json, encode_json(NodeBirth(node_id=node.id, manifest=manifest)).encode())
-    write_new(layout.authority_certificate, authority.certificate_pem)
-    write_new(layout.certificate, authority.issue(certificate_role(node), node.id, node.name).pem)
-    write_new(layout.task_certificate, authority.issue(PeerRole.TASK, node.id, node.name).pem)
+    create_private_file(layout.node_json, encode_json(NodeBirth(node_id=node.id, manifest=manifest)).encode())
+    create_private_file(layout.authority_certificate, authority.certificate_pem)
+    create_private_file(layout.certificate, authority.issue(certificate_role(node), node.id, node.name).pem)
+    create_private_file(layout.task_certificate, authority.issue(PeerRole.TASK, node.id, node.name).pem)
     if node.role is NodeRole.MANAGER:
         first_entry = None if joins else genesis(manifest)
-        RaftStorage.create(layout.raft_of(node), node.member_id, first_entry, segment_bytes=FIRST_SEGMENT_BYTES)
+        RaftStorage.create(layout.raft_path(node), node.member_id, first_entry, segment_bytes=FIRST_SEGMENT_BYTES)
 
 
 def genesis(manifest: Manifest) -> Configuration:
@@ -210,7 +210,7 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
     own = layout.node(node.name)
     if why := _check_owner(own, node, manifest):
         return why
-    if own.node_json.exists() and (node.role is NodeRole.WORKER or own.raft_of(node).is_dir()):
+    if own.node_json.exists() and (node.role is NodeRole.WORKER or own.raft_path(node).is_dir()):
         return ""
     if node.role is NodeRole.MANAGER:
         lost = "log" if own.node_json.exists() else "node.json"

@@ -162,7 +162,7 @@ def _has_role_on_disk(own: NodeLayout, entry: NodeEntry) -> bool:
 
 
 def _make_empty_log(own: NodeLayout, entry: NodeEntry) -> None:
-    path = own.raft_of(entry)
+    path = own.raft_path(entry)
     if not own.directory.is_dir():
         return  # the directory is lost, which is reported when the node starts
     if path.exists():

@@ -68,7 +68,7 @@ def lost_managers(directory: Path, off: Collection[str], refused: Collection[str
 
 def _describe_missing(layout: Layout, node: NodeEntry) -> str:
     own = layout.node(node.name)
-    if own.node_json.exists() and own.raft_of(node).is_dir():
+    if own.node_json.exists() and own.raft_path(node).is_dir():
         return ""
     return f"its {'log' if own.directory.is_dir() else 'directory'} is gone"
 
@@ -83,10 +83,10 @@ def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> Sur
     own = layout.node(node.name)
     try:
         with open_node_directory(own.directory):
-            storage = RaftStorage.open(own.raft_of(node), node.member_id)
+            storage = RaftStorage.open(own.raft_path(node), node.member_id)
             storage.close()
             holding = summarize_log(storage.restored)
-            return _to_survey(node, holding, _older_copy_error(own.directory, own.raft_of(node), node, holding))
+            return _to_survey(node, holding, _older_copy_error(own.directory, own.raft_path(node), node, holding))
     except DirectoryInUse:
         return found(Condition.RUNNING)
     except DirectoryMissing:
@@ -133,7 +133,7 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
     member = Member(node.member_id, node.name, node.address)
     try:
         with open_node_directory(own.directory):
-            storage = RaftStorage.open(own.raft_of(node), node.member_id)
+            storage = RaftStorage.open(own.raft_path(node), node.member_id)
             try:
                 plan_epoch(summarize_log(storage.restored), member)  # raises NoSurvivor before the costly replay
                 frozen = replay_log(storage)

@@ -21,9 +21,9 @@ from time import time as wall_time
 
 import attrs
 
-from swarmtui.datadir.files import write_new
+from swarmtui.datadir.files import create_private_file
 from swarmtui.datadir.layout import Layout, NodeLayout
-from swarmtui.datadir.manifest_file import UnreadableCluster, holds_manifest, read_manifest
+from swarmtui.datadir.manifest_file import UnreadableCluster, has_manifest, read_manifest
 from swarmtui.datadir.secrets_keys import find_key
 from swarmtui.host.provision.create import CreationFailed, genesis
 from swarmtui.host.provision.recovery import replay_log, survey
@@ -95,7 +95,7 @@ def read_copy(directory: Path) -> Backup:
     """
     layout = Layout(directory)
     try:
-        if not holds_manifest(directory):
+        if not has_manifest(directory):
             raise CreationFailed(f"{directory} contains neither a backup nor a cluster's data")
         manifest = read_manifest(directory)
     except (UnreadableCluster, PermissionError) as error:
@@ -105,7 +105,7 @@ def read_copy(directory: Path) -> Backup:
         node = manifest.node(one.name)
         assert node is not None  # the survey used the same manifest
         try:
-            storage = RaftStorage.open(layout.node(node.name).raft_of(node), node.member_id)
+            storage = RaftStorage.open(layout.node(node.name).raft_path(node), node.member_id)
             storage.close()
             state = replay_log(storage)
             key = find_key(layout, manifest)
@@ -211,8 +211,8 @@ class Planter:
             state = _clear_secret_fingerprints(self.backup.state) if self.backup.lost_secrets else self.backup.state
             self._state = initial_state(state, manifest, self.backup.head.manifest)
         if self.backup.head.secrets_key:
-            write_new(layout.directory / KEY_FILE, self.backup.head.secrets_key)
-        state, raft = self._state, layout.raft_of(node)
+            create_private_file(layout.directory / KEY_FILE, self.backup.head.secrets_key)
+        state, raft = self._state, layout.raft_path(node)
         try:
             SnapshotFiles(raft).save(state.index, state.term, genesis(manifest), state.chunks())
             RaftStorage.open(raft, node.member_id).close()  # opening moves the log past the snapshot

@@ -52,7 +52,7 @@ def test_a_new_cluster_has_everything_its_start_needs(tmp_path: Path) -> None:
         assert decode_json(own.node_json.read_bytes(), NodeBirth) == NodeBirth(node_id=node.id, manifest=manifest)
         identity = identity_of_pem(own.certificate.read_bytes())
         assert (identity.cluster, identity.node_id, identity.role.value) == (manifest.id, node.id, node.role.value)
-        assert own.raft_of(node).exists() is (node in manifest.managers)
+        assert own.raft_path(node).exists() is (node in manifest.managers)
     assert identity_of_pem(layout.certificate("observer").read_bytes()).role is PeerRole.OBSERVER
     assert (layout.directory / ".gitignore").read_text() == "*\n"
 

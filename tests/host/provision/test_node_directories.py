@@ -50,7 +50,7 @@ def test_a_manager_that_joins_has_a_certificate_and_an_empty_log(created: tuple[
     assert read_manifest(layout.directory) == manifest
     assert made.address not in [node.address for node in manifest.nodes if node.name != "n9"]
     assert identity_of_pem(layout.node("n9").certificate.read_bytes()).role is PeerRole.MANAGER
-    storage = RaftStorage.open(layout.node("n9").raft_of(made), made.member_id, introduction=OTHERS)
+    storage = RaftStorage.open(layout.node("n9").raft_path(made), made.member_id, introduction=OTHERS)
     assert storage.restored.entries == ()
     storage.close()
 

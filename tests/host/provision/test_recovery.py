@@ -158,7 +158,7 @@ def begin_start_of(cluster: Cluster, name: str) -> None:
     """Record a start in the manager's directory, as a starting manager does."""
     own, node = cluster.layout.node(name), cluster.manifest.node(name)
     assert node is not None
-    record_start(own.directory, own.raft_of(node), Seen(member=node.member_id), 1)
+    record_start(own.directory, own.raft_path(node), Seen(member=node.member_id), 1)
 
 
 def test_a_manager_replaced_by_an_older_copy_counts_as_lost(cluster: Cluster, tmp_path: Path) -> None:

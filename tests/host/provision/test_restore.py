@@ -77,7 +77,7 @@ def _directory(path: Path) -> Path:
 def state_of(layout: Layout, manifest: Manifest, name: str) -> tuple[RaftStorage, Frozen]:
     node = manifest.node(name)
     assert node is not None
-    storage = RaftStorage.open(layout.node(name).raft_of(node), node.member_id)
+    storage = RaftStorage.open(layout.node(name).raft_path(node), node.member_id)
     storage.close()
     return storage, replay_log(storage)
 
@@ -205,7 +205,7 @@ def put(layout: Layout, manifest: Manifest, name: str, last: int) -> None:
     """Write the keys k2..k<last> to this manager's log."""
     node = manifest.node(name)
     assert node is not None
-    storage = RaftStorage.open(layout.node(name).raft_of(node), node.member_id)
+    storage = RaftStorage.open(layout.node(name).raft_path(node), node.member_id)
     entries = tuple(
         Entry(i, 1, EntryKind.TRANSACTIONS, encode_transactions([encode(Transaction((Put(f"k{i}", b"v"),)))], 1.0))
         for i in range(2, last + 1)
