@@ -30,7 +30,7 @@ from swarmtui.host.forking.forks import close_files
 from swarmtui.interpreter.completion import print_completions
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.grammar import UsageProblem, parse
-from swarmtui.platforms.linux_calls import limit_of, peer_of
+from swarmtui.platforms.linux_calls import get_process_limit, peer_credentials
 
 REQUEST_TIMEOUT_S = 1.0
 PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}
@@ -172,11 +172,11 @@ def _adopt_environment(environment: list[str]) -> None:
 
 def _adopt_limits(connection: socket.socket) -> None:
     """Copy the caller's resource limits and priority."""
-    pid, _ = peer_of(connection)
+    pid, _ = peer_credentials(connection)
     try:
         for limit in LIMITS:
             try:
-                resource.setrlimit(limit, limit_of(pid, limit))
+                resource.setrlimit(limit, get_process_limit(pid, limit))
             except ValueError:  # our hard limit is lower and cannot be raised
                 if limit in RELEVANT_LIMITS:
                     raise

@@ -19,7 +19,7 @@ from swarmtui.objects.specs import GlobalMode, Placement, ServiceSpec
 from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.placement.choice import best_node, spread_keys
 from swarmtui.placement.filters import refusal
-from swarmtui.placement.node_usage import NodeUsage, cluster_usage, is_active, version_of
+from swarmtui.placement.node_usage import NodeUsage, cluster_usage, is_active, service_version
 from swarmtui.placement.rebalance import plan_moves, sample_task, why_no_rebalance
 
 HEADINGS = ("NODE", "OWN", "ALL", "WHY")
@@ -144,7 +144,7 @@ def _ranking_criteria(usage: NodeUsage, sample: Task, pages: Sequence[NodeUsage]
         numbers.append((sum(other.active_task_count(sample.service_id) for other in pages), group))
     return [
         *numbers,
-        (usage.penalty(version_of(sample), now), "recent failures"),
+        (usage.penalty(service_version(sample), now), "recent failures"),
         (usage.active_task_count(sample.service_id), "own"),
         (usage.active, "in total"),
     ]

@@ -16,7 +16,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.provision.node_directories import write_manifest
 from swarmtui.objects.manifest import Manifest
-from swarmtui.platforms.files import path_of
+from swarmtui.platforms.files import descriptor_path
 
 
 class ServedDirectory:
@@ -42,7 +42,7 @@ class ServedDirectory:
     def renamed_to(self) -> Path | None:
         """Return the directory's new path, or None if it was not renamed or the system cannot report the path."""
         try:
-            now = Path(path_of(self._descriptor))
+            now = Path(descriptor_path(self._descriptor))
             return now if now != self._path and self._is_at(now) else None
         except OSError:
             return None

@@ -28,7 +28,7 @@ from swarmtui.placement.node_usage import (
     has_failed,
     is_active,
     is_tracked,
-    version_of,
+    service_version,
 )
 from swarmtui.store import Change, Store
 
@@ -82,7 +82,7 @@ class Scheduler(ControlLoop):
                 and not has_failed(before)
                 and (usage := self._usage.nodes.get(task.node_id)) is not None
             ):
-                usage.note_failure(version_of(task), moment.now)
+                usage.record_failure(service_version(task), moment.now)
             if before.node_id and (is_tracked(before), is_active(before)) > (is_tracked(task), is_active(task)):
                 self._retry_unplaced()  # the task has ended or is being stopped, which frees room on its node
         if _is_pending(task):
@@ -131,7 +131,7 @@ class Scheduler(ControlLoop):
                 self._usage.put(_as_assigned(task, usage.node.id))
                 decisions.append(self._assign([(task, usage)], moment))
             else:
-                groups.setdefault(version_of(task), []).append(task)
+                groups.setdefault(service_version(task), []).append(task)
         for group in groups.values():
             decisions += self._place(sorted(group, key=lambda task: (task.slot, task.id)), moment)
         return decisions

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from swarmtui.objects.constraints import node_attribute
 from swarmtui.objects.records import Task
 from swarmtui.placement.filters import refusal
-from swarmtui.placement.node_usage import NodeUsage, version_of
+from swarmtui.placement.node_usage import NodeUsage, service_version
 from swarmtui.placement.spread import place
 
 SPREAD_PREFIX = "spread="
@@ -22,7 +22,7 @@ def choose_nodes(
     count: int, sample: Task, nodes: Sequence[NodeUsage], now: float, put: Callable[[NodeUsage], None]
 ) -> None:
     """Choose nodes for up to `count` copies of `sample`. `put` is called with each choice and must update its usage."""
-    version = version_of(sample)
+    version = service_version(sample)
     place(
         count,
         nodes,

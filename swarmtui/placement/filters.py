@@ -42,7 +42,7 @@ def _meets_constraints(usage: NodeUsage, task: Task) -> bool:
     return satisfies(usage.node, task.spec.placement)
 
 
-def _below_max_replicas(usage: NodeUsage, task: Task) -> bool:
+def _is_below_max_replicas(usage: NodeUsage, task: Task) -> bool:
     limit = task.spec.placement.max_replicas
     return not limit or usage.active_task_count(task.service_id) < limit
 
@@ -65,7 +65,7 @@ FILTERS = (
         "max replicas",
         "1 node is at the max replicas limit",
         "{} nodes are at the max replicas limit",
-        _below_max_replicas,
+        _is_below_max_replicas,
     ),
 )
 

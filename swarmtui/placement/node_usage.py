@@ -23,7 +23,7 @@ Version = tuple[str, int]
 """A service ID and the version of its spec."""
 
 
-def version_of(task: Task) -> Version:
+def service_version(task: Task) -> Version:
     return (task.service_id, task.service_spec_version)
 
 
@@ -85,7 +85,7 @@ class NodeUsage:
             else:
                 del self._active_by_service[task.service_id]
 
-    def note_failure(self, version: Version, now: float) -> None:
+    def record_failure(self, version: Version, now: float) -> None:
         self._failures.setdefault(version, deque(maxlen=FAILURES_KEPT_MAX)).append(now)
 
     def penalty(self, version: Version, now: float) -> int:
@@ -148,5 +148,5 @@ def cluster_usage(nodes: Iterable[Node], tasks: Iterable[Task]) -> ClusterUsage:
     for task in sorted(tasks, key=lambda task: task.status.timestamp):
         cluster.put(task)
         if has_failed(task) and (usage := cluster.nodes.get(task.node_id)) is not None:
-            usage.note_failure(version_of(task), task.status.timestamp)
+            usage.record_failure(service_version(task), task.status.timestamp)
     return cluster

@@ -93,7 +93,7 @@ class _Balance:
         for group in self._groups[node_id]:
             self._counts[group] += more
 
-    def loads(self, node_id: str) -> list[int]:
+    def task_counts(self, node_id: str) -> list[int]:
         """Return the task count of each group that contains the node, largest group first, then the node's count."""
         return [self._counts[group] for group in self._groups[node_id]]
 
@@ -103,7 +103,7 @@ class _Balance:
         self._adjust_counts(task.node_id, -1)
         best = best_node(self._sample, list(self._usage.nodes.values()), self._now)
         target = task.node_id
-        if best is not None and self.loads(best.node.id) < self.loads(task.node_id):
+        if best is not None and self.task_counts(best.node.id) < self.task_counts(task.node_id):
             target = best.node.id
         self._usage.put(attrs.evolve(task, node_id=target))
         self._adjust_counts(target, 1)

@@ -49,7 +49,7 @@ def find_owners(sockets: Collection[Ends], likely: Sequence[int] = ()) -> dict[E
     return {ends: pid or HIDDEN for ends, pid in owners.items()}
 
 
-def sockets_of(processes: Iterable[int]) -> dict[int, list[Ends] | None]:
+def sockets_by_process(processes: Iterable[int]) -> dict[int, list[Ends] | None]:
     """Return each process's listening and connected sockets, or None for one that this user cannot inspect."""
     table = sock_diag.open_sockets() if _has_sock_diag() else None
     by_name = {_link_target(one): Ends(one.local, None if one.is_listening else one.remote) for one in table or ()}

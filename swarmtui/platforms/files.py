@@ -55,7 +55,7 @@ def drop_cache(descriptor: int) -> None:
         os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def path_of(descriptor: int) -> str:
+def descriptor_path(descriptor: int) -> str:
     """Return the file's current path, even after a rename."""
     if hasattr(fcntl, "F_GETPATH"):
         return os.fsdecode(fcntl.fcntl(descriptor, fcntl.F_GETPATH, bytes(PATH_BYTES_MAX)).partition(b"\0")[0])

@@ -11,7 +11,7 @@ import os
 import sys
 
 
-def peer_of(connection: _socket.socket) -> tuple[int, int]:
+def peer_credentials(connection: _socket.socket) -> tuple[int, int]:
     """Return the pid and uid at the other end of a Unix socket."""
     if sys.platform == "linux":
         pid, uid, _ = memoryview(connection.getsockopt(_socket.SOL_SOCKET, _socket.SO_PEERCRED, 12)).cast("I")
@@ -33,7 +33,7 @@ def open_process(pid: int) -> int:
     raise _unsupported_error()
 
 
-def limit_of(pid: int, limit: int) -> tuple[int, int]:
+def get_process_limit(pid: int, limit: int) -> tuple[int, int]:
     """Like `resource.getrlimit`, for another process."""
     if sys.platform == "linux":
         import resource

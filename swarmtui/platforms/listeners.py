@@ -35,13 +35,13 @@ def linux_listeners() -> Iterator[Listener]:
                 yield Listener(socket.inet_ntop(family, packed).removeprefix("::ffff:"), int(port, 16), int(fields[9]))
 
 
-def listener_of(port: int) -> psutil.Process | None:
+def find_listener(port: int) -> psutil.Process | None:
     """Return the listening process with the lowest pid, or None if this user sees none. Raises one of UNREADABLE."""
     try:
         listening = (one for one in psutil.net_connections("tcp") if one.status == psutil.CONN_LISTEN)
         pids = [one.pid for one in listening if one.laddr and one.laddr.port == port and one.pid]
     except UNREADABLE:  # macOS lists all connections only for root
-        pids = [pid for pid in psutil.pids() if _listens(pid, port)]
+        pids = [pid for pid in psutil.pids() if _is_listening(pid, port)]
     return psutil.Process(min(pids)) if pids else None
 
 
@@ -60,7 +60,7 @@ def linux_open_files(pid: int) -> Iterator[str]:
             yield os.readlink(f"/proc/{pid}/fd/{descriptor}")
 
 
-def _listens(pid: int, port: int) -> bool:
+def _is_listening(pid: int, port: int) -> bool:
     try:
         return bool(bound_addresses(psutil.Process(pid), port))
     except UNREADABLE:  # the process has exited or belongs to another user

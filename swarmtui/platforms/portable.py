@@ -37,11 +37,11 @@ def read_process(pid: int) -> Process | None:
     return row
 
 
-def thread_starts(pid: int) -> list[int]:
+def thread_start_times(pid: int) -> list[int]:
     return []
 
 
-def variable_of(pid: int, name: str) -> str:
+def read_variable(pid: int, name: str) -> str:
     """Return a process's environment variable. macOS may hide the environment of system programs such as /bin/sh."""
     try:
         return psutil.Process(pid).environ().get(name, "")

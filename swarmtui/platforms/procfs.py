@@ -26,12 +26,12 @@ def read_process(pid: int) -> Process | None:
     return _parse_stat(pid, _read(f"/proc/{pid}/stat", 1024))
 
 
-def thread_starts(pid: int) -> list[int]:
+def thread_start_times(pid: int) -> list[int]:
     """Return the start time of each thread, in the unit of `Process.start`, or [] if unknown."""
     return [row.start for thread in _thread_directories(pid) if (row := _parse_stat(pid, _read(f"{thread}/stat")))]
 
 
-def variable_of(pid: int, name: str) -> str:
+def read_variable(pid: int, name: str) -> str:
     """Return a variable from the environment that a process started with, or "" if it is unset or unreadable."""
     _, found, rest = (b"\0" + _read(f"/proc/{pid}/environ")).rpartition(f"\0{name}=".encode())
     return rest.partition(b"\0")[0].decode("utf-8", "replace") if found else ""

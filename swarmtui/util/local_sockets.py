@@ -16,7 +16,7 @@ import errno
 import os
 import sys
 
-from swarmtui.platforms.linux_calls import peer_of
+from swarmtui.platforms.linux_calls import peer_credentials
 
 TYPE_CHECKING = False  # avoids importing typing; type checkers treat it as true
 if TYPE_CHECKING:
@@ -57,7 +57,7 @@ def is_private(directory: str) -> bool:
 
 def is_own_user(connection: Any) -> bool:
     """Whether the peer of a Unix socket runs as this user."""
-    return peer_of(connection)[1] == os.geteuid()
+    return peer_credentials(connection)[1] == os.geteuid()
 
 
 def listen_at(path: str) -> int:

@@ -33,7 +33,7 @@ def test_a_process_that_psutil_cannot_read_is_passed_over(error: type[Exception]
         monkeypatch.setattr(psutil.Process, query, Mock(side_effect=error))
     monkeypatch.setattr(psutil, "net_connections", Mock(side_effect=error))
 
-    assert portable.variable_of(process.pid, "PATH") == ""
+    assert portable.read_variable(process.pid, "PATH") == ""
     assert portable.read_process(process.pid) is None
     assert not portable.is_same_user(process.pid)
     assert name.find() is None

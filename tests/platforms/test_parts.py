@@ -38,7 +38,7 @@ def test_psutil_and_procfs_agree() -> None:
                 assert (row.parent, row.group, row.session) == (os.getpid(), child.pid, os.getsid(0))
                 assert (row.threads, row.zombie) == (1, False)
                 assert row.start >= system.read_process(os.getpid()).start > 0
-                assert [system.variable_of(child.pid, name) for name in "AB"] == ["", "é x=y"]
+                assert [system.read_variable(child.pid, name) for name in "AB"] == ["", "é x=y"]
                 assert system.is_same_user(child.pid)
         finally:
             child.kill()
@@ -87,7 +87,7 @@ def test_a_ports_holder_is_named_without_root(server: socket.socket, monkeypatch
 
 def test_the_port_of_airplay_gets_a_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(port_holders, "IS_MACOS", True)
-    monkeypatch.setattr(port_holders, "listener_of", lambda port: SimpleNamespace(name=lambda: "ControlCenter"))
+    monkeypatch.setattr(port_holders, "find_listener", lambda port: SimpleNamespace(name=lambda: "ControlCenter"))
     assert "AirPlay Receiver" in port_holders.describe_port_holder(5000)
 
 

@@ -26,7 +26,7 @@ from collections.abc import Callable, Container, Sequence
 from swarmtui.agent.launcher.task_labels import label_for, read_label
 from swarmtui.platforms.parenthood import ADOPTS_ORPHANS
 from swarmtui.platforms.process_table import TICKS, Process, Table, with_descendants
-from swarmtui.platforms.processes import child_pids, pids, read_process, scan, thread_starts, variable_of
+from swarmtui.platforms.processes import child_pids, pids, read_process, read_variable, scan, thread_start_times
 
 MARK = "SWARMTUI_TASK"
 FREEZE_PASSES_MAX = 20
@@ -41,7 +41,7 @@ EMPTY_SCANS_MAX = 20  # stop looking after this many scans that found nothing bu
 
 def read_mark(pid: int) -> str:
     """Return a process's SWARMTUI_TASK, or "" if it has none or its environment is unreadable."""
-    return variable_of(pid, MARK)
+    return read_variable(pid, MARK)
 
 
 class Root:
@@ -131,7 +131,7 @@ def _count_threads_since(process: Process, since: int) -> int:
         return process.threads
     if process.threads < MANY_THREADS:
         return 0
-    return sum(start >= since for start in thread_starts(process.pid))
+    return sum(start >= since for start in thread_start_times(process.pid))
 
 
 def is_unkillable(process: Process | Root) -> bool:

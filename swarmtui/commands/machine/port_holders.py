@@ -6,7 +6,7 @@ from pathlib import Path
 
 from swarmtui.datadir.host_info import directory_in_title
 from swarmtui.platforms import IS_MACOS
-from swarmtui.platforms.listeners import listener_of
+from swarmtui.platforms.listeners import find_listener
 from swarmtui.platforms.psutil_errors import UNREADABLE
 
 AIRPLAY_PORTS = (5000, 7000)  # used by macOS; 5000 is also the first port of a Procfile
@@ -16,7 +16,7 @@ AIRPLAY = "AirPlay Receiver; turn it off in System Settings or use another port 
 def describe_port_holder(port: int) -> str:
     """Describe the port's listener, as in `python3, process 123, in /home/ann/shop`, or return "" if it is hidden."""
     try:
-        process = listener_of(port)
+        process = find_listener(port)
         if process is None:
             return ""
         if IS_MACOS and port in AIRPLAY_PORTS and process.name() == "ControlCenter":
@@ -34,7 +34,7 @@ def cluster_at_port(port: int) -> Path | None:
     A cluster whose directory was renamed does not count, because it is shutting down.
     """
     try:
-        process = listener_of(port)
+        process = find_listener(port)
         for one in (process, *process.parents()) if process is not None else ():
             if directory := directory_in_title(one.cmdline()):
                 return directory if directory.is_dir() else None

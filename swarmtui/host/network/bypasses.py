@@ -17,7 +17,7 @@ from swarmtui.host.port_targets import is_forwarded
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.records import Task
 from swarmtui.objects.traffic import Place
-from swarmtui.platforms.connections import Ends, sockets_of
+from swarmtui.platforms.connections import Ends, sockets_by_process
 from swarmtui.platforms.processes import pids
 from swarmtui.wire.host_calls import Bypass
 
@@ -41,7 +41,7 @@ class Survey:
 def survey(index: TaskIndex, containers: Sequence[Container]) -> Survey:
     """Scan the sockets of every task's processes. Blocks, and may raise OSError."""
     tasks = {pid: task for pid in pids() if isinstance(task := index.find_task(pid), Task)}
-    sockets = sockets_of(tasks)
+    sockets = sockets_by_process(tasks)
     owners = {ends: tasks[pid] for pid, own in sockets.items() for ends in own or ()}
     direct = {
         DirectConnection(index.places[caller.id], index.places[target.id], _make_bypass(caller, target, port, index))
