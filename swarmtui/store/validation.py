@@ -11,7 +11,6 @@ from typing import Any
 
 from swarmtui.objects import codec, secret_references
 from swarmtui.objects.jobs import check_job
-from swarmtui.objects.one_put import OnePut, decode_one_put
 from swarmtui.objects.operations import (
     KEY_BYTES_MAX,
     LEASE_HOLDER_LENGTH_MAX,
@@ -40,7 +39,7 @@ from swarmtui.objects.specs import (
     replicas_of,
 )
 from swarmtui.objects.states import TaskState
-from swarmtui.store.batching import KV, written_objects
+from swarmtui.store.batching import written_objects
 
 ID_LENGTH_MAX = 64
 LABELS_MAX = 256
@@ -75,20 +74,11 @@ def check(transaction: Transaction, encoded_bytes: int | None = None) -> str | N
 
 def validate_encoded(encoded: bytes) -> tuple[str | None, Collection[tuple[str, str]]]:
     """Validate an encoded transaction. Return the error, if any, and the objects that it may write."""
-    one = decode_one_put(encoded)
-    if one is not None and len(encoded) <= VALUE_BYTES_MAX and _is_certainly_valid(one):
-        return None, ((KV, one.key),)  # fast path for the most common transaction
     try:
         transaction = codec.decode(encoded, Transaction)
     except codec.MalformedObject as error:
         return str(error), ()
     return check(transaction, len(encoded)), written_objects(transaction)
-
-
-def _is_certainly_valid(one: OnePut) -> bool:
-    """Whether a single Put with a small value is certainly valid. False means that it needs the full check."""
-    is_known_short = 0 < len(one.key) * 4 <= KEY_BYTES_MAX  # a character takes at most 4 bytes in UTF-8
-    return is_known_short and (one.expected is None or one.expected >= 0) and (one.serial > 0 or not one.session)
 
 
 # -------------------------------------------------------------------------------------------------------- operations

@@ -1,12 +1,11 @@
-"""Proposals made while a replication round is in flight are batched, but never delayed for long."""
+"""The leader batches concurrent proposals, and never delays one to fill a batch."""
 
 from __future__ import annotations
 
 import trio
 import trio.testing
 
-from swarmtui.node.replication.consensus import BATCH_WAIT_MAX_S, Consensus
-from swarmtui.node.replication.proposals import FULL_ROUND_TRANSACTIONS
+from swarmtui.node.replication.consensus import Consensus
 from swarmtui.node.replication.wiring import Wiring
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Put, Transaction
@@ -27,25 +26,25 @@ class Leader:
 
     def __init__(self) -> None:
         self.consensus: Consensus = fresh_member(TWO)
-        self.asked: list[Append] = []
+        self.appends: list[Append] = []
         self.outcomes: list[Outcome] = []
         self.answers = True
 
     def send(self, message) -> None:
         if isinstance(message, VoteRequest):
-            self._hear(VoteReply, message, granted=True, pre=message.pre)
+            self._reply(VoteReply, message, granted=True, pre=message.pre)
         elif isinstance(message, Append):
-            self.asked.append(message)
+            self.appends.append(message)
             if self.answers:
                 self.answer(message)
 
-    def _hear(self, kind, message, **fields) -> None:
+    def _reply(self, kind, message, **fields) -> None:
         head = {"cluster": "c", "source": "b", "target": "a", "term": message.term}
         self.consensus.feed(Received(kind(**head, **fields)))
 
     def answer(self, message: Append) -> None:
         last = message.previous_index + len(message.entries)
-        self._hear(
+        self._reply(
             AppendReply,
             message,
             session=message.session,
@@ -79,74 +78,34 @@ class Leader:
     @property
     def rounds(self) -> list[Append]:
         """The Append messages that carried transactions."""
-        kinds = [{entry.kind for entry in message.entries} for message in self.asked]
-        return [message for message, kind in zip(self.asked, kinds, strict=True) if EntryKind.TRANSACTIONS in kind]
+        kinds = [{entry.kind for entry in message.entries} for message in self.appends]
+        return [message for message, kind in zip(self.appends, kinds, strict=True) if EntryKind.TRANSACTIONS in kind]
 
 
-async def test_proposals_made_during_a_round_share_the_next_round(nursery, autojump_clock):
+async def test_proposals_made_in_one_scheduler_pass_share_an_entry(nursery, autojump_clock):
     leader = await Leader().lead(nursery)
+    leader.answers = True
     async with trio.open_nursery() as writers:
-        for keys in (("a", "b", "c"), ("second",), ("third",)):  # each in its own scheduler pass
-            writers.start_soon(leader.write, *keys)
-            await trio.testing.wait_all_tasks_blocked()
-        leader.consensus.step()  # an unrelated step must not send them
-        assert len(leader.rounds) == 1
-        leader.answer(leader.rounds[0])
-        await trio.testing.wait_all_tasks_blocked()
-        assert len(leader.rounds) == 2, "its answer is what the others waited for"
-        leader.answer(leader.rounds[1])
-    assert [outcome.fate for outcome in leader.outcomes] == [Fate.DONE] * 5
-    first, *_, second, third = sorted(outcome.result.index for outcome in leader.outcomes)
-    assert (second, third) == (first + 1, first + 1)
+        for key in ("a", "b", "c"):
+            writers.start_soon(leader.write, key)
+    assert [outcome.fate for outcome in leader.outcomes] == [Fate.DONE] * 3
+    assert len({outcome.result.index for outcome in leader.outcomes}) == 1
 
 
-async def test_a_batch_as_large_as_the_one_in_flight_is_sent_immediately(nursery, autojump_clock):
-    """So two clients with one write each never wait for each other."""
-    leader = await Leader().lead(nursery)
-    async with trio.open_nursery() as writers:
-        for keys in (("a", "b"), ("c",), ("d",)):
-            assert len(leader.rounds) <= 1
-            writers.start_soon(leader.write, *keys)
-            await trio.testing.wait_all_tasks_blocked()
-        assert [len(message.entries) for message in leader.rounds] == [1, 1]
-        for message in leader.rounds:
-            leader.answer(message)
-
-
-async def test_a_large_enough_batch_is_sent_immediately_however_much_is_in_flight(nursery, autojump_clock):
-    leader = await Leader().lead(nursery)
-    many = [f"key-{number}" for number in range(10 * FULL_ROUND_TRANSACTIONS)]
-    async with trio.open_nursery() as writers:
-        writers.start_soon(leader.write, *many)
-        await trio.testing.wait_all_tasks_blocked()
-        writers.start_soon(leader.write, *many[: FULL_ROUND_TRANSACTIONS - 1])
-        await trio.testing.wait_all_tasks_blocked()
-        assert len(leader.rounds) == 1
-        writers.start_soon(leader.write, "the last of them")
-        await trio.testing.wait_all_tasks_blocked()
-        assert len(leader.rounds) == 2
-        for message in leader.rounds:
-            leader.answer(message)
-
-
-async def test_a_slow_round_delays_the_next_only_briefly(nursery, autojump_clock):
+async def test_an_unanswered_round_does_not_delay_the_next(nursery, autojump_clock):
     """This happens on a slow link, or if a follower is down."""
     leader = await Leader().lead(nursery)
-    began = trio.current_time()
     async with trio.open_nursery() as writers:
-        writers.start_soon(leader.write, "a", "b")
-        await trio.testing.wait_all_tasks_blocked()
-        writers.start_soon(leader.write, "second")
-        with trio.fail_after(1):
-            while len(leader.rounds) < 2:
-                await trio.sleep(BATCH_WAIT_MAX_S / 10)
-        assert BATCH_WAIT_MAX_S / 2 < trio.current_time() - began < BATCH_WAIT_MAX_S * 1.5
+        for keys in (("a", "b"), ("c",)):
+            writers.start_soon(leader.write, *keys)
+            await trio.testing.wait_all_tasks_blocked()
+        assert len(leader.rounds) == 2
         for message in leader.rounds:
             leader.answer(message)
     assert [outcome.fate for outcome in leader.outcomes] == [Fate.DONE] * 3
 
 
-async def test_a_lone_write_waits_for_no_round(nursery, autojump_clock):
+async def test_a_single_write_does_not_wait_for_a_timer(nursery, autojump_clock):
     leader = await Leader().lead(nursery)
     leader.answers = True
     began = trio.current_time()

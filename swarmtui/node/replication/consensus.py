@@ -7,9 +7,9 @@ Any task may `feed` an input. A `step` then drains the core's effects for all in
     2. Start the disk write.
     3. Apply committed entries to the store, and pass the results to the waiting proposals.
 
-A new proposal waits for the next step of the *driver* (the task that runs `Consensus.run`), for any disk write in
-progress, and briefly for the previous replication round, so proposals form batches under load. Peer messages and disk
-results already arrive in batches, so they trigger a step at once.
+A new proposal waits for the next step of the *driver* (the task that runs `Consensus.run`) and for any disk write in
+progress, so proposals form batches under load. Peer messages and disk results already arrive in batches, so they
+trigger a step at once.
 """
 
 from __future__ import annotations
@@ -63,8 +63,6 @@ APPLY_SLICE_ENTRIES = 64
 APPLY_SLICE_BYTES = 256 * 1024
 APPLY_SLICE_S = 0.01
 
-BATCH_WAIT_MAX_S = 0.005  # the longest that new proposals wait for the previous replication round
-NEVER = float("-inf")
 TIMER_IMMINENT_S = 0.01  # moving the timer is costly, so it is postponed only when it is due this soon
 NO_BLOCK_AFTER_READ_S = 0.01  # after a read, the event loop does not block on the disk for this long
 
@@ -86,8 +84,7 @@ class Consensus:
         self._waiting_for_leader = trio.lowlevel.ParkingLot()
         self._wiring: Wiring | None = None
         self._error: Exception | None = None  # raised by the core in another task; `run` re-raises it
-        self._batch_until = NEVER  # when proposals stop waiting for the previous round
-        self._no_block_until = NEVER  # when the event loop may block on the disk again
+        self._no_block_until = -math.inf  # when the event loop may block on the disk again
         self._sleep = trio.CancelScope()  # cancelled to wake the driver
 
     def feed(self, input: Input) -> None:  # noqa: A002 - the core's own term
@@ -106,12 +103,8 @@ class Consensus:
         self.core.feed(proposed, NODE_CLOCK.now())
 
     def _on_proposal(self) -> None:
-        """Schedule a step for a new proposal, unless a disk result or a peer's reply will trigger one anyway."""
-        if self._is_writing:
-            return
-        if self._should_wait_for_round:
-            self._sleep.deadline = min(self._sleep.deadline, NODE_CLOCK.real(self._batch_until))
-        else:
+        """Schedule a step for a new proposal, unless a disk result will trigger one anyway."""
+        if not self._is_writing:
             self._wakeup.set()
 
     def _feed_read(self, asked: ReadAsked) -> None:
@@ -146,17 +139,6 @@ class Consensus:
         with the load, and an idle leader does not wait.
         """
         return self.core.role.kind is Role.LEADER and self.core.log.oldest_write_at is not None
-
-    @property
-    def _should_wait_for_round(self) -> bool:
-        """Whether new proposals should wait for a replication round that has just started.
-
-        On a fast network that round ends soon, and sharing the next one is cheaper than starting another. Proposals do
-        not wait if there are already enough to fill a round.
-        """
-        core = self.core
-        is_open = core.role.kind is Role.LEADER and core.log.commit < core.log.last and not NODE_CLOCK.is_stopped
-        return is_open and NODE_CLOCK.now() < self._batch_until and not self.proposals.has_full_round
 
     def _may_block(self) -> bool:
         """Whether the event loop may block on a disk write: at most one call is pending, and no read was recent."""
@@ -226,10 +208,7 @@ class Consensus:
             self.reads.abandon("this manager is shutting down")
 
     def _deadline(self) -> float:
-        due = math.inf if (deadline := self.core.deadline) is None else deadline
-        if self.proposals.has_unflushed and not self._is_writing and self._should_wait_for_round:
-            due = min(due, self._batch_until)
-        return due
+        return math.inf if (deadline := self.core.deadline) is None else deadline
 
     def _tick(self) -> None:
         now, due = NODE_CLOCK.now(), self._deadline()
@@ -254,9 +233,8 @@ class Consensus:
             raise
 
     def _step(self, wiring: Wiring) -> None:
-        if self.proposals.has_unflushed and not self._is_writing and not self._should_wait_for_round:
+        if self.proposals.has_unflushed and not self._is_writing:
             self.proposals.flush()
-            self._batch_until = self.core.now + BATCH_WAIT_MAX_S
         effects = self._drain()
         if effects:
             self._carry_out(effects, wiring)
@@ -303,7 +281,6 @@ class Consensus:
                         self._raft_events.refused("read", effect.why)
                     self.reads.settle(effect)
                 case RoleChanged():
-                    self._batch_until = NEVER
                     effect.leader = node_of(effect.leader)
                     wiring.role_changed(effect)
                     self._waiting_for_leader.unpark_all()

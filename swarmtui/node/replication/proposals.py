@@ -33,7 +33,6 @@ from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, OVERWRITTEN
 
 ENTRY_DATA_BYTES_MAX = 1024 * 1024  # a larger transaction gets an entry to itself
 WAITING_MAX = 20_000  # the limit on transactions that await an outcome
-FULL_ROUND_TRANSACTIONS = 32  # a batch of this many transactions is replicated without waiting
 UNENCODABLE = encode(None)  # stands in for a transaction that cannot be encoded
 
 OutcomesCallback = Callable[[tuple[Outcome, ...]], None]
@@ -71,11 +70,6 @@ class _OpenEntry:
 
     batcher: Batcher
     slices: list[_CallSlice] = attrs.field(factory=list)
-
-    @property
-    def count(self) -> int:
-        """The number of transactions in the entry."""
-        return sum([call_slice.count for call_slice in self.slices])
 
     def close(self, time: float) -> bytes:
         """Encode the entry's data, and free the transaction bytes that the call slices hold."""
@@ -128,12 +122,6 @@ class Proposals:
     def has_unflushed(self) -> bool:
         """Whether there is something to flush."""
         return bool(self._open)
-
-    @property
-    def has_full_round(self) -> bool:
-        """Whether the queued transactions number at least FULL_ROUND_TRANSACTIONS, or as many as are in flight."""
-        pending = sum([entry.count for open_entries in self._open.values() for entry in open_entries])
-        return pending >= min(FULL_ROUND_TRANSACTIONS, self._count - pending)
 
     async def wait_until_all_decided(self) -> None:
         """Wait until every call is decided."""
