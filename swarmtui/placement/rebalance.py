@@ -56,7 +56,7 @@ def plan_moves(
         moved = False
         sources = [node_id for node_id, own in movable.items() if own]
         while sources and len(moves) < most:
-            source = max(sources, key=balance.loads)
+            source = max(sources, key=balance.task_counts)
             if move := balance.move(movable[source][-1]):
                 moves.append(move)
                 movable[source].pop()
