@@ -21,22 +21,19 @@ class FakeConsensus:
     """The part of Consensus that Writes uses."""
 
     def __init__(self, leader: str = "id1") -> None:
-        self.leader = leader
+        self.leader_id = leader
+        self.core = SimpleNamespace(term=3)
         self.outcomes: list[Outcome] = [DONE]
         self.proposals = SimpleNamespace(submit_encoded=self._submit)
         self.submitted = 0
         self._change = trio.Event()
-
-    @property
-    def leadership(self):
-        return self.leader, 3
 
     async def wait_for_leader_change(self):
         await self._change.wait()
         self._change = trio.Event()
 
     def elect(self, leader: str) -> None:
-        self.leader = leader
+        self.leader_id = leader
         self._change.set()
 
     def status(self):

@@ -123,9 +123,9 @@ class Consensus:
         self.step()
 
     @property
-    def leadership(self) -> tuple[str, int]:
-        """The leader's node ID ("" if unknown) and the term. Cheaper than `status`, since every write needs it."""
-        return node_of(self.core.role.leader), self.core.term
+    def leader_id(self) -> str:
+        """The leader's node ID, or "" if it is unknown. Cheaper than `status`, since every write needs it."""
+        return node_of(self.core.role.leader)
 
     async def wait_for_leader_change(self) -> None:
         """Wait until this node learns of a new leader or loses the current one."""

@@ -67,21 +67,20 @@ class WriteRouter:
             reason = outcomes or reason
             if NODE_CLOCK.now() >= leader_deadline or call.forwarded:
                 return Proposed((self._no_leader_outcome(reason),) * call.count)
-            with NODE_CLOCK.move_on_at(
-                leader_deadline if not self._consensus.leadership[0] else NODE_CLOCK.now() + RETRY_INTERVAL_S
-            ):
+            retry_at = NODE_CLOCK.now() + RETRY_INTERVAL_S if self._consensus.leader_id else leader_deadline
+            with NODE_CLOCK.move_on_at(retry_at):
                 await self._consensus.wait_for_leader_change()
 
     async def _wait_if_leader_reported_dead(self, call: Propose) -> None:
         """If the client saw the leader die before this node did, wait briefly for the leader to change."""
         if call.lost and call.lost != self._node_id:
             with trio.move_on_after(LOST_LEADER_S):
-                while self._consensus.leadership[0] == call.lost:
+                while self._consensus.leader_id == call.lost:
                     await self._consensus.wait_for_leader_change()
 
     async def _attempt(self, call: Propose, left_s: float) -> tuple[Outcome, ...] | str:
         """Propose or forward the call once. Return its outcomes, or the reason why it should be retried."""
-        leader, term = self._consensus.leadership
+        leader, term = self._consensus.leader_id, self._consensus.core.term
         if leader == self._node_id:
             outcomes = await self._consensus.proposals.submit_encoded(call.bundle, term, left_s)
             return self._outcomes_or_retry_reason(self._with_quorum_counts(outcomes))
