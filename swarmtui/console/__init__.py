@@ -5,8 +5,8 @@ folds them into an immutable picture. `panes/` draw the picture with the functio
 `arrangement` computes. `history/` rebuilds earlier pictures. Keys (`keys/`) and the `:` line change the cluster only by
 running the same commands as the command line (`actions/`).
 
-`state` holds all of this data, `app` is the Textual application and `cluster_screen` its main screen. `modals/` has the
-dialogs, `share/` shows the screen in browsers, and `terminal/` has the low-level terminal code.
+`state` holds all of this data, `app` is the Textual application and `cluster_screen` its main screen, which `painter`
+repaints. `modals/` has the dialogs, `share/` shows the screen in browsers, and `terminal/` has the low-level code.
 
 Throughout the console:
 - every state has a symbol, a label and a colour, and all colours come from the theme;

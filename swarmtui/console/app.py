@@ -1,4 +1,4 @@
-"""Defines the Textual application, which repaints the screen on a timer and routes keys to the handlers in `actions/`.
+"""Defines the Textual application, which routes keys and typed commands to the handlers in `actions/`.
 
 Handlers import their own dependencies lazily, so that these do not delay the first frame.
 """
@@ -7,45 +7,44 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import os
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any, ClassVar
 
 from rich.console import RenderableType
+from textual import on
 from textual.actions import ActionParseResult
 from textual.binding import Binding, BindingType
+from textual.message import Message
 from textual.widgets import Input
 
 from swarmtui.client.recording_file import RecordingError
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.console.actions import view_keys
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.developer_keys import DeveloperKeys
-from swarmtui.console.actions.dispatch import ON_TERMINAL, CommandDispatcher
+from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.actions.history_keys import HistoryKeys
-from swarmtui.console.actions.pace_keys import PaceKeys
+from swarmtui.console.actions.input_line import InputLine
+from swarmtui.console.actions.order_keys import OrderKeys
 from swarmtui.console.actions.page_keys import PageKeys
-from swarmtui.console.actions.text_keys import PATTERN_HINT, SEARCH, TextKeys
+from swarmtui.console.actions.text_keys import SEARCH, TextKeys
 from swarmtui.console.backend import Backend
 from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.drawing.ink import one_line, shorten, to_ascii
 from swarmtui.console.help_text import help_lines
-from swarmtui.console.history.recorder import log_tail_requests
-from swarmtui.console.keys.commands import Invocation, NotApplicable, Target, expand_short_form, invocation_for
+from swarmtui.console.keys.commands import Invocation, Target, expand_short_form
 from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, unavailable_actions
 from swarmtui.console.keys.user_keys import load_custom_keys
 from swarmtui.console.layouts import OUTPUT, Layout, initial_layout
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.output_follower import EVERYTHING
+from swarmtui.console.painter import Painter
 from swarmtui.console.panes.command_line import CommandLine
-from swarmtui.console.panes.list_pane import ListPane
-from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.share.app import ShareableApp
 from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.hangup import leave_on_signals
 from swarmtui.console.terminal.screen_diff import ScreenDiff
-from swarmtui.console.terminal.screen_files import save_screen, unused_paths
-from swarmtui.console.terminal.textual_internals import has_notifications, rebind, wait_until_mounted
+from swarmtui.console.terminal.textual_internals import rebind, wait_until_mounted
 from swarmtui.console.theme_switcher import ThemeSwitcher
 from swarmtui.console.theming import VARIABLE_DEFAULTS
 from swarmtui.console.view import View
@@ -53,11 +52,6 @@ from swarmtui.objects.manifest import Manifest
 
 PAINT_INTERVAL_S = 0.1
 FIRST_FRAME_S = 0.5  # the first frame is assumed to be on screen this long after mounting
-MODAL_TICKS = 10  # ticks between repaints while a dialog is open
-OUTPUT_UPDATE_TICKS = 5  # ticks between checks for new tasks whose output should be followed
-FLOOD = 50  # with more observations than this in a tick, paint only one tick in FLOOD_TICKS
-FLOOD_TICKS = 5
-LOG_END_TICKS = 3
 TOAST_TITLE_LETTERS_MAX, TOAST_LETTERS_MAX = 70, 400
 # These actions are disabled while a dialog or the input line is open.
 MAIN_SCREEN_ACTIONS = frozenset(
@@ -108,23 +102,22 @@ class ConsoleApp(ShareableApp):
         super().__init__()
         state = self.state = self.STATE_CLASS(manifest, backend, **options)
         layout = initial_layout(manifest, state.directory) if state.model.can.shows_raft else Layout.SWARM
-        self.main_screen = ClusterScreen(layout)
+        screen = self.main_screen = ClusterScreen(layout)
         self.main_screen.shows_hint = not (self.IS_LESSON or self.IS_REPLAY)
         self.theme_switcher = ThemeSwitcher(self, self.echo)
         self.screen_diff = ScreenDiff()
         self._paint_interval_s = paint_interval_s
         self._on_first_frame = on_first_frame
-        self._tick = 0
-        self._flooded_ticks = 0
         self._forget_signals: Callable[[], None] = lambda: None
-        self._typed_from: ListPane | NodeStrip = self.main_screen.nodes
 
-        context = KeyContext(self, self.main_screen, state, self.screen_diff, self.view, self.paint, self.echo)
+        context = self._parts = KeyContext(self, screen, state, self.screen_diff, self.view, self.paint, self.echo)
+        self._painter = Painter(context, self.choose_default_output)
+        self._input_line = InputLine(context, self.theme_switcher)
         self.dispatcher = self.make_dispatcher(context)
-        self._history_keys = HistoryKeys(context, self._prompt)
-        self._text_keys = TextKeys(context, self._prompt)
+        self._history_keys = HistoryKeys(context, self._input_line.prompt)
+        self._text_keys = TextKeys(context, self._input_line.prompt)
         self._page_keys = PageKeys(context)
-        self._pace_keys = PaceKeys(context, self.dispatcher)
+        self._order_keys = OrderKeys(context, self.dispatcher)
         self.developer_keys = DeveloperKeys(
             context, self.dispatcher, prompt=self.action_command, run_typed=self.run_typed, show_output=self.show_output
         )
@@ -157,7 +150,7 @@ class ConsoleApp(ShareableApp):
         self.call_after_refresh(self.state.backend.start, self.state.observe)
         self.set_timer(FIRST_FRAME_S, self._on_first_frame)
         if self._paint_interval_s is not None:
-            self.set_interval(self._paint_interval_s, self._paint_unless_flooded)
+            self.set_interval(self._paint_interval_s, self._painter.paint_unless_flooded)
 
     def on_ready(self) -> None:
         if self._key_problems:
@@ -185,43 +178,8 @@ class ConsoleApp(ShareableApp):
 
     # ----------------------------------------------------------------------------------------------------- painting
 
-    def _fetch_log_tails(self) -> None:
-        for node, first, last in log_tail_requests(self.state.model, self.state.now()):
-            self.state.backend.fetch_log(node, first, last)
-
-    def _paint_unless_flooded(self) -> None:
-        if len(self.state.buffer) > FLOOD:
-            self._flooded_ticks += 1
-        else:  # paint now, but throttle again at once if the next tick is flooded
-            self._flooded_ticks = FLOOD_TICKS if self._flooded_ticks > FLOOD_TICKS else 0
-        if self._flooded_ticks > FLOOD_TICKS and self._flooded_ticks % FLOOD_TICKS:  # a short burst is not throttled
-            self.state.drain()
-        else:
-            self.paint()
-
     def paint(self) -> None:
-        """Run one tick: apply the buffered observations, update the screen and request missing log entries."""
-        if not self.main_screen.is_mounted or not self.screen_stack:
-            return  # the timer may fire before mounting and during shutdown
-        self.state.drain()
-        self.state.travel.tick()
-        self._tick += 1
-        try:
-            self.state.recorder.flush()
-        except RecordingError as error:
-            self.notify(str(error), severity="error", title="Recording stopped")
-        if self._tick % LOG_END_TICKS == 0:
-            # Send this after the log pane's request, because only the latest request to each node is kept.
-            self.call_later(self._fetch_log_tails)
-        self.choose_default_output()
-        if self._tick % OUTPUT_UPDATE_TICKS == 0 and self.state.output_follower.target is not None:
-            self.state.output_follower.update(self.state.held.picture if self.state.held else self.state.live_picture())
-        if self.screen.is_modal and self._tick % MODAL_TICKS:
-            return  # skip the repaint, because dimming the screen below a dialog is expensive
-        self.main_screen.show(self.view())
-        if self.main_screen.log_grid.display:
-            for node, first, last in self.main_screen.log_grid.missing_ranges():
-                self.state.backend.fetch_log(node, first, last)
+        self._painter.tick()
 
     def choose_default_output(self) -> None:
         """Choose what the Output pane shows until the user selects something."""
@@ -266,21 +224,7 @@ class ConsoleApp(ShareableApp):
         return await super().run_action(action, *args, **options)
 
     def action_order(self, action: str) -> None:
-        """Run the command for a key that changes the cluster, such as K or R."""
-        if self.dispatcher.refuse_if_read_only(action):
-            return
-        target = self.main_screen.target
-        if target is not None and target.kind == "node":
-            self.main_screen.nodes.choose(target.name)
-        invocation = invocation_for(action, target, self.state.live_picture())
-        if isinstance(invocation, NotApplicable):
-            self.notify(invocation.reason or self.main_screen.why_no_target)
-            return
-        self.dispatcher.submit(invocation)
-        is_followed = target == self.main_screen.output_target
-        task = self.state.live_picture().task(target.id) if target is not None and is_followed else None
-        if action == "restart" and task is not None:  # a new task will replace this one, so follow the service
-            self.open_output(Target("service", task.service))
+        self._order_keys.order(action, self.open_output)
 
     def action_work(self, name: str) -> None:
         self.developer_keys.handlers[name]()
@@ -292,23 +236,10 @@ class ConsoleApp(ShareableApp):
         await self.developer_keys.run_custom(self.custom_keys[number])
 
     def action_pace(self, steps: int) -> None:
-        self._pace_keys.step(steps)
+        self._order_keys.pace(steps)
 
     def action_partition(self) -> None:
-        from swarmtui.console.modals.partition import Partition
-
-        if self.dispatcher.refuse_if_read_only("partition"):
-            return
-        target = self.main_screen.target
-        if target is None:
-            self.notify(self.main_screen.why_no_target)
-            return
-
-        def cut(invocation: Invocation | None) -> None:
-            if invocation is not None:
-                self.dispatcher.submit(invocation)
-
-        self.push_screen(Partition(self.state.live_picture(), target), cut)
+        self._order_keys.partition()
 
     # ------------------------------------------------------------------------------------------------------- view
 
@@ -359,42 +290,24 @@ class ConsoleApp(ShareableApp):
             self.main_screen.task_list.toggle_past()
 
     def action_sort(self, step: int) -> None:
-        pane = self.main_screen.active_pane
-        if pane.SORTS and pane.has_header:
-            pane.sort_by_next(step)
-        else:
-            self.notify("only the tables of services and tasks can be sorted; f shows the services as a table")
+        view_keys.sort(self._parts, step)
 
     def action_save(self, name: str = "") -> None:
-        """Save the screen to `name`, or by default to an SVG file and a text file named after the cluster."""
-        try:
-            cluster_name = self.state.model.manifest.name
-            paths = [Path(os.path.expanduser(name))] if name else unused_paths(cluster_name, self.view().now)
-            for path in paths:
-                save_screen(self, path)
-        except OSError as error:
-            self.notify(f"cannot write {error.filename or 'the file'}: {error.strerror}", severity="error")
-        else:
-            self.notify(f"saved {' and '.join(path.name for path in paths)} in {paths[0].absolute().parent}")
+        view_keys.save(self._parts, name)
 
     def action_theme(self) -> None:
         self.theme_switcher.next()
 
     def action_help(self) -> None:
-        self.push_screen(
-            TextPage(
-                "Keys and symbols",
-                help_lines(
-                    watch=self.state.read_only,
-                    replay=self.IS_REPLAY,
-                    lesson=self.IS_LESSON,
-                    can=self.state.model.can,
-                    shows_raft=self.main_screen.status.shows_raft,
-                    custom_keys=self.custom_keys,
-                ),
-                ascii_only=self.state.ascii_only,
-            )
+        lines = help_lines(
+            watch=self.state.read_only,
+            replay=self.IS_REPLAY,
+            lesson=self.IS_LESSON,
+            can=self.state.model.can,
+            shows_raft=self.main_screen.status.shows_raft,
+            custom_keys=self.custom_keys,
         )
+        self.push_screen(TextPage("Keys and symbols", lines, ascii_only=self.state.ascii_only))
 
     def action_leave(self) -> None:
         self.exit(0)
@@ -409,20 +322,7 @@ class ConsoleApp(ShareableApp):
         self.notify("press q to quit; the cluster keeps running")
 
     def action_step_back(self) -> None:
-        """Handle Esc: clear the notification. Also end the first of: selection, search, filter, full screen, banner."""
-        pane = self.main_screen.active_pane
-        if pane.selection_start is not None:
-            pane.selection_start = None
-        elif pane.search:
-            pane.search = ""
-        elif pane.filter:
-            pane.set_filter("")
-        elif self.main_screen.is_full:
-            self.developer_keys.toggle_full_screen()
-        elif not has_notifications(self):
-            self.main_screen.story.dismiss()
-        self.clear_notifications()
-        self.paint()
+        view_keys.step_back(self._parts, self.developer_keys.toggle_full_screen)
 
     # ------------------------------------------------------------------------------------------------------- history
 
@@ -446,49 +346,20 @@ class ConsoleApp(ShareableApp):
 
     # -------------------------------------------------------------------------------------------------------- typing
 
-    def _prompt(self, sign: str, hint: str) -> None:
-        self._typed_from = self.main_screen.current_pane
-        self.main_screen.command_line.open(sign, "", hint)
-
     def action_command(self, text: str = "") -> None:
-        from swarmtui.console.actions.completion import Completer, command_summaries
-
-        self._typed_from = self.main_screen.current_pane
-        local = ("up", *ON_TERMINAL) if self.state.model.can.is_local else ()
-        own = dict.fromkeys((*local, "save", "record", "help", "quit"), ())
-        completer = Completer(
-            self.state.backend, self.state.live_picture(), {**own, "theme": self.theme_switcher.names}
-        )
-        self.main_screen.menu.commands = command_summaries(
-            [*self.state.backend.command_names(), *own], is_read_only=self.state.read_only
-        )
-        self.main_screen.menu.narrow_to(text)
-        self.main_screen.command_line.open(":", text, "type a command", completer)
+        self._input_line.open_for_command(text)
 
     def action_filter(self) -> None:
-        self._typed_from = self.main_screen.current_pane
-        self.main_screen.command_line.open("/", self.main_screen.active_pane.filter, f"filter by {PATTERN_HINT}")
+        self._input_line.open_for_filter()
 
     def on_descendant_focus(self) -> None:
-        """Close the input line after a click on a pane, because keys now trigger actions again."""
-        if isinstance(self.main_screen.focused, ListPane | NodeStrip) and self.main_screen.command_line.display:
-            self._typed_from = self.main_screen.focused
-            self.main_screen.command_line.close()
+        self._input_line.close_after_click()
 
-    def on_command_line_typed(self, message: CommandLine.Typed) -> None:
-        if self.main_screen.command_line.display:
-            self.main_screen.menu.narrow_to(message.text)
-
-    def on_command_line_filtered(self, message: CommandLine.Filtered) -> None:
-        self.main_screen.panes[self.main_screen.active].set_filter(message.words)
-
-    def on_command_line_left(self, message: CommandLine.Left) -> None:
-        self.main_screen.menu.narrow_to(None)
-        if message.sign == "/" and message.done:  # focus the filtered rows
-            self.main_screen.set_focus(self.main_screen.panes[self.main_screen.active])
-        elif not isinstance(self.main_screen.focused, ListPane):  # restore the focus unless the command moved it
-            self.main_screen.set_focus(self._typed_from)
-        self.paint()
+    @on(CommandLine.Typed)
+    @on(CommandLine.Filtered)
+    @on(CommandLine.Left)
+    def _pass_to_input_line(self, message: Message) -> None:
+        self._input_line.handle(message)
 
     def on_command_line_entered(self, message: CommandLine.Entered) -> None:
         from swarmtui.interpreter.grammar import UsageProblem, split_line

@@ -1,0 +1,60 @@
+"""Opens the input line for a command, a filter or a prompt, and restores the focus when it closes."""
+
+from __future__ import annotations
+
+from textual.message import Message
+
+from swarmtui.console.actions.context import KeyContext
+from swarmtui.console.actions.dispatch import ON_TERMINAL
+from swarmtui.console.actions.text_keys import PATTERN_HINT
+from swarmtui.console.panes.command_line import CommandLine
+from swarmtui.console.panes.list_pane import ListPane
+from swarmtui.console.panes.node_strip import NodeStrip
+from swarmtui.console.theme_switcher import ThemeSwitcher
+
+
+class InputLine:
+    def __init__(self, context: KeyContext, themes: ThemeSwitcher) -> None:
+        self._screen, self._state, self._paint, self._themes = context.screen, context.state, context.paint, themes
+        self._typed_from: ListPane | NodeStrip = self._screen.nodes
+
+    def prompt(self, sign: str, hint: str) -> None:
+        self._typed_from = self._screen.current_pane
+        self._screen.command_line.open(sign, "", hint)
+
+    def open_for_command(self, text: str) -> None:
+        from swarmtui.console.actions.completion import Completer, command_summaries
+
+        self._typed_from = self._screen.current_pane
+        local = ("up", *ON_TERMINAL) if self._state.model.can.is_local else ()
+        own = dict.fromkeys((*local, "save", "record", "help", "quit"), ())
+        completer = Completer(self._state.backend, self._state.live_picture(), {**own, "theme": self._themes.names})
+        self._screen.menu.commands = command_summaries(
+            [*self._state.backend.command_names(), *own], is_read_only=self._state.read_only
+        )
+        self._screen.menu.narrow_to(text)
+        self._screen.command_line.open(":", text, "type a command", completer)
+
+    def open_for_filter(self) -> None:
+        self._typed_from = self._screen.current_pane
+        self._screen.command_line.open("/", self._screen.active_pane.filter, f"filter by {PATTERN_HINT}")
+
+    def close_after_click(self) -> None:
+        """Close the input line after a click on a pane, because keys now trigger actions again."""
+        if isinstance(self._screen.focused, ListPane | NodeStrip) and self._screen.command_line.display:
+            self._typed_from = self._screen.focused
+            self._screen.command_line.close()
+
+    def handle(self, message: Message) -> None:
+        match message:
+            case CommandLine.Typed() if self._screen.command_line.display:
+                self._screen.menu.narrow_to(message.text)
+            case CommandLine.Filtered():
+                self._screen.panes[self._screen.active].set_filter(message.words)
+            case CommandLine.Left():
+                self._screen.menu.narrow_to(None)
+                if message.sign == "/" and message.done:  # focus the filtered rows
+                    self._screen.set_focus(self._screen.panes[self._screen.active])
+                elif not isinstance(self._screen.focused, ListPane):  # restore the focus unless the command moved it
+                    self._screen.set_focus(self._typed_from)
+                self._paint()

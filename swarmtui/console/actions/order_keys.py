@@ -1,0 +1,79 @@
+"""Handles the keys that change the cluster: the keys for a command such as K or R, partition, and slow motion."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from swarmtui.console.actions.context import KeyContext
+from swarmtui.console.actions.dispatch import CommandDispatcher
+from swarmtui.console.keys.commands import Invocation, NotApplicable, Target, invocation_for
+from swarmtui.console.model.faults import slow_motion_factor
+from swarmtui.objects.slow_motion import step_pace
+
+REPORT_DELAY_S = 2.0  # how long the host may still report the old speed after a `pace` command
+
+
+class OrderKeys:
+    def __init__(self, context: KeyContext, dispatcher: CommandDispatcher) -> None:
+        self._app, self._screen, self._state, self._dispatcher = context.app, context.screen, context.state, dispatcher
+        self._wanted_pace = 1.0
+        self._is_sending = False
+        self._answered_at = 0.0
+
+    def order(self, action: str, open_output: Callable[[Target], None]) -> None:
+        """Run the command for a key that changes the cluster, such as K or R."""
+        if self._dispatcher.refuse_if_read_only(action):
+            return
+        target = self._screen.target
+        if target is not None and target.kind == "node":
+            self._screen.nodes.choose(target.name)
+        invocation = invocation_for(action, target, self._state.live_picture())
+        if isinstance(invocation, NotApplicable):
+            self._app.notify(invocation.reason or self._screen.why_no_target)
+            return
+        self._dispatcher.submit(invocation)
+        is_followed = target == self._screen.output_target
+        task = self._state.live_picture().task(target.id) if target is not None and is_followed else None
+        if action == "restart" and task is not None:  # a new task will replace this one, so follow the service
+            open_output(Target("service", task.service))
+
+    def partition(self) -> None:
+        from swarmtui.console.modals.partition import Partition
+
+        if self._dispatcher.refuse_if_read_only("partition"):
+            return
+        target = self._screen.target
+        if target is None:
+            self._app.notify(self._screen.why_no_target)
+            return
+
+        def cut(invocation: Invocation | None) -> None:
+            if invocation is not None:
+                self._dispatcher.submit(invocation)
+
+        self._app.push_screen(Partition(self._state.live_picture(), target), cut)
+
+    def pace(self, steps: int) -> None:
+        """Slow down by this many steps, or speed up if `steps` is negative. A press counts even if the host is late."""
+        if self._dispatcher.refuse_if_read_only("pace"):
+            return
+        if not self._is_sending and self._state.now() - self._answered_at > REPORT_DELAY_S:
+            self._wanted_pace = slow_motion_factor(self._state.model.host)
+        before, self._wanted_pace = self._wanted_pace, step_pace(self._wanted_pace, steps)
+        if self._wanted_pace == before:
+            self._app.notify(
+                "already at full speed; - slows down" if steps < 0 else "already at the slowest pace; + speeds up"
+            )
+        elif not self._is_sending:
+            self._is_sending = True
+            self._app.run_worker(self._send_pace(), group="commands", exit_on_error=False)
+
+    async def _send_pace(self) -> None:
+        """Run one `pace` command at a time, because concurrent ones can overtake each other."""
+        sent = None
+        try:
+            while sent != self._wanted_pace:
+                sent = self._wanted_pace
+                await self._dispatcher.run_and_wait(Invocation(("pace", f"{sent:g}")))
+        finally:
+            self._is_sending, self._answered_at = False, self._state.now()

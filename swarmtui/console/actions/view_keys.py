@@ -1,0 +1,49 @@
+"""Handles the keys that act on what the screen shows: sort a table, save the screen, and Esc."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from pathlib import Path
+
+from swarmtui.console.actions.context import KeyContext
+from swarmtui.console.terminal.screen_files import save_screen, unused_paths
+from swarmtui.console.terminal.textual_internals import has_notifications
+
+
+def sort(context: KeyContext, step: int) -> None:
+    pane = context.screen.active_pane
+    if pane.SORTS and pane.has_header:
+        pane.sort_by_next(step)
+    else:
+        context.app.notify("only the tables of services and tasks can be sorted; f shows the services as a table")
+
+
+def save(context: KeyContext, name: str) -> None:
+    """Save the screen to `name`, or by default to an SVG file and a text file named after the cluster."""
+    try:
+        cluster_name = context.state.model.manifest.name
+        paths = [Path(os.path.expanduser(name))] if name else unused_paths(cluster_name, context.view().now)
+        for path in paths:
+            save_screen(context.app, path)
+    except OSError as error:
+        context.app.notify(f"cannot write {error.filename or 'the file'}: {error.strerror}", severity="error")
+    else:
+        context.app.notify(f"saved {' and '.join(path.name for path in paths)} in {paths[0].absolute().parent}")
+
+
+def step_back(context: KeyContext, toggle_full_screen: Callable[[], None]) -> None:
+    """Handle Esc: clear the notification. Also end the first of: selection, search, filter, full screen, banner."""
+    pane = context.screen.active_pane
+    if pane.selection_start is not None:
+        pane.selection_start = None
+    elif pane.search:
+        pane.search = ""
+    elif pane.filter:
+        pane.set_filter("")
+    elif context.screen.is_full:
+        toggle_full_screen()
+    elif not has_notifications(context.app):
+        context.screen.story.dismiss()
+    context.app.clear_notifications()
+    context.paint()
