@@ -3,11 +3,9 @@
     start            the entry point
     main             parses the command line and returns the exit code
     run_command      finds the cluster, runs the command and reports errors
-    follow_ups       opens the console, a recording, a lesson or the lab after the command
-    following        stops a streaming command when its output pipe is closed
+    follow_ups       opens the console, a recording, a lesson or the lab after the command, with --share if asked
     lesson           runs a lesson on a temporary cluster
     lab              lists, checks or opens the lab's scripts
-    share            starts the server for --share
     handover         passes the command to the cluster's warm process, if there is one
     warm, warm_fork  the warm process, and its fork that runs the command
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 import attrs
@@ -20,6 +21,8 @@ from swarmtui.commands.framework.follow_ups import (
     OpenLesson,
     OpenReplay,
 )
+from swarmtui.commands.framework.output import Line
+from swarmtui.commands.options.share import share_address
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.terminal import Terminal
 from swarmtui.util.exception_groups import leading_error
@@ -32,11 +35,9 @@ RunCommand = Callable[[Command, Context, Arguments], int]
 
 def run_follow_up(command: Command, context: Context, arguments: Arguments, terminal: Terminal, run: RunCommand) -> int:
     """Open the console, lesson, lab or recording that the command requested, and return the exit code."""
-    from swarmtui.cli.share import share_if_asked
-
     request = context.follow_up
     try:
-        with share_if_asked(context, arguments) as share:
+        with _share_if_asked(context, arguments) as share:
             if isinstance(request, MakeRecording | OpenReplay):
                 return _record_or_replay(request, terminal, share)
             if isinstance(request, OpenDockerConsole | MakeDockerRecording):
@@ -52,6 +53,22 @@ def run_follow_up(command: Command, context: Context, arguments: Arguments, term
     except CommandFailed as error:
         return terminal.report(error)
     return DONE
+
+
+@contextmanager
+def _share_if_asked(context: Context, arguments: Arguments) -> Iterator[Share | None]:
+    """Share the screen while the body runs, or yield None without `--share`. Raises CommandFailed."""
+    address = share_address(arguments)
+    if address is None:
+        yield None
+        return
+    if not context.place.has_screen:
+        raise CommandFailed("--share needs a terminal")
+    from swarmtui.console.share.session import sharing
+
+    with sharing(address) as share:
+        context.out.show(Line(f"sharing this screen, read-only, at {share.url}"))
+        yield share
 
 
 def _open_console(

@@ -10,12 +10,12 @@ import sys
 import time
 from collections.abc import Callable
 from functools import cache
-from typing import TYPE_CHECKING
+from select import POLLERR, POLLHUP, poll
+from typing import IO, TYPE_CHECKING
 
 import attrs
 import trio
 
-from swarmtui.cli.following import cancel_when_closed
 from swarmtui.client.discovery import CLUSTER_VARIABLE
 from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Needs, Place
 from swarmtui.commands.selection.project import ProjectNotStarted, select
@@ -38,6 +38,7 @@ if TYPE_CHECKING:
 
 # The streaming commands, which are stopped when their output is closed.
 FOLLOWING = frozenset({("logs",), ("service", "logs"), ("events",), ("kv", "watch")})
+POLL_INTERVAL_S = 0.1
 
 
 def run_in_shell(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
@@ -118,9 +119,25 @@ def _run_in_trio(
 async def _execute_until_closed(
     command: Command, context: Context, arguments: Arguments, when_done: Callable[[], None] | None
 ) -> None:
+    """Run a streaming command. Raises BrokenPipeError in a group as soon as the reader closes its output."""
     assert isinstance(context.out, Terminal)
-    async with cancel_when_closed(context.out.out):
+    async with trio.open_nursery() as nursery:
+        # A failed write would also reveal that, but `logs -f web | head -2` may have nothing to write for hours.
+        nursery.start_soon(_raise_when_closed, context.out.out)
         await _execute(command, context, arguments, when_done)
+        nursery.cancel_scope.cancel()
+
+
+async def _raise_when_closed(stream: IO[str]) -> None:
+    try:
+        descriptor = stream.fileno()
+    except OSError:  # an in-memory stream has no descriptor
+        return
+    poller = poll()
+    poller.register(descriptor, POLLHUP)  # Linux always reports it, macOS only when asked
+    while not any(events & (POLLERR | POLLHUP) for _, events in poller.poll(0)):  # noqa: ASYNC110  (the kernel sets no event)
+        await trio.sleep(POLL_INTERVAL_S)
+    raise BrokenPipeError
 
 
 async def _execute(

@@ -102,7 +102,7 @@ class ConsoleApp(ShareableApp):
         super().__init__()
         state = self.state = self.STATE_CLASS(manifest, backend, **options)
         layout = initial_layout(manifest, state.directory) if state.model.can.shows_raft else Layout.SWARM
-        screen = self.main_screen = ClusterScreen(layout)
+        self.main_screen = ClusterScreen(layout)
         self.main_screen.shows_hint = not (self.IS_LESSON or self.IS_REPLAY)
         self.theme_switcher = ThemeSwitcher(self, self.echo)
         self.screen_diff = ScreenDiff()
@@ -110,7 +110,8 @@ class ConsoleApp(ShareableApp):
         self._on_first_frame = on_first_frame
         self._forget_signals: Callable[[], None] = lambda: None
 
-        context = self._parts = KeyContext(self, screen, state, self.screen_diff, self.view, self.paint, self.echo)
+        context = KeyContext(self, self.main_screen, state, self.screen_diff, self.view, self.paint, self.echo)
+        self._key_context = context
         self._painter = Painter(context, self.choose_default_output)
         self._input_line = InputLine(context, self.theme_switcher)
         self.dispatcher = self.make_dispatcher(context)
@@ -290,10 +291,10 @@ class ConsoleApp(ShareableApp):
             self.main_screen.task_list.toggle_past()
 
     def action_sort(self, step: int) -> None:
-        view_keys.sort(self._parts, step)
+        view_keys.sort(self._key_context, step)
 
     def action_save(self, name: str = "") -> None:
-        view_keys.save(self._parts, name)
+        view_keys.save(self._key_context, name)
 
     def action_theme(self) -> None:
         self.theme_switcher.next()
@@ -322,7 +323,7 @@ class ConsoleApp(ShareableApp):
         self.notify("press q to quit; the cluster keeps running")
 
     def action_step_back(self) -> None:
-        view_keys.step_back(self._parts, self.developer_keys.toggle_full_screen)
+        view_keys.step_back(self._key_context, self.developer_keys.toggle_full_screen)
 
     # ------------------------------------------------------------------------------------------------------- history
 

@@ -1,6 +1,6 @@
 """A client for the container engine (Docker or Podman), and the engine objects that belong to a cluster.
 
-address, registry_login, proxies    settings from the environment and Docker's config.json
+address, registry_login             settings from the environment and Docker's config.json
 api, responses                      the Engine API's requests and responses
 image_platform, image_pull          an image's platform, and the progress of a pull
 labels                              the labels and names of a cluster's containers, networks and volumes

@@ -4,7 +4,6 @@
     lesson_file   parses and validates a lesson file
     figures       the variables (cluster values) that text and conditions can use
     course        a lesson's pages and the student's position
-    autoplay      when the demo tour turns a page
     tour.toml     the lesson that `swarmtui demo` plays
     packaged/     the built-in lessons
 

@@ -7,8 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.client import Conflict, NoQuorum, Unknown
-from swarmtui.client.requests import sessions, write_watchdog
-from swarmtui.client.requests.sessions import Session
+from swarmtui.client.requests import write_watchdog, writes
+from swarmtui.client.requests.writes import Session
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.records import KeyValue
 from swarmtui.store import sessions as stored
@@ -176,7 +176,7 @@ async def test_the_store_discards_results_that_the_client_has_received(world, cl
 
 async def test_a_full_session_is_followed_by_a_new_one(world, cluster, monkeypatch):
     await cluster.kv.put("warm", "")
-    monkeypatch.setattr(sessions, "IN_FLIGHT_MAX", 10)
+    monkeypatch.setattr(writes, "IN_FLIGHT_MAX", 10)
     async with trio.open_nursery() as nursery:
         for number in range(35):
             nursery.start_soon(cluster.kv.put, f"k{number}", "")

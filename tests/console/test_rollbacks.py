@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import attrs
 
+from swarmtui.console.model.fold import ROLLBACK_SHOWN_S, prefer_rollback_banner
 from swarmtui.console.model.picture import Banner
-from swarmtui.console.model.rollback_banner import SHOWN_S, prefer_rollback_banner
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.specs import ServiceSpec
@@ -23,7 +23,7 @@ DONE = attrs.evolve(
 def test_the_banner_follows_a_rollback_and_then_goes_away():
     assert prefer_rollback_banner(None, [STARTED], 11).parts[0].startswith("web: rolling back to version ")
     assert prefer_rollback_banner(None, [DONE], 13).why == ("it failed",)
-    assert prefer_rollback_banner(None, [DONE], 13 + SHOWN_S) is None
+    assert prefer_rollback_banner(None, [DONE], 13 + ROLLBACK_SHOWN_S) is None
 
 
 def test_a_newer_or_unresolved_fault_keeps_the_banner():

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import posixpath
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import trio
@@ -16,9 +16,9 @@ from swarmtui.agent.containers.hidden_state import with_state_hidden
 from swarmtui.agent.containers.networks import PEER_LIMIT_S
 from swarmtui.agent.containers.volumes import confirm_volumes
 from swarmtui.agent.task.environment import TaskEnvironment
+from swarmtui.engine.address import read_docker_config
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
-from swarmtui.engine.proxies import with_proxies
 from swarmtui.engine.responses import Json
 from swarmtui.objects.engine_options import VOLUMES_FROM, parse_volumes_from, shared_namespaces, with_options
 from swarmtui.objects.specs import ContainerSpec, Mount, TaskSpec
@@ -30,6 +30,7 @@ _RUNNING = ("running", "paused")
 RESERVATION_BYTES_MIN = 6 * 1024 * 1024  # the engine's minimum
 # The minor API version that introduced each feature. Older versions ignore the feature silently.
 ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR, GW_PRIORITY_MINOR = 43, 44, 45, 48, 48
+_PROXY_KINDS = ("http", "https", "ftp", "no", "all")
 
 
 async def create_container(
@@ -154,3 +155,15 @@ def _mount_entry(inspected: Json) -> Json:
         "Target": inspected["Destination"],
         "BindOptions": {"Propagation": inspected.get("Propagation", "")},
     }
+
+
+def with_proxies(env: Sequence[str], address: str, environment: Mapping[str, str]) -> list[str]:
+    """Add the proxy variables that config.json sets for this engine, as `docker run` does. Those in `env` win."""
+    proxies = read_docker_config(environment).get("proxies")
+    host = address.replace("http://", "tcp://", 1)
+    settings = proxies.get(host, proxies.get("default")) if isinstance(proxies, dict) else None
+    entries, taken = list(env), {entry.partition("=")[0] for entry in env}
+    for kind in _PROXY_KINDS:
+        if isinstance(settings, dict) and (value := settings.get(f"{kind}Proxy")):
+            entries += [f"{name}={value}" for name in (f"{kind.upper()}_PROXY", f"{kind}_proxy") if name not in taken]
+    return entries

@@ -1,7 +1,6 @@
 """Sends reads and writes to the managers, and retries them across a change of leader.
 
-writes          retries a write until its outcome is known
-sessions        numbers the writes, so that a retry is not applied twice
+writes          retries a write until its outcome is known, and numbers it so that a retry is not applied twice
 leader_finder   makes one attempt to deliver writes to the leader
 write_watchdog  cancels an attempt whose manager is unresponsive and no longer leads
 quorum_reads    reads keys from several managers in one round trip

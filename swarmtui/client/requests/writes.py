@@ -11,6 +11,7 @@ cancelled as soon as another manager leads (`write_watchdog`).
 
 from __future__ import annotations
 
+import secrets
 from collections.abc import Iterator, Sequence
 
 import attrs
@@ -19,12 +20,11 @@ import trio
 from swarmtui.client.errors import ClientError, Conflict, NoLeader, NoQuorum, Refused, Unknown
 from swarmtui.client.requests.coalescing import Coalescer
 from swarmtui.client.requests.leader_finder import HANDLER_FAILED_RULE, LeaderFinder
-from swarmtui.client.requests.sessions import Session
 from swarmtui.client.requests.write_watchdog import Watchdog
 from swarmtui.client.routing.connections import Connections
 from swarmtui.objects.codec import MalformedObject, encode_request
 from swarmtui.objects.one_put import OnePut
-from swarmtui.objects.operations import Result, Transaction, Verdict
+from swarmtui.objects.operations import SESSION_RESULTS_MAX, Result, Transaction, Verdict
 from swarmtui.objects.transactions import Bundle
 from swarmtui.wire.node_calls import Fate, Outcome, Propose
 from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, NO_LEADER, NO_QUORUM, OVERWRITTEN
@@ -38,6 +38,41 @@ RETRY_MAX_S = 0.5
 LEADER_CHANGED = Outcome(
     Fate.UNKNOWN, rule=LOST, reason=f"sent to a manager that is no longer the leader; {CHECK_BEFORE_RETRY}"
 )
+SESSION_BITS = 63
+IN_FLIGHT_MAX = SESSION_RESULTS_MAX // 2  # limit on the newest serial minus the lowest unanswered one
+
+
+class Session:
+    """Numbers writes for `store.sessions`. `since` is the highest log index seen before the session was created."""
+
+    def __init__(self, since: int) -> None:
+        self.id = 1 + secrets.randbits(SESSION_BITS)
+        self.since = since
+        self.lowest = 1  # all lower serials are answered
+        self.is_expired = False  # the store has forgotten this session
+        self._serial = 0
+        self._answered: set[int] = set()  # the answered serials above `lowest`
+
+    @property
+    def needs_replacing(self) -> bool:
+        """Whether the next write needs a new session."""
+        return self.is_expired or self._serial - self.lowest >= IN_FLIGHT_MAX
+
+    def next_serial(self) -> int:
+        """Return the serial for a new request. Pass it to `mark_answered` eventually, or the session fills up."""
+        self._serial += 1
+        return self._serial
+
+    def mark_answered(self, serial: int) -> None:
+        """Record that a request will not be sent again, because it is decided or abandoned."""
+        answered = self._answered
+        if serial != self.lowest:
+            answered.add(serial)
+            return
+        self.lowest += 1
+        while answered and self.lowest in answered:
+            answered.discard(self.lowest)
+            self.lowest += 1
 
 
 @attrs.define(eq=False)

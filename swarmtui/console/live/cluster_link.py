@@ -16,6 +16,7 @@ import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import trio
 
@@ -24,11 +25,11 @@ from swarmtui.client.discovery import read_manifest
 from swarmtui.client.errors import ClientError, NoCluster, NotReached
 from swarmtui.client.journals import FetchedJournal, fetch_journals
 from swarmtui.commands.machine.machine import ThisMachine
+from swarmtui.commands.verbs.stats import usage_of_tasks
 from swarmtui.console.backend import Sink
 from swarmtui.console.live.log_requests import LogRequests
 from swarmtui.console.live.output_streams import OutputStreams
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
-from swarmtui.console.live.usage_meter import measure_usage
 from swarmtui.console.model.observations import (
     EventSeen,
     HostSeen,
@@ -38,6 +39,8 @@ from swarmtui.console.model.observations import (
     NodesSeen,
     Observation,
     RecordsSeen,
+    TaskUsage,
+    UsageSeen,
 )
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.explain.event_fields import event_subtype
@@ -46,9 +49,15 @@ from swarmtui.interpreter.captured_run import console_command_names, run_capture
 from swarmtui.interpreter.completion_names import TIMEOUT_S, fetch_names
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
+from swarmtui.objects.records import Node, Task
+from swarmtui.objects.states import TaskState
 from swarmtui.util.exception_groups import leading_error
 from swarmtui.wire.node_calls import GetStatus, Mark, NodeReport, Observe, RecordsChanged, WatchRecords
 from swarmtui.wire.rpc import CallFailed
+
+if TYPE_CHECKING:
+    from swarmtui.agent.processes.usage import Usage
+    from swarmtui.commands.framework.machine_api import Machine
 
 TABLES = ("cluster", "node", "service", "task")
 RETRY_S = 0.2
@@ -63,6 +72,8 @@ SOURCE_CHECK_S = 0.25  # how often to check for a better source of records
 SOURCE_SILENT_S = 2.5
 
 Failure = (ClientError, CallFailed)
+FIRST_USAGE_PAUSE_S, USAGE_PAUSE_S, USAGE_PAUSE_MAX_S = 0.5, 2.0, 15.0
+USAGE_PAUSE_FACTOR = 30  # sleep this many times the duration of a measurement, to limit the CPU load
 
 
 class ClusterLink:
@@ -165,7 +176,7 @@ class ClusterLink:
             nursery.start_soon(self._follow_records, cluster)
             nursery.start_soon(self._follow_host, cluster)
             nursery.start_soon(self._poll_host, cluster)
-            nursery.start_soon(measure_usage, ThisMachine(), cluster, self._records, self._emit, self._role == "admin")
+            nursery.start_soon(_measure_usage, ThisMachine(), cluster, self._records, self._emit, self._role == "admin")
             if self._starting is not None:
                 await self._starting()
                 self._starting = None
@@ -337,3 +348,22 @@ def should_switch_source(mine: Mark | None, best: Mark | None) -> bool:
         return mine is None
     is_on_the_wrong_side = best.holds_quorum and best.term > mine.term
     return best.applied > mine.applied or is_on_the_wrong_side
+
+
+async def _measure_usage(machine: Machine, cluster: Cluster, records: RecordBook, sink: Sink, may_enter: bool) -> None:
+    """Report task usage until cancelled, as `stats` does. Containers are measured only with `may_enter` (admin)."""
+    before: Mapping[str, Usage] = {}
+    while True:
+        began = trio.current_time()
+        started = (
+            task for task in records.stored(Task) if task.status.state in (TaskState.STARTING, TaskState.RUNNING)
+        )
+        tasks = [task for task in started if may_enter or not task.spec.is_container]
+        now = await usage_of_tasks(machine, cluster, tasks, {node.id: node.name for node in records.stored(Node)})
+        if now or before:
+            used = (TaskUsage(id, one.cpu_percent(before.get(id, one)), one.memory_bytes) for id, one in now.items())
+            sink(UsageSeen(tuple(used)))
+        busy_s = trio.current_time() - began
+        pause_s = max(USAGE_PAUSE_S if before else FIRST_USAGE_PAUSE_S, busy_s * USAGE_PAUSE_FACTOR)
+        before = now
+        await trio.sleep(min(USAGE_PAUSE_MAX_S, pause_s))

@@ -22,9 +22,9 @@ from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.picture import Banner, Picture
 from swarmtui.console.model.reasons import Reasons, collect_facts
 from swarmtui.console.model.record_book import RecordBook
-from swarmtui.console.model.rollback_banner import prefer_rollback_banner
 from swarmtui.console.model.service_book import ServiceBook
 from swarmtui.console.model.service_table import NodeContext, ServiceTable
+from swarmtui.console.model.services import shorten_error
 from swarmtui.console.model.situation import Situation
 from swarmtui.console.model.swarm_situation import SWARM_PROFILE, SwarmSituation
 from swarmtui.console.model.traffic_marks import traffic_marks
@@ -34,13 +34,15 @@ from swarmtui.explain.event_fields import event_subtype
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Cluster, Node, Service, Task
-from swarmtui.objects.states import Availability
+from swarmtui.objects.states import Availability, UpdateState
+from swarmtui.objects.versions import version_label
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Mark, RecordsChanged
 
 QUIET_S = 1.5  # a longer pause between status updates may have shown the node as silent
 SETTLE_S = 0.1  # how often to record changes that come with time alone, such as a node going silent
 PATHS_MAX = 5000  # tasks whose sequence of states is remembered
+ROLLBACK_SHOWN_S = 300.0  # how long the banner stays after the rollback has completed
 
 
 class Model:
@@ -360,3 +362,25 @@ class Model:
 def _condition_may_differ(before: Mark, after: Mark) -> bool:
     """Whether the node's condition may have changed. Most status updates only report a longer log."""
     return before.raft_role != after.raft_role or before.term != after.term or before.holds_quorum != after.holds_quorum
+
+
+def prefer_rollback_banner(incident: Banner | None, services: Iterable[Service], now: float) -> Banner | None:
+    """Return the newest of the incident's banner and the rollback banners. An unsettled incident always wins."""
+    if incident is not None and not incident.settled:
+        return incident
+    banners = [incident, *(_rollback_banner(service, now) for service in services)]
+    return max(filter(None, banners), key=lambda banner: banner.since, default=None)
+
+
+def _rollback_banner(service: Service, now: float) -> Banner | None:
+    """Report a rollback, because the service looks healthy afterwards."""
+    status = service.update_status
+    if status is None:
+        return None
+    is_done = status.state is UpdateState.ROLLBACK_COMPLETED and now - status.completed_at < ROLLBACK_SHOWN_S
+    if not (is_done or status.state is UpdateState.ROLLBACK_STARTED):
+        return None
+    what = "rollback completed, back on" if is_done else "rolling back to"
+    text = f"{service.name}: {what} version {version_label(service.spec.task_template)}"
+    why = shorten_error(status.message.removeprefix("rollback completed").removeprefix(": "))
+    return Banner((text,), is_done, "warn", status.started_at, (why,) if why else ())

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from swarmtui.agent.containers.options import with_proxies
 from swarmtui.commands.query.inspect_json import task_spec_to_engine
-from swarmtui.engine.proxies import with_proxies
 from swarmtui.objects.codec import decode, encode
 from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.project.compose.service import ServiceInputs

@@ -2,7 +2,7 @@
 
 import pytest
 
-from swarmtui.lessons.autoplay import CHARACTERS_PER_S, IDLE_S, Autoplay, Cue
+from swarmtui.console.tour_app import CHARACTERS_PER_S, IDLE_S, Autoplay, Cue
 from swarmtui.lessons.course import Page
 
 FIVE_SECONDS = "x" * 5 * CHARACTERS_PER_S
