@@ -19,37 +19,20 @@ from swarmtui.raft.messages import (
     SnapshotMark,
 )
 
+FROM_LEADER = {"cluster": "c", "source": "n2", "target": "n1", "term": 2, "session": 1}
+
 
 def noop(index: int, term: int) -> Entry:
     return Entry(index, term, EntryKind.NOOP)
 
 
 def append(**changes) -> Append:
-    values = {
-        "cluster": "c",
-        "source": "n2",
-        "target": "n1",
-        "term": 2,
-        "session": 1,
-        "previous_index": 1,
-        "previous_term": 1,
-        "commit": 1,
-    }
+    values = FROM_LEADER | {"previous_index": 1, "previous_term": 1, "commit": 1}
     return Append(**(values | changes))
 
 
 def chunk(mark: SnapshotMark, data: bytes, **changes) -> SnapshotChunk:
-    values = {
-        "cluster": "c",
-        "source": "n2",
-        "target": "n1",
-        "term": 2,
-        "session": 1,
-        "mark": mark,
-        "offset": 0,
-        "data": data,
-        "chunk_checksum": zlib.crc32(data),
-    }
+    values = FROM_LEADER | {"mark": mark, "offset": 0, "data": data, "chunk_checksum": zlib.crc32(data)}
     return SnapshotChunk(**(values | changes))
 
 

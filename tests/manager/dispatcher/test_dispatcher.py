@@ -77,12 +77,17 @@ def test_confirmation_of_an_earlier_session_does_not_count_for_a_later_one() -> 
     assert manual.received(manual.step(), Assignment) == []
 
 
-def test_changes_follow_the_complete_set() -> None:
+def agent_with_one_task() -> tuple[ManualAgent, Assignment]:
     manual = ManualAgent()
     manual.register()
     manual.cluster.service(replicas=1, constraints=("node.hostname == n1",))
     (assignment,) = manual.received(manual.step(), Assignment)
     assert isinstance(assignment, Assignment)
+    return manual, assignment
+
+
+def test_changes_follow_the_complete_set() -> None:
+    manual, assignment = agent_with_one_task()
     (task,) = assignment.tasks
     assert not assignment.complete
     assert task.desired_state is TaskState.RUNNING
@@ -105,11 +110,7 @@ def test_changes_follow_the_complete_set() -> None:
 
 def test_a_shutdown_from_before_the_session_does_not_disconnect_the_node() -> None:
     """A node that was stopped while there was no quorum must not stay Disconnected after it returns."""
-    manual = ManualAgent()
-    manual.register()
-    manual.cluster.service(replicas=1, constraints=("node.hostname == n1",))
-    (assignment,) = manual.received(manual.step(), Assignment)
-    assert isinstance(assignment, Assignment)
+    manual, assignment = agent_with_one_task()
     (task,) = assignment.tasks
     stopped = manual.cluster.moment.wall + 1
     manual.cluster.now += 2
