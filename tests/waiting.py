@@ -27,7 +27,7 @@ def wait_for(what: str, poll: Callable[[], T], timeout_s: float = 30.0, interval
 
 
 async def until(
-    poll: Callable[[], T], what: str = "the condition", timeout_s: float = 10.0, *, settle: bool = False
+    poll: Callable[[], T], what: str = "the condition", timeout_s: float = 15.0, *, settle: bool = False
 ) -> T:
     """Wait in trio until `poll` returns something true, and return it. `settle` polls only when all tasks are idle."""
     pause = trio.testing.wait_all_tasks_blocked if settle else trio.sleep

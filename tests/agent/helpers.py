@@ -1,4 +1,4 @@
-"""Helpers for the agent's tests: polling for a condition, finding processes by a token, and a node to kill."""
+"""Helpers for the agent's tests: finding processes by a token, and a node to kill."""
 
 from __future__ import annotations
 
@@ -8,19 +8,15 @@ import subprocess
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
-from functools import partial
 from pathlib import Path
 
 import psutil
 import trio
 
 from swarmtui.agent.launcher.client import LauncherLink, start_launcher
-from tests import waiting
+from tests.waiting import wait_for
 
 ROOT = Path(__file__).parents[2]
-WAIT_LIMIT_S = 15.0
-wait_for = partial(waiting.wait_for, timeout_s=WAIT_LIMIT_S, interval_max_s=0.01)
-until = partial(waiting.until, timeout_s=WAIT_LIMIT_S)
 
 
 @asynccontextmanager

@@ -20,7 +20,7 @@ from swarmtui.objects.dispatch import Assignment, Beat, ReportReceived, SessionE
 from swarmtui.objects.records import NODE_WAS_RESTARTED
 from swarmtui.objects.states import TaskState
 from tests.agent.fakes import NODE, EventLog, FakeConnector, FakeExecutor, FakeSession, make_task
-from tests.agent.helpers import until
+from tests.waiting import until
 
 
 @attrs.define

@@ -18,10 +18,10 @@ from swarmtui.agent.task.ports import is_free
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import PublishMode
 from tests.agent.fakes import make_task
-from tests.agent.helpers import until
 from tests.agent.processes.test_executor import executor, shell
 from tests.agent.test_health import server, wait_until_healthy, with_check
 from tests.ports import free_port, needs_ipv6
+from tests.waiting import until
 
 pytestmark = pytest.mark.cluster
 

@@ -30,6 +30,7 @@ from swarmtui.storage.errors import DISK_FAILED_STATUS
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import SetLinkFaults
 from tests.tiers import linux_only
+from tests.waiting import until
 
 
 def texts(events: EventRing) -> list[str]:
@@ -201,9 +202,7 @@ async def test_a_node_whose_disk_fails_is_started_again_a_few_times(
     await nursery.start(node.run)
     await node.start()
     last = f"n1 stays down: its disk failed {len(RESTART_DELAYS_S) + 1} times; fix it, then: swarmtui start n1"
-    with trio.fail_after(20):
-        while last not in texts(events):
-            await trio.sleep(0.01)
+    await until(lambda: last in texts(events), timeout_s=20)
     assert len(lives) == len(RESTART_DELAYS_S) + 1
     assert node.power is Power.EXITED
     nursery.cancel_scope.cancel()
@@ -213,9 +212,7 @@ async def test_an_unnamed_signal_is_reported_by_its_number(tmp_path: Path, nurse
     node = make_supervisor(tmp_path, EventRing(), interpreter_spawner(lambda directory: ["sh", "-c", "kill -40 $$"]))
     await nursery.start(node.run)
     await node.start()
-    with trio.fail_after(10):
-        while node.has_process:
-            await trio.sleep(0.01)
+    await until(lambda: not node.has_process, timeout_s=10)
     assert node.report().text == "killed by signal 40"
     nursery.cancel_scope.cancel()
 

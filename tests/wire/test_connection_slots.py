@@ -12,6 +12,7 @@ from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.connection import Connection
 from swarmtui.wire.dial import TooManyConnections, dial
 from swarmtui.wire.listener import ListenerLimits
+from tests.waiting import until
 from tests.wire.conftest import N1, N2, W1
 from tests.wire.test_listener import Server, assert_accepts_a_node
 
@@ -37,9 +38,7 @@ def mark_all_busy(server: Server) -> None:
 
 async def served(server: Server, count: int) -> None:
     """Wait until the server has this many connections, which happens slightly after the dials return."""
-    with trio.fail_after(5):
-        while len(server.connections) < count:
-            await trio.sleep(0.001)
+    await until(lambda: len(server.connections) >= count, timeout_s=5)
 
 
 async def test_a_client_that_leaks_connections_loses_only_its_own(small_server, certified):
@@ -91,7 +90,5 @@ async def test_a_slot_is_freed_when_its_connection_ends(small_server, certified)
     for _ in range(3):
         async with AsyncExitStack() as stack:
             await leak(small_server, task, 4, stack)
-        with trio.fail_after(5):
-            while any(connection.ended is None for connection in small_server.connections):
-                await trio.sleep(0.001)
+        await until(lambda: not any(connection.ended is None for connection in small_server.connections), timeout_s=5)
     assert small_server.refused == []

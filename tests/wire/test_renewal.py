@@ -6,12 +6,12 @@ import time
 from pathlib import Path
 
 import pytest
-import trio
 
 from swarmtui.wire.authority import create_authority
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.certificates import Credentials, load_credentials
 from swarmtui.wire.dial import DialFailed, dial
+from tests.waiting import until
 from tests.wire.conftest import CLUSTER, N1, N2, tls_pair
 from tests.wire.test_listener import Server
 
@@ -75,9 +75,7 @@ async def test_new_connections_use_the_renewed_certificates(tmp_path, nursery):
             issuer.issue(PeerRole.MANAGER, node_id, now + days * DAY_S)
         async with await dial(server.address, dialler, N2) as connection:
             assert connection.identity.until == now + (90 + days) * DAY_S
-            with trio.fail_after(5):
-                while not server.connections:
-                    await trio.sleep(0.001)
+            await until(lambda: server.connections, timeout_s=5)
             assert server.connections.pop().identity.until == now + (90 + days) * DAY_S
 
 

@@ -21,6 +21,7 @@ from swarmtui.wire.messages import Request
 from swarmtui.wire.node_calls import ListRecords, Records
 from swarmtui.wire.responder import answer_calls
 from swarmtui.wire.rpc import Caller
+from tests.waiting import until
 from tests.wire.conftest import N2
 
 KEYS = 20_000
@@ -78,11 +79,6 @@ class Store:
                 nursery.cancel_scope.cancel()
         return answer
 
-    async def until(self, condition) -> None:
-        with trio.fail_after(20):
-            while not condition():
-                await trio.sleep(0.005)
-
 
 @pytest.fixture
 async def store(certified, nursery) -> Store:
@@ -103,7 +99,7 @@ async def test_data_queued_for_clients_that_do_not_read_shares_one_limit(certifi
     store = await Store(certified, nursery).start()
     for _ in range(10):
         await nursery.start(store.request_without_reading)
-    await store.until(lambda: len(store.answers) == 10 and store.bytes_waiting > 4 * MIB)
+    await until(lambda: len(store.answers) == 10 and store.bytes_waiting > 4 * MIB, timeout_s=20)
     await trio.testing.wait_all_tasks_blocked(0.05)
     assert store.bytes_waiting < 8 * MIB + 10 * PART_BYTES  # out of 200 MB requested
     assert len((await store.get()).records) == 1
@@ -113,17 +109,17 @@ async def test_data_queued_for_clients_that_do_not_read_shares_one_limit(certifi
 async def test_closing_a_connection_frees_its_queued_answers(store, gc_disabled):
     async with trio.open_nursery() as client:
         await client.start(store.request_without_reading)
-        await store.until(lambda: store.bytes_waiting > PART_BYTES)
+        await until(lambda: store.bytes_waiting > PART_BYTES, timeout_s=20)
         client.cancel_scope.cancel()
-    await store.until(lambda: store.bytes_waiting == 0)
-    await store.until(lambda: store.answers[0]() is None)
+    await until(lambda: store.bytes_waiting == 0, timeout_s=20)
+    await until(lambda: store.answers[0]() is None, timeout_s=20)
 
 
 async def test_a_connection_is_closed_if_its_answer_is_not_read(store, nursery, monkeypatch, gc_disabled):
     monkeypatch.setattr(responder_module, "UNREAD_LIMIT_S", 0.05)
     monkeypatch.setitem(QUEUES, Channel.CLIENT, QueueLimits(4096, MIB))
     await nursery.start(store.request_without_reading)
-    await store.until(lambda: store.answers and store.answers[0]() is None)
+    await until(lambda: store.answers and store.answers[0]() is None, timeout_s=20)
     assert store.connections[0].ended == "a response was not read for 0.05 s"
     nursery.cancel_scope.cancel()
 
@@ -136,7 +132,7 @@ async def close_normally(store: Store) -> None:
 async def drop_socket(store: Store) -> None:
     """Drop the connection without a goodbye."""
     connection = await dial(store.address, store.certified.credentials(PeerRole.ADMIN), N2)
-    await store.until(lambda: store.alive)
+    await until(lambda: store.alive, timeout_s=20)
     await connection._stream.aclose()
 
 
@@ -152,7 +148,5 @@ async def test_a_closed_connection_is_freed_without_the_cycle_collector(certifie
     store = await Store(certified, nursery, keeps=False).start()
     for _ in range(3):
         await end(store)
-        with trio.fail_after(5):
-            while store.alive:
-                await trio.sleep(0.005)
+        await until(lambda: not store.alive, timeout_s=5)
     assert store.served == 3

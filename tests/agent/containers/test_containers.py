@@ -32,10 +32,11 @@ from swarmtui.objects.specs import (
 )
 from swarmtui.objects.states import MountType, PublishMode, Runtime
 from tests.agent.fakes import NODE, make_task
-from tests.agent.helpers import running_launcher, until
+from tests.agent.helpers import running_launcher
 from tests.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.container_registry import own_registry
 from tests.objects.project_files import project
+from tests.waiting import until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())]
 

@@ -19,8 +19,9 @@ from swarmtui.agent.launcher import cgroups
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherRefused
 from swarmtui.agent.launcher.limits import CpuBudget
 from swarmtui.agent.task.sweep import kill_marked
-from tests.agent.helpers import running_launcher, until
+from tests.agent.helpers import running_launcher
 from tests.tiers import linux_only
+from tests.waiting import until
 
 pytestmark = pytest.mark.cluster
 

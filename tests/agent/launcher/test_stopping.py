@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 import trio
 
-from tests.agent.helpers import Sleepers, until
+from tests.agent.helpers import Sleepers
 from tests.agent.processes.test_executor import _output, executor, shell
+from tests.waiting import until
 
 pytestmark = pytest.mark.cluster
 

@@ -24,8 +24,9 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
 from swarmtui.objects.states import TaskState
 from tests.agent.fakes import NODE, EventLog, FakeConnector, FakeSession, make_task
-from tests.agent.helpers import Sleepers, running_launcher, until
+from tests.agent.helpers import Sleepers, running_launcher
 from tests.tiers import linux_only
+from tests.waiting import until
 
 pytestmark = pytest.mark.cluster
 

@@ -15,11 +15,12 @@ import trio
 
 from swarmtui.commands.framework.errors import FailedWith
 from swarmtui.commands.machine.child import run_program
+from tests.agent.helpers import is_gone
 from tests.tiers import linux_only
+from tests.waiting import until
 
 ENVIRONMENT = {"PATH": os.environ["PATH"]}
 TIMEOUT_S = 10.0
-POLL_INTERVAL_S = 0.01
 
 
 async def shell(script: str, grace_s: float = 5.0, **environment: str) -> int:
@@ -27,9 +28,7 @@ async def shell(script: str, grace_s: float = 5.0, **environment: str) -> int:
 
 
 async def read_when_written(path: Path) -> str:
-    with trio.fail_after(TIMEOUT_S):
-        while not has_full_line(path):
-            await trio.sleep(POLL_INTERVAL_S)
+    await until(lambda: has_full_line(path), timeout_s=TIMEOUT_S)
     return await trio.Path(path).read_text()
 
 
@@ -38,17 +37,7 @@ def has_full_line(path: Path) -> bool:
 
 
 async def wait_gone(pid: int) -> None:
-    with trio.fail_after(TIMEOUT_S):
-        while not is_gone(pid):
-            await trio.sleep(POLL_INTERVAL_S)
-
-
-def is_gone(pid: int) -> bool:
-    """Whether the process has exited. A zombie counts as exited."""
-    try:
-        return psutil.Process(pid).status() == psutil.STATUS_ZOMBIE
-    except psutil.NoSuchProcess:
-        return True
+    await until(lambda: is_gone(pid), timeout_s=TIMEOUT_S)
 
 
 async def test_the_exit_code_is_passed_on():
