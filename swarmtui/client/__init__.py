@@ -13,6 +13,7 @@ From the public interface down:
     targets           resolves an argument such as leader, web or web.2
     status, quorum    query all nodes and determine the leader and the fault tolerance
     replicated_state  reads, writes and watches records through any manager; lookups reads single keys
+    elections         retries a linearizable read until there is a leader
     requests/         batches requests, finds the leader, and retries a write until its outcome is known
     routing/          keeps the connections to the nodes and the host, and chooses the manager to call
 

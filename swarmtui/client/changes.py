@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable
 from typing import Any, Protocol, TypeVar
 
+from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict
 from swarmtui.objects.operations import Result, Transaction, Update
 from swarmtui.objects.records import Node, Service
@@ -39,7 +40,7 @@ async def change_service(
             return record
         except Conflict as error:
             conflict = error
-            records = (await cluster.records(found.TABLE, consistency=Consistency.LINEARIZABLE)).records
+            records = (await read_consistent(cluster.records, found.TABLE)).records
             now = next((one for one in records if isinstance(one, Service) and one.id == found.id), None)
             if now is None or (require_same_spec and now.spec_version != found.spec_version):
                 raise
@@ -57,7 +58,7 @@ async def roll_back(cluster: ClusterCalls, found: Service) -> Service:
 async def resume(cluster: ClusterCalls, found: Service) -> None:
     """Resume the service's update if it is paused."""
     if apply_resume(found) is not found:
-        now = await cluster.records(found.TABLE, consistency=Consistency.LINEARIZABLE)
+        now = await read_consistent(cluster.records, found.TABLE)
         await change_service(cluster, found, lambda service: apply_resume(service, now.index))
 
 
@@ -89,7 +90,7 @@ async def change_spec(
             return record
         except Conflict as error:
             conflict = error
-            records = (await cluster.records(found.TABLE, consistency=Consistency.LINEARIZABLE)).records
+            records = (await read_consistent(cluster.records, found.TABLE)).records
             now = next((one for one in records if isinstance(one, type(found)) and one.id == found.id), None)
             if now is None or find_conflicts(found.spec, spec, now.spec):
                 raise

@@ -30,6 +30,7 @@ from contextlib import asynccontextmanager
 import attrs
 import trio
 
+from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import UNKNOWN, ClientError, Conflict, NoHost, Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.identifiers import new_id
@@ -47,7 +48,6 @@ from swarmtui.objects.operations import (
 )
 from swarmtui.objects.records import KeyValue, Lease
 from swarmtui.util.exception_groups import open_unwrapping_nursery
-from swarmtui.wire.node_calls import Consistency
 
 PREFIX = "locks/"
 TTL_MIN_S = 6.0  # the minimum default TTL; a killed holder keeps the lock this long
@@ -178,7 +178,7 @@ class _Contender:
 
     async def _read_lock(self) -> tuple[KeyValue | None, list[KeyValue]]:
         """Return the holder's key, if any, and the waiters' keys."""
-        found = await self._state.records(KeyValue.TABLE, consistency=Consistency.LINEARIZABLE, prefix=self._key)
+        found = await read_consistent(self._state.records, KeyValue.TABLE, prefix=self._key)
         records = [record for record in found.records if isinstance(record, KeyValue)]
         waiting = [record for record in records if record.id.startswith(self._key + "/")]
         return next((record for record in records if record.id == self._key), None), waiting

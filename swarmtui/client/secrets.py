@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 import attrs
 
 from swarmtui.client.changes import ATTEMPTS_MAX, ClusterCalls
+from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict, Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.routing.connections import Connections
@@ -24,7 +25,6 @@ from swarmtui.objects.secret_references import (
 )
 from swarmtui.objects.specs import FileReference, ServiceSpec
 from swarmtui.objects.updates import apply_resume, with_spec
-from swarmtui.wire.node_calls import Consistency
 
 if TYPE_CHECKING:
     from swarmtui.storage.secrets_key import SecretsKey
@@ -129,7 +129,7 @@ class Values(Generic[V]):
 
     async def _read_generations(self, name: str) -> tuple[Sequence[V], Sequence[Service]]:
         """Return the generations of the named value, oldest first, and all services."""
-        records = (await self._state.records(self._kind, Service.TABLE, consistency=Consistency.LINEARIZABLE)).records
+        records = (await read_consistent(self._state.records, self._kind, Service.TABLE)).records
         named = [one for one in records if isinstance(one, self._cls) and one.name.lower() == name.lower()]
         return sorted(named, key=lambda one: one.generation), [one for one in records if isinstance(one, Service)]
 

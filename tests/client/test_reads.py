@@ -1,11 +1,14 @@
 """Reads: fresh with a quorum; without one, stale or refused as the caller chose."""
 
+import itertools
+
 import pytest
 import trio
 import trio.testing
 
 from swarmtui.client import NoHost, NoQuorum, NotReached, Refused, Unknown, lookups
 from swarmtui.client.errors import NoLeader
+from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.wire.key_calls import GetKeys
 from swarmtui.wire.node_calls import Consistency, GetKey, GetStatus, LogRange, NodeReport, TakeSnapshot, WatchRecords
 from swarmtui.wire.task_calls import TaskOutput
@@ -142,6 +145,21 @@ async def test_a_read_during_an_election_raises_no_leader(world):
         with pytest.raises(NoLeader, match="no leader yet") as caught:
             await cluster.kv.get("color")
         assert caught.value.exit_code == 4
+
+
+async def test_locks_and_configs_wait_out_an_election(cluster, monkeypatch):
+    await cluster.configs.create("site", b"old")
+    read, refusals = ReplicatedState.read, itertools.cycle([True, False])
+
+    async def read_on_second_attempt(state, call):
+        if call.consistency is Consistency.LINEARIZABLE and next(refusals):
+            raise NoLeader("no leader yet")
+        return await read(state, call)
+
+    monkeypatch.setattr(ReplicatedState, "read", read_on_second_attempt)
+    async with cluster.kv.lock("deploy"):
+        await cluster.configs.remove("site")
+    assert not await cluster.configs.list()
 
 
 @pytest.mark.parametrize(("running", "error"), [(5, NoLeader), (2, NoQuorum)])

@@ -9,6 +9,7 @@ from pathlib import Path
 import attrs
 import trio
 
+from swarmtui.client.elections import read_consistent
 from swarmtui.commands.deploy.plan import plan_up
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.docker_text import counted
@@ -18,7 +19,6 @@ from swarmtui.objects.spec_merging import differences
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.util.errors import ExpectedError
-from swarmtui.wire.node_calls import Consistency
 
 READ_LIMIT_S = 5.0
 NAMES_MAX = 5  # names shown for each kind of record
@@ -83,7 +83,7 @@ async def _read_records(context: Context, directory: Path) -> Sequence[object] |
                 tables = machine.read_backup(directory).state.tables
                 return [record for name in TABLES for record in tables.get(name, {}).values()]
             async with machine.connect(directory) as cluster:
-                answers = [await cluster.records(name, consistency=Consistency.LINEARIZABLE) for name in TABLES]
+                answers = [await read_consistent(cluster.records, name) for name in TABLES]
             if not any(answer.refused for answer in answers):
                 return [record for answer in answers for record in answer.records]
         except ExpectedError:

@@ -15,6 +15,7 @@ from http import HTTPStatus
 import attrs
 import msgspec
 
+from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict
 from swarmtui.commands.docker_api.fields import NETWORK, known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
@@ -80,7 +81,7 @@ async def all_networks(context: Context, services: Sequence[Service]) -> list[Ne
     found = [Network(name) for name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS)]
     for service in services:
         found += task_networks(service.spec.task_template, context.cluster.manifest)
-    for record in await context.cluster.kv.list(KEY_PREFIX):
+    for record in await read_consistent(context.cluster.kv.list, KEY_PREFIX):
         with suppress(ValueError, msgspec.DecodeError, ApiError):  # skip invalid entries: any client can write keys
             found.append(_parse_network(known_fields(msgspec.json.decode(record.value), NETWORK)[0]))
     return list({network.name: network for network in found}.values())

@@ -7,19 +7,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from http import HTTPStatus
 from typing import Protocol, TypeVar
 
-import trio
-
-from swarmtui.client.errors import Conflict, NoLeader, NoQuorum
+from swarmtui.client.errors import Conflict
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, apply_filters
 from swarmtui.commands.query.inspect_json import to_engine
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.objects.records import Record
-
-ELECTION_TIMEOUT_S = 20.0  # about as long as Docker waits for a leader
-QUORUM_TIMEOUT_S = 2.0  # a busy manager can look unreachable for a moment
-RETRY_S = 0.1
 
 
 class Named(Protocol):
@@ -34,17 +28,7 @@ N = TypeVar("N", bound=Named)
 
 async def read(context: Context, *tables: str, service_id: str = "") -> Tables:
     """Read the tables, waiting out an election. Fails without a quorum, as the API cannot mark a result as stale."""
-    began = trio.current_time()
-    while True:
-        try:
-            return await fetch(context, *tables, service_id=service_id, consistent=True)
-        except NoQuorum:
-            if trio.current_time() > began + QUORUM_TIMEOUT_S:
-                raise
-        except NoLeader:
-            if trio.current_time() > began + ELECTION_TIMEOUT_S:
-                raise NoLeader("the swarm does not have a leader; see: swarmtui status") from None
-        await trio.sleep(RETRY_S)
+    return await fetch(context, *tables, service_id=service_id, consistent=True)
 
 
 def find(kind: str, word: str, objects: Sequence[N]) -> N:

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 import attrs
 import trio
 
+from swarmtui.client.elections import read_consistent
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.effects import View
@@ -57,8 +59,8 @@ class Tables:
 
 
 async def fetch_for_listing(context: Context, arguments: Arguments, *tables: str) -> Tables:
-    """Fetch tables for a listing, with a warning if they are stale. With --consistent, fail instead."""
-    return await fetch(context, *tables, quiet=False, consistent=arguments.flag("consistent"))
+    """Fetch tables for a listing, with a warning if they are stale. With --consistent, fail at once instead."""
+    return await fetch(context, *tables, quiet=False, consistent=arguments.flag("consistent"), waits=False)
 
 
 async def fetch(
@@ -68,10 +70,12 @@ async def fetch(
     node_id: str = "",
     quiet: bool = True,
     consistent: bool = False,
+    waits: bool = True,
 ) -> Tables:
-    """Fetch these tables. Unless `quiet`, print a warning if they may be stale."""
+    """Fetch these tables, warning of stale ones unless `quiet`. If `consistent` and `waits`, wait out an election."""
     consistency = Consistency.LINEARIZABLE if consistent else Consistency.VIEW
-    records = await context.state.records(*tables, consistency=consistency, service_id=service_id, node_id=node_id)
+    read = partial(context.state.records, *tables, service_id=service_id, node_id=node_id)
+    records = await (read_consistent(read) if consistent and waits else read(consistency=consistency))
     if records.refused:
         raise TryLater(records.refused)
     if records.stale and not quiet:
