@@ -84,7 +84,7 @@ async def confirm_deletion(
     volumes = [*list_volumes(directory), *more]
     if volumes:
         context.out.show(Note(f"volumes to be deleted: {', '.join(map(str, volumes))}"))
-    if arguments.flag(YES.name) or context.confirm is None or not is_interactive():
+    if arguments.get(YES) or context.confirm is None or not is_interactive():
         return
     if unsaved := await describe_unsaved(context, directory):
         context.out.show(Note(unsaved))

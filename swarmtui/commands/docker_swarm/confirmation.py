@@ -16,7 +16,7 @@ def describe_unchanged_quorum(view: View) -> list[str]:
 
 
 def needs_confirmation(context: Context, arguments: Arguments) -> bool:
-    return context.confirm is not None and not arguments.flag(YES.name)
+    return context.confirm is not None and not arguments.get(YES)
 
 
 def format_announcement(context: Context, action: str, details: Sequence[str]) -> str:

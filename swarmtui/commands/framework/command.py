@@ -132,7 +132,7 @@ def option(
     )
 
 
-def flag(flags: str, text: str, *, name: str = "") -> Parameter:
+def flag(flags: str, text: str, *, name: str = "") -> Parameter[bool]:
     words = tuple(flags.split())
     return Parameter(
         name=name or words[-1].lstrip("-").replace("-", "_"), help=text, flags=words, is_flag=True, default=False

@@ -34,7 +34,7 @@ def new_service_mode(arguments: Arguments) -> ServiceMode:
     """Return the mode of a new service, before --replicas and the job options are applied. Raises WrongUsage."""
     if arguments.get(SCHEDULE) == "":
         raise WrongUsage('--schedule is empty: expected a schedule such as "0 3 * * *"')
-    mode = new_mode(arguments.text("mode") or ReplicatedMode.WORD, has_schedule=bool(arguments.get(SCHEDULE)))
+    mode = new_mode(arguments.get(MODE) or ReplicatedMode.WORD, has_schedule=bool(arguments.get(SCHEDULE)))
     if replicas_of(mode) is None and arguments.get(REPLICAS) is not None:
         raise WrongUsage("--replicas requires replicated mode; a global service runs one task on every eligible node")
     return mode

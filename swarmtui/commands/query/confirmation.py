@@ -26,7 +26,7 @@ PREDICTION_TIMEOUT_S = 3.0  # node commands must work even if the cluster does n
 
 async def confirm_and_run(context: Context, command: Command, arguments: Arguments) -> None:
     """Run a command, first prompting an interactive user if it is risky. Raises CommandFailed if the user declines."""
-    if command.effect is not None and not arguments.flag(YES.name) and context.confirm is not None and is_interactive():
+    if command.effect is not None and not arguments.get(YES) and context.confirm is not None and is_interactive():
         await _confirm(context, command, arguments)
     await command.run(context, arguments)
 

@@ -33,9 +33,7 @@ def given_filters(arguments: Arguments) -> list[tuple[str, str]]:
 
 
 def filter_tasks(arguments: Arguments, tables: Tables, tasks: Sequence[Task]) -> list[Task]:
-    names = {
-        task.id: task_display_name(task, {} if arguments.flag("no_resolve") else tables.node_names) for task in tasks
-    }
+    names = {task.id: task_display_name(task, {} if arguments.get(NO_RESOLVE) else tables.node_names) for task in tasks}
     down = down_nodes(tables.nodes)
     by_field = task_filters(names, tables.node_names)
     matches = {**by_field, "status": lambda task, value: container_state(task, down) == value}
@@ -44,7 +42,7 @@ def filter_tasks(arguments: Arguments, tables: Tables, tasks: Sequence[Task]) ->
 
 def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: Iterable[Task]) -> None:
     """Print Docker's table of these tasks, honouring --filter, --no-trunc and --no-resolve."""
-    resolve = not arguments.flag("no_resolve")
+    resolve = not arguments.get(NO_RESOLVE)
     wanted = filter_tasks(arguments, tables, list(tasks))
     now, by_service = context.wall(), tables.tasks_by_service()
     loops = {service.id: find_crash_loop(service, by_service[service.id], now) for service in tables.services}

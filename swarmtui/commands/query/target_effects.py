@@ -35,7 +35,7 @@ def predict_effect(command: Command, view: View, arguments: Arguments) -> Effect
     A command continues past unknown targets, so the effect of the remaining targets still counts.
     """
     effect = command.effect
-    if effect is None or arguments.flag(YES.name):
+    if effect is None or arguments.get(YES):
         return Effect()
     with suppress(CommandFailed):
         return effect(view, arguments)

@@ -31,7 +31,7 @@ DETACH_KEYS = option(
 
 
 async def run_attach(context: Context, arguments: Arguments) -> None:
-    task, _, found = await locate_task(context, arguments.text("target"), attach=True)
+    task, _, found = await locate_task(context, arguments.value(TARGET), attach=True)
     spec = task.spec.container_spec
     reads = (spec.tty or spec.open_stdin) if found.container else found.reads
     keys = None if arguments.flag("no_stdin") else arguments.get(DETACH_KEYS)

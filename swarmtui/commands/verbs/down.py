@@ -41,7 +41,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
         refuse_other_project(context, arguments, directory, advice)
         await confirm_deletion(context, arguments, directory, await container_volumes(directory, manifest.id))
     if await machine.wake_host(directory):
-        if arguments.flag("remove_orphans") or arguments.get(TIMEOUT) is not None:
+        if arguments.get(REMOVE_ORPHANS) or arguments.get(TIMEOUT) is not None:
             from swarmtui.commands.deploy.down_options import apply_down_options
 
             await apply_down_options(context, arguments, directory)

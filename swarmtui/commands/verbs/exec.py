@@ -25,8 +25,8 @@ KILLED = 137  # the exit code of `docker exec` when the container exits
 async def run_exec(context: Context, arguments: Arguments) -> None:
     command = arguments.texts("command")
     if not command:
-        raise CommandFailed(f"missing command, for example: swarmtui exec {arguments.text('target')} -- env")
-    task, node, found = await locate_task(context, replica_name(arguments.text("target"), arguments), attach=False)
+        raise CommandFailed(f"missing command, for example: swarmtui exec {arguments.value(TARGET)} -- env")
+    task, node, found = await locate_task(context, replica_name(arguments.value(TARGET), arguments), attach=False)
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     if found.container:
         argv = _docker_exec_command(context, found, arguments)

@@ -135,7 +135,7 @@ def cut_effect(view: View, arguments: Arguments) -> Effect:
 
 async def _set_link(context: Context, arguments: Arguments, amounts: Mapping[str, float], *, cut: bool) -> None:
     source, target = _resolve_link_ends(arguments, await _fetch_view_for(context, _link_arguments(arguments)))
-    one_way = arguments.flag("one_way")
+    one_way = arguments.value(ONE_WAY)
     text = await context.cluster.host.link(
         argument_for(source),
         argument_for(target),

@@ -22,7 +22,7 @@ INCLUDE_DEPS = flag("--include-deps", "Include the services' dependencies")
 
 
 def _service_selection(arguments: Arguments) -> UpOptions:
-    return attrs.evolve(UpOptions.from_arguments(arguments), no_deps=not arguments.flag(INCLUDE_DEPS.name))
+    return attrs.evolve(UpOptions.from_arguments(arguments), no_deps=not arguments.get(INCLUDE_DEPS))
 
 
 async def run_build(context: Context, arguments: Arguments) -> None:
@@ -40,7 +40,7 @@ async def run_build(context: Context, arguments: Arguments) -> None:
 
 async def run_pull(context: Context, arguments: Arguments) -> None:
     file, _ = read_project(context, _service_selection(arguments))
-    policy, quiet, built = arguments.text("policy"), arguments.flag("quiet"), built_images(file)
+    policy, quiet, built = arguments.text("policy"), arguments.value(QUIET), built_images(file)
     if not arguments.flag("ignore_buildable"):
         await pull_images(
             context, file, built - local_images(file) - never_pulled_images(file), policy, quiet=quiet, may_fail=True
@@ -57,7 +57,7 @@ async def run_push(context: Context, arguments: Arguments) -> None:
     if not images:
         context.out.show(Note("nothing to push: no service has both build and image"))
     may_fail = arguments.flag("ignore_push_failures")
-    await run_for_images(context, "push", images, quiet=arguments.flag("quiet"), may_fail=may_fail)
+    await run_for_images(context, "push", images, quiet=arguments.value(QUIET), may_fail=may_fail)
 
 
 async def run_images(context: Context, arguments: Arguments) -> None:

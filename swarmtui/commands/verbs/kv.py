@@ -76,7 +76,7 @@ def decode_or_none(value: bytes) -> str | None:
 
 def _read_value(context: Context, arguments: Arguments) -> bytes:
     """Return the VALUE argument as bytes, reading standard input for `-`."""
-    text = arguments.text("value")
+    text = arguments.value(VALUE)
     value = context.read_input(VALUE_BYTES_MAX + 1) if text == "-" else text.encode(errors="surrogateescape")
     if len(value) > VALUE_BYTES_MAX:
         raise WrongUsage(f"the value is too large: at most {VALUE_BYTES_MAX} bytes are allowed")
@@ -84,15 +84,15 @@ def _read_value(context: Context, arguments: Arguments) -> bytes:
 
 
 def requested_consistency(arguments: Arguments) -> Consistency:
-    return Consistency.STALE if arguments.flag("stale") else Consistency.LINEARIZABLE
+    return Consistency.STALE if arguments.get(STALE) else Consistency.LINEARIZABLE
 
 
 def read_request_label(arguments: Arguments) -> str:
-    return "get --stale" if arguments.flag("stale") else "get"
+    return "get --stale" if arguments.get(STALE) else "get"
 
 
 async def run_get(context: Context, arguments: Arguments) -> None:
-    key = arguments.text("key")
+    key = arguments.value(KEY)
     with context.request_log.track(read_request_label(arguments), key) as request:
         record = await context.cluster.kv.get(key, consistency=requested_consistency(arguments))
         request.value_read = value_text(record)
@@ -102,13 +102,13 @@ async def run_get(context: Context, arguments: Arguments) -> None:
 
 
 async def run_put(context: Context, arguments: Arguments) -> None:
-    key, value = arguments.text("key"), _read_value(context, arguments)
+    key, value = arguments.value(KEY), _read_value(context, arguments)
     with context.request_log.track("put", key, value):
         _show_version(context, key, await context.cluster.kv.put(key, value))
 
 
 async def run_cas(context: Context, arguments: Arguments) -> None:
-    key, value = arguments.text("key"), _read_value(context, arguments)
+    key, value = arguments.value(KEY), _read_value(context, arguments)
     with context.request_log.track("cas", key, value):
         _show_version(context, key, await context.cluster.kv.cas(key, arguments.value(VERSION), value))
 

@@ -30,9 +30,9 @@ async def run_show(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.teaching.catalogue import find_lesson, lesson_text
 
     if arguments.flag("toml"):
-        text = lesson_text(arguments.text("lesson"), context.place.start)[2].rstrip()
+        text = lesson_text(arguments.value(LESSON), context.place.start)[2].rstrip()
     else:
-        lesson = find_lesson(arguments.text("lesson"), context.place.start)
+        lesson = find_lesson(arguments.value(LESSON), context.place.start)
         asked = lesson.prediction
         parts = [
             {"Lesson": lesson.title, "goal": lesson.goal, "notes": lesson.notes},
@@ -60,7 +60,7 @@ def _labelled_paragraph(label: str, text: str) -> str:
 
 async def run_run(context: Context, arguments: Arguments) -> None:
     context.follow_up = OpenLesson(
-        arguments.text("lesson"), check=arguments.flag("check"), notes=arguments.flag("notes")
+        arguments.value(LESSON), check=arguments.flag("check"), notes=arguments.flag("notes")
     )
 
 

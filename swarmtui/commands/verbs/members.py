@@ -41,7 +41,7 @@ LABEL = option("--label", "Set a node label", metavar="KEY=VALUE", repeated=True
 
 
 def _timeout_s(arguments: Arguments) -> float:
-    return 0.0 if arguments.flag("detach") else arguments.value(ROLE_TIMEOUT)
+    return 0.0 if arguments.get(DETACH) else arguments.value(ROLE_TIMEOUT)
 
 
 def note_printer(context: Context) -> Callable[[str], None]:
@@ -58,7 +58,7 @@ async def run_promote(context: Context, arguments: Arguments) -> None:
         )
         context.out.show(Line(promoted_text(target.name, changed)))
 
-    await for_each(context, arguments.texts("nodes"), promote)
+    await for_each(context, arguments.repeated(NODES), promote)
 
 
 async def run_demote(context: Context, arguments: Arguments) -> None:
@@ -71,7 +71,7 @@ async def run_demote(context: Context, arguments: Arguments) -> None:
         )
         context.out.show(Line(demoted_text(target.name, changed)))
 
-    await for_each(context, arguments.texts("nodes"), demote)
+    await for_each(context, arguments.repeated(NODES), demote)
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:
@@ -82,7 +82,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
         await context.cluster.nodes.remove(id, force=arguments.flag("force"), say=note_printer(context))
         context.out.show(Line(name))
 
-    await for_each(context, arguments.texts("nodes"), remove)
+    await for_each(context, arguments.repeated(NODES), remove)
 
 
 def _resolve_for_removal(context: Context, word: str, view: View) -> tuple[str, str]:
@@ -129,7 +129,7 @@ async def run_leave(context: Context, arguments: Arguments) -> None:
         await context.cluster.nodes.remove(node.id, force=True)
         context.out.show(Line(f"{node.name} left the swarm."))
 
-    await for_each(context, arguments.texts("nodes"), leave)
+    await for_each(context, arguments.repeated(NODES), leave)
 
 
 async def _try_graceful_stop(context: Context, name: str) -> None:

@@ -58,7 +58,7 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
     tables, status = await gather(fetch_tables, context.state.status)
     view = View(status, tables.nodes)
     found, missing = look_up(
-        arguments.texts("nodes"), lambda word: find_node(_resolve_node_id(word, tables, view), tables.nodes)
+        arguments.repeated(NODES), lambda word: find_node(_resolve_node_id(word, tables, view), tables.nodes)
     )
     objects, pretties = [], []
     for node in found:
@@ -83,7 +83,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
 
 
 async def run_update(context: Context, arguments: Arguments) -> None:
-    word = arguments.text("node")
+    word = arguments.value(NODE)
     if arguments.get(ADDRESS) is not None:
         await _change_address(context, word, arguments.text("address"))
         if not any(arguments.by_name(one.name) for one in (AVAILABILITY, LABEL_ADD, LABEL_RM, ROLE)):
@@ -112,7 +112,7 @@ async def _change_address(context: Context, word: str, address: str) -> None:
 
 def _updated_spec(spec: NodeSpec, arguments: Arguments) -> NodeSpec:
     labels = dict(spec.labels)
-    for key in arguments.texts("label_rm"):
+    for key in arguments.repeated(LABEL_RM):
         if key not in labels:
             raise CommandFailed(f"key {key!r} doesn't exist in node's labels")
         del labels[key]
@@ -133,7 +133,7 @@ async def change_node(context: Context, node: Node, change: Callable[[NodeSpec],
 
 def node_update_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `node update`, which may drain or demote the node."""
-    names = {resolve_node(arguments.text("node"), view).name}
+    names = {resolve_node(arguments.value(NODE), view).name}
     demotion = predict_demotion(view, names) if arguments.get(ROLE) is NodeRole.WORKER else Effect()
     drain = predict_drain(view, names) if arguments.get(AVAILABILITY) is Availability.DRAIN else Effect()
     return demotion if demotion.needs_confirmation else drain
@@ -166,7 +166,7 @@ async def _set_availability(context: Context, arguments: Arguments, availability
         for loss in losses:
             context.out.show(loss)
 
-    await for_each(context, arguments.texts("nodes"), change)
+    await for_each(context, arguments.repeated(NODES), change)
     return node_ids
 
 

@@ -55,7 +55,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
             context.out.show(Line(name))
         return
     show_tasks(context, arguments, tables, tasks)
-    if not arguments.flag("quiet"):
+    if not arguments.get(QUIET):
         _explain_hidden_services(context, tables, hidden)
         if not words:
             report_stopped(context, tables.services)

@@ -64,7 +64,7 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
         ordered = Update(attrs.evolve(service, moves=moves), version=service.version)
         await context.cluster.transact(Transaction((ordered,)))
     context.out.show(Listing(MOVE_COLUMNS, _rows_for_moves(service, moves, tables), quiet="Name"))
-    if dry_run or arguments.flag("detach"):
+    if dry_run or arguments.get(DETACH):
         return
 
     def is_over(now: Tables, _slots: Sequence[SlotProgress]) -> bool:
@@ -105,7 +105,7 @@ async def await_drain(context: Context, arguments: Arguments, before: Tables, no
         if why := why_stop_first(service.spec):
             context.out.show(Note(f"{service.name} stops first: two of its tasks cannot {why}"))
         moving += own
-    if arguments.flag("detach"):
+    if arguments.get(DETACH):
         return
 
     def is_over(now: Tables, slots: Sequence[SlotProgress]) -> bool:

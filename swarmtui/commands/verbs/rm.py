@@ -18,7 +18,7 @@ from swarmtui.commands.waiting.stop_start import wait_until_stopped
 
 async def run_rm(context: Context, arguments: Arguments) -> None:
     tables = await fetch(context, "service", "task", "node", consistent=True)
-    named = [find_service(word, tables.services) for word in arguments.texts("names")]
+    named = [find_service(word, tables.services) for word in arguments.repeated(SERVICES)]
     services = named or find_orphans(tables.services, known=(), stack="")
     if not arguments.flag("stop"):
         exited = {

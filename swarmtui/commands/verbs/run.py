@@ -102,7 +102,7 @@ async def _run_one_off(context: Context, arguments: Arguments, plan: UpPlan) -> 
         if code := await run_container(context, service, request, project):
             raise FailedWith("", code)
         return
-    command = (*arguments.texts("entrypoint"), *command)
+    command = (*(arguments.get(ENTRYPOINT) or ()), *command)
     with context.machine.one_off(service, command, project, context.place.environment) as program:
         for text in program.notes:
             context.out.show(Note(text))
@@ -117,7 +117,7 @@ async def _run_one_off(context: Context, arguments: Arguments, plan: UpPlan) -> 
 def env_overrides(arguments: Arguments, context: Context) -> dict[str, str]:
     """Return the variables of -e. A name without a value is copied from the shell."""
     variables = {}
-    for text in arguments.texts("env"):
+    for text in arguments.repeated(VARIABLES):
         name, equals, value = text.partition("=")
         if equals or name in context.place.environment:
             variables[name] = value if equals else context.place.environment[name]

@@ -39,7 +39,7 @@ FOREIGN = dict.fromkeys(("-d", "--driver", "--template-driver"), "values are sto
 
 @contextmanager
 def _read_value(kind: str, context: Context, arguments: Arguments) -> Iterator[bytes | bytearray]:
-    name, file = arguments.text("name"), arguments.text("file")
+    name, file = arguments.text("name"), arguments.value(FILE)
     if file == "-":
         yield _require_non_empty(kind, context.read_input(BYTES_MAX[kind] + 1))
         return
@@ -67,7 +67,7 @@ async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
     with _read_value(kind, context, arguments) as value:
         services = await value_store(context, kind).update(arguments.text("name"), value)
     context.out.show(Line(arguments.text("name")))
-    if services and not arguments.flag("detach"):
+    if services and not arguments.get(DETACH):
         ids = [service.id for service in services]
         await wait_for_services(context, ids, quiet=arguments.flag("quiet"), until_updated=True)
 
@@ -89,7 +89,7 @@ async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
     ]
     context.out.show(Listing(columns, rows))
     for one in found:
-        if isinstance(one, Secret) and not one.fingerprint and not arguments.flag("quiet"):
+        if isinstance(one, Secret) and not one.fingerprint and not arguments.get(QUIET):
             again = f"set it again with: swarmtui secret update {one.name} FILE"
             context.out.show(Note(f"{one.name} was restored without its key; {again}"))
 

@@ -56,7 +56,7 @@ SERVICE = positional("service", completes=Completes.SERVICE)
 
 async def run_inspect(context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, "service", Cluster.TABLE)
-    found, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
+    found, missing = look_up(arguments.repeated(SERVICES), lambda word: find_service(word, tables.services))
     for settings in tables.clusters:
         found = [with_defaults(service, settings) for service in found]
     objects = [{**to_engine(service), **(STALE if tables.stale else {})} for service in found]
@@ -66,7 +66,7 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
 
 
 async def run_logs(context: Context, arguments: Arguments) -> None:
-    await show_logs(context, arguments, (arguments.text("service"),), (Kind.TASK, Kind.SERVICE), as_docker=True)
+    await show_logs(context, arguments, (arguments.value(SERVICE),), (Kind.TASK, Kind.SERVICE), as_docker=True)
 
 
 async def run_create(context: Context, arguments: Arguments) -> None:
@@ -95,7 +95,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
         refuse_changes_with_rollback(arguments)
         await run_rollback(context, arguments)
         return
-    word = arguments.text("service")
+    word = arguments.value(SERVICE)
     bind = await make_binder(context, arguments)
 
     def change(spec: ServiceSpec) -> ServiceSpec:
@@ -135,7 +135,7 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
 async def run_rollback(context: Context, arguments: Arguments) -> None:
     from swarmtui.client.changes import roll_back
 
-    word = arguments.text("service")
+    word = arguments.value(SERVICE)
     found = find_service(word, (await fetch(context, "service")).services)
     try:
         service = await roll_back(context.cluster, found)
@@ -165,7 +165,7 @@ async def run_scale(context: Context, arguments: Arguments) -> None:
 
 
 async def _wait_unless_detached(context: Context, arguments: Arguments, services: list[Service]) -> None:
-    if not arguments.flag("detach"):
+    if not arguments.get(DETACH):
         await wait_for_written(context, services)
 
 
@@ -177,7 +177,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
         await context.cluster.transact(Transaction((Remove("service", service.id),)))
         context.out.show(Line(word))
 
-    await for_each(context, list(arguments.texts("services")), remove)
+    await for_each(context, list(arguments.repeated(SERVICES)), remove)
 
 
 # The handlers for --docker are imported only when they run.

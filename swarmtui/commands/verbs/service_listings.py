@@ -41,7 +41,7 @@ async def show_services(context: Context, arguments: Arguments, tables: Tables, 
     """Print Docker's table of the services that match the filters, followed by their problems."""
     services = apply_filters(services, arguments.repeated(FILTER), SERVICE_FILTERS)
     context.out.show(service_listing(services, tables.tasks, tables.nodes, tables.row_format(context, arguments)))
-    if not arguments.flag("quiet"):
+    if not arguments.get(QUIET):
         names = {service.name for service in services}
         for trouble in await fetch_troubles(context, tables):
             if trouble.service in names:
@@ -50,7 +50,7 @@ async def show_services(context: Context, arguments: Arguments, tables: Tables, 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, "service", "task", "node")
-    services, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
+    services, missing = look_up(arguments.repeated(SERVICES), lambda word: find_service(word, tables.services))
     ids = {service.id for service in services}
     if services:
         show_tasks(context, arguments, tables, [task for task in tables.tasks if task.service_id in ids])

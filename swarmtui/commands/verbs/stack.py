@@ -61,15 +61,15 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
 async def run_services(context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, "service", "task", "node")
-    services = stack_services(arguments.text("stack"), tables.services)
+    services = stack_services(arguments.value(STACK), tables.services)
     if not services:
-        raise empty_stack_error(arguments.text("stack"))
+        raise empty_stack_error(arguments.value(STACK))
     await show_services(context, arguments, tables, services)
 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
     """List a stack's tasks, including those that are still stopping after `stack rm`."""
-    stack, tables = arguments.text("stack"), await fetch_for_listing(context, arguments, "service", "task", "node")
+    stack, tables = arguments.value(STACK), await fetch_for_listing(context, arguments, "service", "task", "node")
     ids = {service.id for service in stack_services(stack, tables.services)}
     tasks = [one for one in tables.tasks if one.service_id in ids or stack_of(one.spec.container_spec.labels) == stack]
     if not ids and not tasks:

@@ -52,7 +52,7 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
             await trio.sleep(SAMPLE_INTERVAL_S)
         now = await usage_of_tasks(context.machine, context.cluster, tasks, names)
         rows = [
-            _task_row(task, names, _Samples(used, before.get(task.id, used), machine_bytes), arguments.flag("no_trunc"))
+            _task_row(task, names, _Samples(used, before.get(task.id, used), machine_bytes), arguments.value(NO_TRUNC))
             for task in tasks
             if (used := now.get(task.id))
         ]

@@ -23,7 +23,7 @@ Process = tuple[str, int, str]  # user, pid, command
 
 async def run_top(context: Context, arguments: Arguments) -> None:
     rows = []
-    for task in await running_tasks(context, arguments.texts("names")):
+    for task in await running_tasks(context, arguments.repeated(SERVICES)):
         _, node, found = await locate_task(context, task.id, attach=False)
         for user, pid, command in (
             await _container_processes(context, found) if found.container else _process_tree(task.status.pid)
