@@ -153,6 +153,7 @@ class Arguments:
     values: Mapping[str, Any]
 
     def text(self, name: str) -> str:
+        """Read by name, as `texts` and `flag` do, a parameter that is defined inline or differs between commands."""
         value = self.values.get(name)
         return "" if value is None else str(value)
 
@@ -176,7 +177,7 @@ class Arguments:
         return tuple(self.values.get(parameter.name) or ())
 
     def by_name(self, name: str) -> Any:
-        """Return the untyped value, or None if it was omitted, for code that handles a whole table of options."""
+        """Return the untyped value, or None if it was omitted, for code that takes option names from a table."""
         value = self.values.get(name)
         return None if value == () else value
 
