@@ -10,7 +10,7 @@ from unittest.mock import Mock, patch
 import pytest
 import trio
 
-from swarmtui.commands.machine import held_volumes
+from swarmtui.commands.machine import shutdown
 from tests.cluster.conftest import RealCluster
 from tests.cluster.test_containers import box, compose
 from tests.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
@@ -104,8 +104,8 @@ def test_the_volumes_of_a_0_5_0_container_are_adopted_by_its_slot(project: RealC
     mounts = ["--mount=target=/cache", f"--mount=source={foreign},target=/theirs"]
     script = "echo -n sss > /store/n; echo -n ccc > /cache/n"
     engine.docker("run", "--name=shop.db.1.old", "--network=none", *labels, *mounts, DATABASE, "sh", "-c", script)
-    with patch.object(held_volumes, "running_host", return_value=Mock(version="0.5.0")):
-        assert trio.run(held_volumes.hold_anonymous_volumes, project.data) == []
+    with patch.object(shutdown, "running_host", return_value=Mock(version="0.5.0")):
+        assert trio.run(shutdown.hold_anonymous_volumes, project.data) == []
     engine.docker("rm", "--volumes", "shop.db.1.old")  # as a 0.5.0 node would
     project.run("down")
     assert engine.names() == []

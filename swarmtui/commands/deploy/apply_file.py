@@ -9,19 +9,20 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import partial
 
 import attrs
 
+from swarmtui.client.changes import change_service
 from swarmtui.commands.deploy.apply_secrets import store_values
 from swarmtui.commands.deploy.port_choice import with_chosen_ports
-from swarmtui.commands.deploy.port_release import release_ports
 from swarmtui.commands.deploy.timing import RECREATE_ADVICE
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
-from swarmtui.objects.file_labels import DEPLOYED_LABEL, FILE_LABEL
+from swarmtui.objects.file_labels import DEPLOYED_LABEL, FILE_LABEL, is_from_project
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_pins import with_current_image
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -40,6 +41,7 @@ from swarmtui.util.errors import ExpectedError
 COUNT_LABEL = "swarmtui.file.replicas"  # the file's replica count, on older services that have no `file_spec`
 DIGEST_LENGTH = 12
 ATTEMPTS_MAX = 5  # attempts to apply the file while other clients write the same services
+Port = tuple[int, str]  # number and protocol
 
 
 @attrs.frozen
@@ -261,6 +263,38 @@ def ended_services(tables: Tables) -> dict[str, Sequence[Task]]:
     }
 
 
+async def _release_ports(context: Context, wanted: Mapping[str, ServiceSpec]) -> None:
+    """Take published ports away from stopped services when other services of the project need them.
+
+    The store assigns each port to one service, running or not. Otherwise a renamed service, or an alternative to a
+    stopped one, could not be created.
+    """
+    takers = {port: name for name, spec in wanted.items() for port in _ports(spec)}
+    if not takers:
+        return
+    for service in (await fetch(context, "service", consistent=True)).services:
+        taken = [port for port in _ports(service.spec) if port in takers]
+        if taken and service.name not in wanted and service.stopped and is_from_project(service):
+            await change_service(context.cluster, service, partial(_without_ports, ports=taken))
+            for number, protocol in taken:
+                taker = takers[number, protocol]
+                context.out.show(Note(f"port {number} moves from {service.name}, which is stopped, to {taker}"))
+
+
+def _without_ports(service: Service, ports: Collection[Port]) -> Service:
+    """Remove the ports from the spec, and also from `file_spec` so that `up` does not see a manual change."""
+
+    def without(spec: ServiceSpec) -> ServiceSpec:
+        kept = tuple(one for one in spec.endpoint_spec.ports if (one.published_port, one.protocol) not in ports)
+        return attrs.evolve(spec, endpoint_spec=attrs.evolve(spec.endpoint_spec, ports=kept))
+
+    return attrs.evolve(service, spec=without(service.spec), file_spec=service.file_spec and without(service.file_spec))
+
+
+def _ports(spec: ServiceSpec) -> list[Port]:
+    return [(port.published_port, port.protocol) for port in spec.endpoint_spec.ports]
+
+
 def _completed_services(tables: Tables) -> set[str]:
     by_service = tables.tasks_by_service()
     standings = (
@@ -298,7 +332,7 @@ async def apply_services(
     """
     wanted = await with_chosen_ports(context, wanted)
     if not stack:
-        await release_ports(context, wanted)
+        await _release_ports(context, wanted)
     refused: list[str] = []
     refused_for: Changes | None = None
     for _ in range(ATTEMPTS_MAX):

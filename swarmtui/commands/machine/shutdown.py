@@ -2,16 +2,24 @@
 
 from __future__ import annotations
 
+from contextlib import aclosing
 from pathlib import Path
+
+import trio
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.progress.stopping import DownProgress
-from swarmtui.engine.leftovers import clear_exited_marker
+from swarmtui.datadir.host_info import running_host
+from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
+from swarmtui.engine.labels import CLUSTER
+from swarmtui.engine.leftovers import clear_exited_marker, node_engines
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
+from swarmtui.version import rank
 
+FIRST_TO_KEEP_VOLUMES = "0.6.0"
 EXIT_TIMEOUT_S = 90.0  # the host limits its own shutdown to the longest stop grace period
 
 
@@ -39,8 +47,6 @@ async def shut_down(
 
 async def _stop_host(context: Context, directory: Path, name: str, progress: DownProgress | None = None) -> None:
     """Ask the host to shut down, or send it a signal if it does not respond, and wait until it exits."""
-    from swarmtui.commands.machine.held_volumes import hold_anonymous_volumes
-
     for warning in await hold_anonymous_volumes(directory):
         context.out.show(Note(warning))
     try:
@@ -55,3 +61,31 @@ async def _stop_host(context: Context, directory: Path, name: str, progress: Dow
         context.machine.force_shutdown(directory)
     if not await context.machine.wait_gone(directory, EXIT_TIMEOUT_S):
         raise CommandFailed(f"{name} did not stop within {EXIT_TIMEOUT_S:g} s; see {directory / 'host.log'}")
+
+
+async def hold_anonymous_volumes(directory: Path) -> list[str]:
+    """Keep a swarmtui 0.5.0 cluster from deleting its anonymous volumes on shutdown (see `engine.adopted_volumes`).
+
+    Errors are returned instead of raised, so that a cluster stops even on a full disk.
+    """
+    host = running_host(directory)
+    if host is not None and rank(host.version) >= rank(FIRST_TO_KEEP_VOLUMES):
+        return []
+    return [error for address in node_engines(directory) if (error := await _protect_volumes(address, directory))]
+
+
+async def _protect_volumes(address: str, directory: Path) -> str:
+    # These modules are imported late, because they load an HTTP client.
+    from swarmtui.engine.adopted_volumes import adopt_volumes
+    from swarmtui.engine.api import CONNECT_LIMIT_S, Engine, EngineAway, EngineRefused
+
+    try:
+        async with aclosing(Engine(address)) as engine:
+            with trio.fail_after(CONNECT_LIMIT_S):
+                await engine.ping()
+            await adopt_volumes(engine, directory, {CLUSTER: read_manifest(directory).id}, hold=True)
+    except (EngineAway, trio.TooSlowError):
+        pass  # the nodes cannot reach the engine either, and the next start adopts the volumes
+    except (EngineRefused, OSError, UnreadableCluster) as error:
+        return f"cannot keep anonymous volumes of containers that swarmtui 0.5.0 started: {error}"
+    return ""
