@@ -14,7 +14,6 @@ import trio
 from swarmtui.client.elections import read_consistent
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.concurrently import gather
-from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.listings import RowFormat
@@ -26,6 +25,7 @@ from swarmtui.wire.node_calls import Consistency, Records
 if TYPE_CHECKING:
     from swarmtui import client
     from swarmtui.client.status import ClusterStatus
+    from swarmtui.commands.framework.effects import View
 
 HOST_TIMEOUT_S = 0.3
 
@@ -113,6 +113,7 @@ async def paused_nodes(cluster: client.Cluster) -> set[str]:
 
 async def fetch_view(context: Context, *tables: str) -> View:
     """Fetch the status and these tables concurrently, for resolving targets and predicting effects."""
+    from swarmtui.commands.framework.effects import View  # slow to import, and listings do not need it
 
     async def fetch_tables() -> Tables:
         return await fetch(context, *tables) if tables else Tables(0, False)
