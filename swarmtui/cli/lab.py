@@ -38,7 +38,7 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
     from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
     from swarmtui.lab.screen.app import LabApp
 
-    if run.page_starts:  # only scenes have pages; a saved run stays at its saved position
+    if run.page_start_positions:  # only scenes have pages; a saved run stays at its saved position
         run.go_to(0)
     app = LabApp(run)
     app.share = share
@@ -67,6 +67,6 @@ def _check_report(run: Run) -> Document:
     lines = [f"{script.name}: {counted(run.position, 'move')} {rules}"]
     lines += ["VIOLATION at move {move}: {name}\n  {detail}".format_map(one) for one in violations] or ["no violation"]
     if run.challenge:
-        value |= {"challenge": script.challenge, "solved_in": run.solved_in, "par": run.challenge.par}
-        lines.append(f"{script.challenge}: {run.challenge.grade(run.solved_in)}")
+        value |= {"challenge": script.challenge, "solved_in": run.moves_to_solve, "par": run.challenge.par}
+        lines.append(f"{script.challenge}: {run.challenge.grade(run.moves_to_solve)}")
     return Document(value, "\n".join(lines))

@@ -25,7 +25,7 @@ class SwarmDispatcher(CommandDispatcher):
 
     def refuse_if_read_only(self, what: str) -> bool:
         try:
-            self._link.swarm.require_write()
+            self._link.swarm.require_write_access()
         except ReadOnly as error:
             self._app.notify(str(error))
             return True
@@ -75,7 +75,7 @@ class SwarmApp(ConsoleApp):
         target = Target("service", service.name, service.id)
         if target != self._selected:
             self._selected, self._open_output_at = target, self.state.now() + REST_S
-            self._link.poller.focus([service.id])
+            self._link.poller.watch_services([service.id])
         if self._open_output_at is not None and self.state.now() >= self._open_output_at and screen.output_view.display:
             self._open_output_at = None
             if target != self.state.output_follower.target:

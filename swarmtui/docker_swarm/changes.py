@@ -36,12 +36,12 @@ class Change:
     values: Mapping[Field, Any] = attrs.field(factory=dict, repr=False)
     is_rollback: bool = False
 
-    def before(self, field: Field) -> Any:
+    def old_value(self, field: Field) -> Any:
         return _value_at(self.seen["Spec"], field)
 
     @property
     def is_needed(self) -> bool:
-        return self.is_rollback or any(self.before(field) != value for field, value in self.values.items())
+        return self.is_rollback or any(self.old_value(field) != value for field, value in self.values.items())
 
     def with_values(self, values: Mapping[Field, Any]) -> Change:
         return attrs.evolve(self, values={**self.values, **values})
@@ -78,15 +78,15 @@ async def apply_change(swarm: DockerSwarm, change: Change) -> list[str]:
         else:
             return list((answer or {}).get("Warnings") or ())
         current = await swarm.get_for_update(change.path)
-        if _conflicts(change, current):
+        if _has_conflict(change, current):
             break
     raise Conflict(f"{change.name} was changed by someone else in the meantime; check it and try again")
 
 
-def _conflicts(change: Change, current: Mapping[str, Any]) -> bool:
+def _has_conflict(change: Change, current: Mapping[str, Any]) -> bool:
     if change.is_rollback:
         return any(current.get(key) != change.seen[key] for key in ("Spec", "PreviousSpec"))
-    return any(_value_at(current["Spec"], field) != change.before(field) for field in change.values)
+    return any(_value_at(current["Spec"], field) != change.old_value(field) for field in change.values)
 
 
 def _value_at(value: Any, field: Field) -> Any:

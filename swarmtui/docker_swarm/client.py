@@ -206,7 +206,7 @@ class DockerSwarm:
 
     # -------------------------------------------------------------------------------------------------------- writing
 
-    def require_write(self) -> None:
+    def require_write_access(self) -> None:
         if not self.write:
             raise ReadOnly(
                 f"{self.context} is open read-only; to change it, use: swarmtui --docker {self.context} --write"
@@ -214,7 +214,7 @@ class DockerSwarm:
 
     async def get_for_update(self, path: str) -> Any:
         """Return unredacted JSON, to be changed and posted. It must never be displayed."""
-        self.require_write()
+        self.require_write_access()
         await self.ping()  # Refresh the API version, in case the engine was upgraded.
         return await self.get_unredacted(path)
 
@@ -226,7 +226,7 @@ class DockerSwarm:
 
     async def docker_command(self, *words: str) -> tuple[list[str], dict[str, str]]:
         """Return the arguments and environment for handing a change to the docker command."""
-        self.require_write()
+        self.require_write_access()
         # The docker command resolves the context again, so check on a fresh connection that it is still the same swarm.
         async with connect(self.context) as fresh:
             self._require_same_swarm(fresh.cluster)
@@ -279,7 +279,7 @@ class DockerSwarm:
             raise SwarmError(f"swarmtui does not request {path!r} from Docker")
         is_write = method != "GET"
         if is_write:
-            self.require_write()
+            self.require_write_access()
             await self.verify()
         prefix = "" if path == "/_ping" else f"/v{self.api_version}"
         suffix = f"?{urlencode(query)}" if query else ""
@@ -288,7 +288,7 @@ class DockerSwarm:
         limit_s = SLOW_RESPONSE_LIMIT_S if is_slow else RESPONSE_LIMIT_S
         limits = {"write": limit_s, "pool": limit_s, "read": None if is_stream else limit_s}
         try:
-            with self._connection_errors():
+            with self._translate_connection_errors():
                 async with (self._streams if is_stream else self._requests).stream(
                     method,
                     url,
@@ -315,7 +315,7 @@ class DockerSwarm:
     # --------------------------------------------------------------------------------------------------------- errors
 
     @contextmanager
-    def _connection_errors(self) -> Iterator[None]:
+    def _translate_connection_errors(self) -> Iterator[None]:
         try:
             yield
         except httpcore.PoolTimeout:
@@ -355,7 +355,7 @@ class DockerSwarm:
             raise NoLeader(f"{name} is still connecting to its swarm")
         if state == "error":
             raise NotAManager(f"swarm mode has failed on {name}: {one_line(swarm.text('Error'))}")
-        managers = ", ".join(sorted(one.text("Addr").rpartition(":")[0] for one in swarm.each("RemoteManagers")))
+        managers = ", ".join(sorted(one.text("Addr").rpartition(":")[0] for one in swarm.object_list("RemoteManagers")))
         hint = f" ({managers})" if managers else ""
         raise NotAManager(f"{name} is a worker node; use a context for a manager" + hint)
 

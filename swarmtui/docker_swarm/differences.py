@@ -32,7 +32,7 @@ class Differences:
         self.changed = tuple(one for id, one in new.items() if (was := old.get(id)) is not one and was != one)
         self.removed = tuple((one.TABLE, id) for id, one in old.items() if id not in new)
 
-    def events(self, numbers: Iterator[int]) -> Iterator[Event]:
+    def events(self, serials: Iterator[int]) -> Iterator[Event]:
         """Yield the events, numbered from `numbers`. The first snapshot has none."""
         if self._before is None:
             return
@@ -41,7 +41,7 @@ class Differences:
 
         def event(kind: str, id: str, text: str, **data: Any) -> Event:
             data["derived"] = True
-            return Event(after.time, after.cluster.name, next(numbers), kind, one_line(text), object=id, data=data)
+            return Event(after.time, after.cluster.name, next(serials), kind, one_line(text), object=id, data=data)
 
         for id, text in _manager_changes(self._before.quorum, after.quorum):
             yield event("node", id, text)

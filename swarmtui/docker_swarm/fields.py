@@ -32,28 +32,28 @@ class Fields:
         self._values = {name.lower(): item for name, item in self.json.items()}
 
     def __contains__(self, name: str) -> bool:
-        return self.raw(name) is not None
+        return self.raw_value(name) is not None
 
     def __getitem__(self, name: str) -> Fields:
-        return Fields(self.raw(name), self._strict, f"{self._path}{name}.")
+        return Fields(self.raw_value(name), self._strict, f"{self._path}{name}.")
 
-    def raw(self, name: str) -> Any:
+    def raw_value(self, name: str) -> Any:
         return self._values.get(name.lower())
 
     def get(self, name: str, default: T) -> T:
         """Return the field if it has the type of `default`, or else `default`."""
-        return self._value_or_default(name, self.raw(name), default)
+        return self._value_or_default(name, self.raw_value(name), default)
 
     def text(self, name: str) -> str:
         return self.get(name, "")
 
-    def texts(self, name: str) -> tuple[str, ...]:
+    def text_list(self, name: str) -> tuple[str, ...]:
         return tuple(self._value_or_default(name, item, "") for item in self.get(name, list[Any]()))
 
     def mapping(self, name: str) -> dict[str, str]:
         return {key: self._value_or_default(f"{name}.{key}", item, "") for key, item in self[name].json.items()}
 
-    def each(self, name: str) -> list[Fields]:
+    def object_list(self, name: str) -> list[Fields]:
         return [Fields(item, self._strict, f"{self._path}{name}.") for item in self.get(name, list[Any]())]
 
     def choice(self, name: str, default: E) -> E:

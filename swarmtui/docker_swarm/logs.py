@@ -156,11 +156,11 @@ async def open_logs(
     query |= {"follow": str(int(follow)), "tail": "all" if tail is None else str(tail)}
     if since:
         query["since"] = f"{since:.9f}"
-    async with swarm.stream(f"/{kind}s/{id}/logs", query) as chunks, aclosing(_lines(chunks, follow)) as lines:
+    async with swarm.stream(f"/{kind}s/{id}/logs", query) as chunks, aclosing(_parse_lines(chunks, follow)) as lines:
         yield lines
 
 
-async def _lines(chunks: AsyncIterator[bytes], follow: bool) -> AsyncGenerator[LogLine | LogGap, None]:
+async def _parse_lines(chunks: AsyncIterator[bytes], follow: bool) -> AsyncGenerator[LogLine | LogGap, None]:
     """Parse the stream. Without `follow`, time out on silence, because Docker keeps waiting for a dead node."""
     parser = LogParser()
     while True:

@@ -77,11 +77,11 @@ class Poller:
         self._all_tasks_due = -math.inf
         self._took_s: dict[str, float] = {"nodes": 0.0, "info": 0.0}
 
-    def focus(self, service_ids: Iterable[str]) -> None:
+    def watch_services(self, service_ids: Iterable[str]) -> None:
         """Include the tasks of these services in every poll."""
         self._focus = frozenset(service_ids)
 
-    def hurry(self) -> None:
+    def poll_soon(self) -> None:
         self._wake.set()
 
     async def run(self, report: Callable[[Update], object]) -> NoReturn:
@@ -125,12 +125,12 @@ class Poller:
     async def _timed_request(self, name: str, request: Awaitable[T], is_typical: bool = True) -> T:
         """Await a request, and diagnose it if it is overdue. Without a leader, Docker takes 20 s to return an error."""
         started, limit_s = trio.current_time(), self._timing.overdue_s + 2 * self._took_s.get(name, math.inf)
-        result = await _act_if_late(request, limit_s, self._diagnose)
+        result = await _await_with_overdue_action(request, limit_s, self._diagnose_slow_request)
         if is_typical:  # cap the duration, or one slow request would delay noticing the next outage
             self._took_s[name] = min(trio.current_time() - started, limit_s)
         return result
 
-    async def _diagnose(self) -> None:
+    async def _diagnose_slow_request(self) -> None:
         """Use a second connection to distinguish an unresponsive engine or leader from a slow response."""
         swarm = self._swarm
         suspected: SwarmError = Unreachable(f"{swarm.context} does not respond")
@@ -139,9 +139,9 @@ class Poller:
             self._report_failure(suspected)
 
         try:
-            await _act_if_late(swarm.ping(), self._timing.probe_s, report)
+            await _await_with_overdue_action(swarm.ping(), self._timing.probe_s, report)
             suspected = NoLeader(f"{swarm.context} responds, but the swarm's leader does not")
-            await _act_if_late(swarm.get(f"/nodes/{swarm.node_id}"), self._timing.probe_s, report)
+            await _await_with_overdue_action(swarm.get(f"/nodes/{swarm.node_id}"), self._timing.probe_s, report)
             await trio.sleep(self._timing.slow_s)
             suspected = Unreachable(f"{swarm.context} is slow to respond")
         except SwarmError as error:
@@ -170,19 +170,19 @@ class Poller:
                     async with self._swarm.stream("/events", query) as chunks:
                         pause_s = self._timing.interval_s
                         async for _ in chunks:
-                            self.hurry()
+                            self.poll_soon()
             await trio.sleep(pause_s)
 
 
-async def _act_if_late(request: Awaitable[T], limit_s: float, action: Callable[[], Awaitable[None]]) -> T:
+async def _await_with_overdue_action(request: Awaitable[T], limit_s: float, action: Callable[[], Awaitable[None]]) -> T:
     """Await the request, and run `action` if it is late. Cancelling the request instead would close its connection."""
 
-    async def wait_and_act() -> None:
+    async def act_when_overdue() -> None:
         await trio.sleep(limit_s)
         await action()
 
     async with open_unwrapping_nursery() as nursery:
-        nursery.start_soon(wait_and_act)
+        nursery.start_soon(act_when_overdue)
         result = await request
         nursery.cancel_scope.cancel()
     return result

@@ -32,7 +32,7 @@ class SwarmQuorum:
         return len(self.managers)
 
     @property
-    def needed(self) -> int:
+    def majority(self) -> int:
         return majority(self.total)
 
     @property
@@ -40,13 +40,13 @@ class SwarmQuorum:
         return sum(manager.reachability == REACHABLE for manager in self.managers)
 
     @property
-    def held(self) -> bool:
-        return self.reachable >= self.needed
+    def is_held(self) -> bool:
+        return self.reachable >= self.majority
 
     @property
-    def may_fail(self) -> int:
+    def failures_tolerated(self) -> int:
         """How many more managers can fail without losing the quorum."""
-        return max(0, self.reachable - self.needed)
+        return max(0, self.reachable - self.majority)
 
     @property
     def leader(self) -> Manager | None:

@@ -63,7 +63,7 @@ def read_node(node: Fields) -> Node:
         version=node["Version"].get("Index", 0),
         created_at=node.time("CreatedAt"),
         updated_at=node.time("UpdatedAt"),
-        spec=read_node_spec(node.raw("Spec")),
+        spec=read_node_spec(node.raw_value("Spec")),
         description=NodeDescription(
             hostname=description.text("Hostname"),
             os=description["Platform"].text("OS"),
@@ -151,7 +151,7 @@ def read_task(task: Fields, service: Service) -> Task:
 
 
 def _spec_with_assigned_ports(service: Fields, name: str) -> ServiceSpec:
-    spec = read_service_spec(service.raw(name))
+    spec = read_service_spec(service.raw_value(name))
     assigned = {(port.target_port, port.protocol): port for port in read_ports(service["Endpoint"])}
     ports = tuple(
         port if port.published_port else assigned.get((port.target_port, port.protocol), port)
@@ -162,11 +162,11 @@ def _spec_with_assigned_ports(service: Fields, name: str) -> ServiceSpec:
 
 def _read_template_and_checksum(spec: Fields) -> tuple[TaskSpec, int]:
     """Return the task spec and its checksum. `Runtime` is ignored: Docker sets it in services but not in tasks."""
-    return _shared_template(msgspec.json.encode({**spec.json, "Runtime": None}, order="sorted"))
+    return _decode_template_cached(msgspec.json.encode({**spec.json, "Runtime": None}, order="sorted"))
 
 
 @lru_cache(TEMPLATES_CACHED_MAX)
-def _shared_template(encoded: bytes) -> tuple[TaskSpec, int]:
+def _decode_template_cached(encoded: bytes) -> tuple[TaskSpec, int]:
     template = msgspec.json.decode(encoded)
     return read_task_spec(Fields(template)), zlib.crc32(msgspec.json.encode({**template, "Placement": None}))
 

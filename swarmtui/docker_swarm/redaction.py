@@ -38,22 +38,22 @@ _BEFORE_VALUE = re.compile(r"|-p|.*[=: ]", re.DOTALL)
 _QUOTED = re.compile(r'"((?:[^"\\]|\\.)+)"|<([^<>]+)>|(?<=field )(\w+)')
 
 
-def redacted(value: Any, known: Collection[str] = ()) -> Any:
+def redacted(value: Any, also_hide: Collection[str] = ()) -> Any:
     """Return a copy of any Engine JSON that is safe to display. `known` are further credentials to hide."""
     if isinstance(value, str):
         return without_tokens(value)
     if isinstance(value, list):
-        return [redacted(item, known) for item in value]
+        return [redacted(item, also_hide) for item in value]
     if not isinstance(value, dict):
         return value
     if "ContainerSpec" in value:  # all tasks of a service repeat its template
-        return msgspec.json.decode(_redacted_template(msgspec.json.encode(value), frozenset(known)))
-    return {name: _redact_field(name, item, value, known) for name, item in value.items()}
+        return msgspec.json.decode(_redacted_template(msgspec.json.encode(value), frozenset(also_hide)))
+    return {name: _redact_field(name, item, value, also_hide) for name, item in value.items()}
 
 
 def redacted_error(error: str, specs: Any) -> str:
     """Hide the variables and credentials that a Docker error quotes from `specs`, which is any unredacted JSON."""
-    variables = {str(entry) for name, item in _fields(specs) if name == "Env" for entry in item}
+    variables = {str(entry) for name, item in _sensitive_fields(specs) if name == "Env" for entry in item}
     for entry in sorted(variables, key=len, reverse=True):
         error = _hide_variable(error, entry)
     return _hide_credentials(error, credentials_in(specs))
@@ -65,7 +65,7 @@ def without_tokens(text: str) -> str:
 
 def credentials_in(value: Any) -> set[str]:
     found: set[str] = set()
-    for name, item in _fields(value):
+    for name, item in _sensitive_fields(value):
         if name == "Env":
             found.update(credentials.find_in_pairs(dict(str(entry).partition("=")[::2] for entry in item)))
         elif name in COMMANDS:
@@ -82,7 +82,7 @@ def replaced_credentials(old: Any, new: Any) -> Iterator[str]:
 
     For example, if `login abc` became `login <hidden>`, then `abc` is the old password, which must be hidden too.
     """
-    before, after = _words(old), _words(new)
+    before, after = _split_into_words(old), _split_into_words(new)
     for _, start, end, new_start, new_end in SequenceMatcher(None, before, after, autojunk=False).get_opcodes():
         for word in (word for word in after[new_start:new_end] if re.search(_TAG, word)):
             pattern = "([^-].*)".join(map(re.escape, re.split(_TAG, word)))  # an option is not a value
@@ -91,27 +91,29 @@ def replaced_credentials(old: Any, new: Any) -> Iterator[str]:
                 yield from (value for one in found for value in one.groups())
 
 
-def _words(value: Any) -> list[str]:
+def _split_into_words(value: Any) -> list[str]:
     texts = value if isinstance(value, list) else [value]
     return [word for text in texts if isinstance(text, str) for word in _WORD.findall(text)]
 
 
-def _fields(value: Any) -> Iterator[tuple[str, Any]]:
+def _sensitive_fields(value: Any) -> Iterator[tuple[str, Any]]:
     """Yield the fields that may hold credentials, at any depth."""
     for item in value if isinstance(value, list) else ():
-        yield from _fields(item)
+        yield from _sensitive_fields(item)
     for name, item in value.items() if isinstance(value, dict) else ():
         if name in (("Env", *COMMANDS) if isinstance(item, list) else ("Labels", "Source", *OPTIONS)):
             yield name, item
         else:
-            yield from _fields(item)
+            yield from _sensitive_fields(item)
 
 
 @lru_cache(TEMPLATES_CACHED_MAX)
-def _redacted_template(encoded: bytes, known: frozenset[str]) -> bytes:
+def _redacted_template(encoded: bytes, also_hide: frozenset[str]) -> bytes:
     template = msgspec.json.decode(encoded)
-    known |= credentials_in(template)
-    return msgspec.json.encode({name: _redact_field(name, item, template, known) for name, item in template.items()})
+    also_hide |= credentials_in(template)
+    return msgspec.json.encode(
+        {name: _redact_field(name, item, template, also_hide) for name, item in template.items()}
+    )
 
 
 @lru_cache(TEMPLATES_CACHED_MAX)
@@ -119,28 +121,28 @@ def _redacted_message(text: str, specs: bytes) -> str:
     return redacted_error(text, msgspec.json.decode(specs))
 
 
-def _redact_field(name: str, value: Any, owner: dict[str, Any], known: Collection[str]) -> Any:
+def _redact_field(name: str, value: Any, owner: dict[str, Any], also_hide: Collection[str]) -> Any:
     match value:
         case list() if name == "Env":
             return [_redact_variable(str(entry)) for entry in value]
         case list() if name in COMMANDS:
-            return _redact_command(list(map(str, value)), known)
+            return _redact_command(list(map(str, value)), also_hide)
         case dict() if name in OPTIONS:
-            return {key: _redact_option(key, item, known) for key, item in value.items()}
+            return {key: _redact_option(key, item, also_hide) for key, item in value.items()}
         case dict() if name == "Labels":
-            return {key: _redact_label(key, item, known) for key, item in value.items()}
+            return {key: _redact_label(key, item, also_hide) for key, item in value.items()}
         case dict() if name in ("Status", "UpdateStatus"):
             specs = msgspec.json.encode([owner.get("Spec"), owner.get("PreviousSpec")])
             messages = {key: text for key in MESSAGES if isinstance(text := value.get(key), str)}
             return redacted(value) | {key: _redacted_message(text, specs) for key, text in messages.items()}
         case str() if name == "Source":
             return _hide_credentials(value, ())
-    return redacted(value, known)
+    return redacted(value, also_hide)
 
 
-def _redact_command(words: list[str], known: Collection[str]) -> list[str]:
+def _redact_command(words: list[str], also_hide: Collection[str]) -> list[str]:
     own = set(credentials.find_in_command(words))
-    return [_hide_credentials(_hide_suffix(word, own), {*known, *own}) for word in words]
+    return [_hide_credentials(_hide_suffix(word, own), {*also_hide, *own}) for word in words]
 
 
 def _hide_suffix(word: str, values: Collection[str]) -> str:
@@ -151,21 +153,21 @@ def _hide_suffix(word: str, values: Collection[str]) -> str:
     return word
 
 
-def _redact_option(key: str, value: Any, known: Collection[str]) -> Any:
+def _redact_option(key: str, value: Any, also_hide: Collection[str]) -> Any:
     if credentials.is_credential_option(key, value):
         return _placeholder(f"{key}={value}")
-    return _hide_credentials(value, known) if isinstance(value, str) else redacted(value, known)
+    return _hide_credentials(value, also_hide) if isinstance(value, str) else redacted(value, also_hide)
 
 
-def _redact_label(key: str, value: Any, known: Collection[str]) -> Any:
+def _redact_label(key: str, value: Any, also_hide: Collection[str]) -> Any:
     if key.startswith(OWN_LABELS) or not isinstance(value, str):
         return redacted(value)
-    return _placeholder(value) if credentials.is_credential_pair(key, value) else _hide_credentials(value, known)
+    return _placeholder(value) if credentials.is_credential_pair(key, value) else _hide_credentials(value, also_hide)
 
 
-def _hide_credentials(text: str, known: Collection[str]) -> str:
+def _hide_credentials(text: str, also_hide: Collection[str]) -> str:
     """Hide the credentials that match a known pattern, and any value in `known` that is long enough to search for."""
-    values = [value for value in known if len(value) >= SEARCHED_LENGTH_MIN]
+    values = [value for value in also_hide if len(value) >= SEARCHED_LENGTH_MIN]
     spellings = {one: value for value in values for one in _escaped_and_raw_forms(value) if one in text}
     if spellings:
         pattern = "|".join([_TAG, *map(re.escape, sorted(spellings, key=len, reverse=True))])
@@ -185,15 +187,15 @@ def _hide_variable(error: str, entry: str) -> str:
     if not value or f"{name}=" not in error:
         return error
 
-    def hide(found: re.Match[str]) -> str:
-        quoted = found[1] or found[2] or found[3]
+    def redact_match(match: re.Match[str]) -> str:
+        quoted = match[1] or match[2] or match[3]
         if quoted.startswith(f"{name}=") and not re.fullmatch(_TAG, quoted.partition("=")[2]):
             return f'"{_redact_variable(entry)}"'  # Go escapes some characters differently from JSON
-        return found[0].replace(quoted, _placeholder(quoted)) if "{{" in value and quoted in value else found[0]
+        return match[0].replace(quoted, _placeholder(quoted)) if "{{" in value and quoted in value else match[0]
 
     for spelling in _escaped_and_raw_forms(entry):
         error = re.sub(rf"(?<!\w){re.escape(spelling)}", lambda _: _redact_variable(entry), error)
-    return _QUOTED.sub(hide, error)
+    return _QUOTED.sub(redact_match, error)
 
 
 def _escaped_and_raw_forms(text: str) -> tuple[str, str]:

@@ -36,13 +36,13 @@ def predict_replacement(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -
     """Predict which tasks an update to `spec` replaces. `spec` must be in Docker's stored form."""
     if any(mode.endswith("Job") for mode in spec["Mode"]):
         return Replacement.JOB
-    replaced = sum(_is_dirty(task, spec) for task in tasks)
+    replaced = sum(_needs_replacement(task, spec) for task in tasks)
     if not replaced or spec["Mode"].get("Replicated") == {"Replicas": 0}:
         return Replacement.NONE
     return Replacement.ALL if replaced == len(tasks) else Replacement.SOME
 
 
-def _is_dirty(task: CurrentTask, spec: Mapping[str, Any]) -> bool:
+def _needs_replacement(task: CurrentTask, spec: Mapping[str, Any]) -> bool:
     template = spec["TaskTemplate"]
     if task.template == template:
         return task.endpoint != spec.get("EndpointSpec")

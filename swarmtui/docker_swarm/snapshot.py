@@ -115,7 +115,7 @@ def network_ids(listing: Listing) -> set[str]:
 
 
 def _decode(raw: msgspec.Raw, network_names: Mapping[str, str] = {}) -> Fields:
-    def with_network_name(found: re.Match[bytes]) -> bytes:
-        return b'"Target":' + msgspec.json.encode(network_names.get(id := found[1].decode(), id))
+    def with_network_name(match: re.Match[bytes]) -> bytes:
+        return b'"Target":' + msgspec.json.encode(network_names.get(id := match[1].decode(), id))
 
     return Fields(redacted(msgspec.json.decode(_NETWORK_ID.sub(with_network_name, bytes(raw)))))

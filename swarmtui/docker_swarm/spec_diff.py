@@ -43,27 +43,29 @@ class FieldChange:
         return f"{self.name}: {value_text(self.field, self.old)} -> {value_text(self.field, self.new)}"
 
 
-def changed_fields(old: Mapping[str, Any], new: Mapping[str, Any], known: Collection[str] = ()) -> list[FieldChange]:
+def changed_fields(
+    old: Mapping[str, Any], new: Mapping[str, Any], also_hide: Collection[str] = ()
+) -> list[FieldChange]:
     """Return the changed fields, redacted. `known` are credentials to hide besides those that the specs reveal."""
     if old == new:
         return []
-    known = {*known, *credentials_in([old, new])}
-    changes = _changes(old, new, known)
+    also_hide = {*also_hide, *credentials_in([old, new])}
+    changes = _redacted_changes(old, new, also_hide)
     replaced = {value for change in changes for value in replaced_credentials(change.old, change.new)}
-    return _changes(old, new, known | replaced) if replaced else changes
+    return _redacted_changes(old, new, also_hide | replaced) if replaced else changes
 
 
-def _changes(old: Mapping[str, Any], new: Mapping[str, Any], known: Collection[str]) -> list[FieldChange]:
-    shown = redacted([old, new], known)
+def _redacted_changes(old: Mapping[str, Any], new: Mapping[str, Any], also_hide: Collection[str]) -> list[FieldChange]:
+    shown = redacted([old, new], also_hide)
     return list(_compare((), (old, new), (shown[0], shown[1])))
 
 
-def _compare(field: Field, values: tuple[Any, Any], shown: tuple[Any, Any]) -> Iterator[FieldChange]:
+def _compare(field: Field, values: tuple[Any, Any], redacted_values: tuple[Any, Any]) -> Iterator[FieldChange]:
     if values[0] == values[1]:
         return
-    old, new, shown_old, shown_new = (_parts(field, value) for value in (*values, *shown))
+    old, new, shown_old, shown_new = (_children_by_key(field, value) for value in (*values, *redacted_values))
     if not old and not new:
-        yield FieldChange(field, *shown)
+        yield FieldChange(field, *redacted_values)
         return
     for key in sorted(old.keys() | new.keys()):
         yield from _compare((*field, key), (old.get(key), new.get(key)), (shown_old.get(key), shown_new.get(key)))
@@ -72,7 +74,7 @@ def _compare(field: Field, values: tuple[Any, Any], shown: tuple[Any, Any]) -> I
         yield FieldChange((*field, ORDER), *([key.strip("[]") for key in side] for side in (shown_old, shown_new)))
 
 
-def _parts(field: Field, value: Any) -> Mapping[str, Any]:
+def _children_by_key(field: Field, value: Any) -> Mapping[str, Any]:
     """Return the values inside an object or a list of named items, by key."""
     if isinstance(value, Mapping):
         return value

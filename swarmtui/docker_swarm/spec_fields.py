@@ -16,13 +16,13 @@ IMPLIED = ("TaskTemplate", "ContainerSpec")  # the usual prefix of a field's pat
 DURATIONS = ("Delay", "Monitor", "Window", "StopGracePeriod", "Interval", "Timeout", "StartPeriod", "StartInterval")
 
 
-def leaves(value: Any, field: Field = ()) -> Iterator[tuple[Field, Any]]:
+def leaf_fields(value: Any, field: Field = ()) -> Iterator[tuple[Field, Any]]:
     """Yield each field with its value. Each environment variable is a field of its own."""
     if isinstance(value, list) and field[-1] == "Env":
         value = dict(entry.partition("=")[::2] for entry in value)
     if isinstance(value, dict):
         for key, inner in value.items():
-            yield from leaves(inner, (*field, key))
+            yield from leaf_fields(inner, (*field, key))
     else:
         yield field, value
 

@@ -40,9 +40,9 @@ def read_service_spec(json: Any, strict: bool = False) -> ServiceSpec:
         name=spec.text("Name"),
         labels=spec.mapping("Labels"),
         task_template=read_task_spec(spec["TaskTemplate"]),
-        mode=_mode(spec["Mode"]),
-        update_config=_update_config(spec["UpdateConfig"]),
-        rollback_config=_update_config(spec["RollbackConfig"]),
+        mode=_read_service_mode(spec["Mode"]),
+        update_config=_read_update_config(spec["UpdateConfig"]),
+        rollback_config=_read_update_config(spec["RollbackConfig"]),
         endpoint_spec=EndpointSpec(read_ports(spec["EndpointSpec"])),
     )
 
@@ -60,7 +60,7 @@ def read_node_spec(json: Any, strict: bool = False) -> NodeSpec:
 def read_task_spec(spec: Fields) -> TaskSpec:
     resources, restart, placement = spec["Resources"], spec["RestartPolicy"], spec["Placement"]
     return TaskSpec(
-        container_spec=_container_spec(spec),
+        container_spec=_read_container_spec(spec),
         resources=ResourceRequirements(read_resources(resources["Limits"]), read_resources(resources["Reservations"])),
         restart_policy=RestartPolicy(
             condition=restart.choice("Condition", RestartCondition.ANY),
@@ -69,8 +69,8 @@ def read_task_spec(spec: Fields) -> TaskSpec:
             window_ns=restart.get("Window", 0),
         ),
         placement=Placement(
-            constraints=placement.texts("Constraints"),
-            preferences=tuple(one["Spread"].text("SpreadDescriptor") for one in placement.each("Preferences")),
+            constraints=placement.text_list("Constraints"),
+            preferences=tuple(one["Spread"].text("SpreadDescriptor") for one in placement.object_list("Preferences")),
             max_replicas=placement.get("MaxReplicas", 0),
         ),
         force_update=spec.get("ForceUpdate", 0),
@@ -90,57 +90,57 @@ def read_ports(owner: Fields) -> tuple[PortConfig, ...]:
             protocol=port.text("Protocol") or "tcp",
             publish_mode=port.choice("PublishMode", PublishMode.INGRESS),
         )
-        for port in owner.each("Ports")
+        for port in owner.object_list("Ports")
     )
 
 
-def _container_spec(task: Fields) -> ContainerSpec:
+def _read_container_spec(task: Fields) -> ContainerSpec:
     spec, default = task["ContainerSpec"], ContainerSpec()
     return ContainerSpec(
         image=spec.text("Image") or task["PluginSpec"].text("Remote"),
-        command=spec.texts("Command"),
-        args=spec.texts("Args"),
-        env=spec.texts("Env"),
+        command=spec.text_list("Command"),
+        args=spec.text_list("Args"),
+        env=spec.text_list("Env"),
         dir=spec.text("Dir"),
         user=spec.text("User"),
         labels=spec.mapping("Labels"),
         stop_signal=spec.text("StopSignal") or default.stop_signal,
         stop_grace_period_ns=spec.get("StopGracePeriod", default.stop_grace_period_ns),
-        healthcheck=_healthcheck(spec["Healthcheck"]) if "Healthcheck" in spec else None,
-        mounts=tuple(map(_mount, spec.each("Mounts"))),
+        healthcheck=_read_healthcheck(spec["Healthcheck"]) if "Healthcheck" in spec else None,
+        mounts=tuple(map(_read_mount, spec.object_list("Mounts"))),
         tty=spec.get("TTY", False),
         open_stdin=spec.get("OpenStdin", False),
-        secrets=tuple(_read_file_reference("Secret", one) for one in spec.each("Secrets")),
-        configs=tuple(_read_file_reference("Config", one) for one in spec.each("Configs")),
-        engine_options=_engine_options(spec) | _log_driver(task["LogDriver"]),
+        secrets=tuple(_read_file_reference("Secret", one) for one in spec.object_list("Secrets")),
+        configs=tuple(_read_file_reference("Config", one) for one in spec.object_list("Configs")),
+        engine_options=_read_engine_options(spec) | _read_log_driver(task["LogDriver"]),
         networks=tuple(
-            NetworkAttachment(NetworkSpec(key=one.text("Target")), one.texts("Aliases"))
-            for one in task.each("Networks")
+            NetworkAttachment(NetworkSpec(key=one.text("Target")), one.text_list("Aliases"))
+            for one in task.object_list("Networks")
         ),
     )
 
 
-def _engine_options(spec: Fields) -> dict[str, Any]:
+def _read_engine_options(spec: Fields) -> dict[str, Any]:
     options = {}
     for option, path in SWARM_NAMES.items():
         parent, _, name = path.rpartition(".")
-        value = (spec[parent] if parent else spec).raw(name)
+        value = (spec[parent] if parent else spec).raw_value(name)
         if value and (name, value) != ("Isolation", "default"):
             options[option] = value
-    lines = map(str.split, spec.texts("Hosts"))
+    lines = map(str.split, spec.text_list("Hosts"))
     if hosts := [f"{name}:{words[0]}" for words in lines for name in words[1:]]:
         options["HostConfig.ExtraHosts"] = hosts
     return options
 
 
-def _log_driver(driver: Fields) -> dict[str, Any]:
+def _read_log_driver(driver: Fields) -> dict[str, Any]:
     options = {LOG_DRIVER: driver.text("Name"), LOG_OPTIONS: driver.mapping("Options")}
     return {option: value for option, value in options.items() if value}
 
 
-def _healthcheck(check: Fields) -> HealthConfig:
+def _read_healthcheck(check: Fields) -> HealthConfig:
     return HealthConfig(
-        test=check.texts("Test"),
+        test=check.text_list("Test"),
         interval_ns=check.get("Interval", 0),
         timeout_ns=check.get("Timeout", 0),
         retries=check.get("Retries", 0),
@@ -149,7 +149,7 @@ def _healthcheck(check: Fields) -> HealthConfig:
     )
 
 
-def _mount(mount: Fields) -> Mount:
+def _read_mount(mount: Fields) -> Mount:
     driver = mount["VolumeOptions"]["DriverConfig"]
     return Mount(
         type=mount.choice("Type", MountType.VOLUME),
@@ -168,7 +168,7 @@ def _read_file_reference(kind: str, reference: Fields) -> FileReference:
     return FileReference(reference.text(f"{kind}Name"), file.text("Name"), reference.text(f"{kind}ID"), uid, gid, mode)
 
 
-def _mode(mode: Fields) -> ServiceMode:
+def _read_service_mode(mode: Fields) -> ServiceMode:
     if "Global" in mode:
         return GlobalMode()
     if "GlobalJob" in mode:
@@ -179,7 +179,7 @@ def _mode(mode: Fields) -> ServiceMode:
     return ReplicatedMode(mode["Replicated"].get("Replicas", 1))
 
 
-def _update_config(config: Fields) -> UpdateConfig:
+def _read_update_config(config: Fields) -> UpdateConfig:
     default = UpdateConfig()
     return UpdateConfig(
         parallelism=config.get("Parallelism", default.parallelism),

@@ -41,9 +41,9 @@ def docker_invocation(context: str, *words: str) -> tuple[list[str], dict[str, s
     return ["docker", "--context", context, *words], docker_environment(kept)
 
 
-def docker_environment(kept: Collection[str] = ()) -> dict[str, str]:
+def docker_environment(kept_names: Collection[str] = ()) -> dict[str, str]:
     """Return this process's environment without the variables that choose an engine, except those in `kept`."""
-    return {name: value for name, value in os.environ.items() if name in kept or name not in OVERRIDING_VARIABLES}
+    return {name: value for name, value in os.environ.items() if name in kept_names or name not in OVERRIDING_VARIABLES}
 
 
 class Dialer(httpcore.AsyncNetworkBackend):

@@ -11,7 +11,7 @@ from swarmtui.explain.event_fields import new_availability
 from swarmtui.explain.explanation import Explanation, join_names
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import REPORT_DELAY_S
-from swarmtui.explain.tasks import tasks_in_slot, why_not_moved
+from swarmtui.explain.tasks import tasks_in_slot, why_not_replaced
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import Availability, NodeState, TaskState
@@ -45,7 +45,7 @@ def _is_drain(event: Event) -> bool:
 
 def _describe_quorum(facts: Facts) -> str:
     silent = [name for name in facts.voters if name not in facts.standings]
-    needs = f"{facts.needed} of {len(facts.voters)} managers"
+    needs = f"{facts.quorum_size} of {len(facts.voters)} managers"
     missing = f" There is no response from {join_names(silent)}." if silent else ""
     if facts.leader:
         term = facts.standings[facts.leader].term
@@ -76,6 +76,6 @@ def _describe_replacement(task: Task, facts: Facts) -> str:
     name, source = facts.task_name(task), facts.node_name(task.node_id)
     if not task.slot:
         return f"{name} belongs to its node and is not replaced elsewhere."
-    if why := why_not_moved(task, facts):
+    if why := why_not_replaced(task, facts):
         return f"{name} on {source} has no running replacement: {why}."
     return f"{name} ran on {source} and was replaced on {facts.node_name(tasks_in_slot(task, facts)[-1].node_id)}."

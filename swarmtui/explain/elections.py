@@ -42,7 +42,7 @@ REASON_TEXTS: Mapping[str, str] = {
 """The text of common reasons, from the reporting node's point of view. Other reasons use the event's own text."""
 
 
-def describe_reason(event: Event, other: str = "") -> str:
+def describe_reason(event: Event, requester: str = "") -> str:
     """Return the reason for an event. `other` is the node whose request was answered."""
     name = str(event.data.get("rule"))
     try:
@@ -55,13 +55,13 @@ def describe_reason(event: Event, other: str = "") -> str:
             name += "/pre-vote"
         elif name == "conflict" and not operands["here"]:
             name += "/missing"
-        spans = {key[:-3]: format_duration(_operand_seconds(event, key)) for key in operands if key.endswith("_ms")}
-        return REASON_TEXTS[name].format_map({**operands, **spans, "other": other})
+        spans = {key[:-3]: format_duration(_event_duration_s(event, key)) for key in operands if key.endswith("_ms")}
+        return REASON_TEXTS[name].format_map({**operands, **spans, "other": requester})
     except (KeyError, TypeError):  # an event from another swarmtui version may lack the fields that the text needs
         return reason_text(event)
 
 
-def _operand_seconds(event: Event, operand: str) -> float:
+def _event_duration_s(event: Event, operand: str) -> float:
     """Return one of the event's durations in real seconds. Events record milliseconds, not stretched by slow motion."""
     return float(event.data["operands"][operand] / 1000 * event.data.get("pace", 1))
 
@@ -105,17 +105,17 @@ def _timed_out_first(win: Event, events: Sequence[Event]) -> bool:
     by_timer = (event for event in events if event.time <= win.time and event.data.get("rule") == "timer")
     timeouts = [event for event in by_timer if new_role(event) in ("", "pre-candidate")]
     ended = max((event.time for event in timeouts if event.node == win.node), default=win.time)
-    began = ended - _operand_seconds(win, "timer_ms")
+    began = ended - _event_duration_s(win, "timer_ms")
     return not any(began < event.time < ended for event in timeouts if event.node != win.node)
 
 
-def describe_lost_terms(won: int, facts: Facts) -> str:
+def describe_leaderless_terms(won_term: int, facts: Facts) -> str:
     """Describe the terms without a winner just before term `won`, or return "" if there were none."""
-    first = won
+    first = won_term
     while votes_in_term(facts.events, first - 1) and not _leader_in_term(first - 1, facts):
         first -= 1
     parts = []
-    for cause, group in itertools.groupby(range(first, won), lambda term: _why_no_winner(term, facts)[0]):
+    for cause, group in itertools.groupby(range(first, won_term), lambda term: _why_no_winner(term, facts)[0]):
         start, *more = group
         terms = f"terms {start} to {more[-1]}" if more else f"term {start}"
         parts.append(f"{terms} had no winner: {cause}")
@@ -126,7 +126,7 @@ def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.Rule]:
     """Return why a past term had a candidate but no leader, and the rule to cite."""
     counts = Counter(_known_votes(term, facts).values())
     best, count = counts.most_common(1)[0]
-    if len(counts) > 1 and count < facts.needed:
+    if len(counts) > 1 and count < facts.quorum_size:
         return f"{join_names(counts)} split the votes", rules.ONE_VOTE
     roles = [event for event in facts.events if new_role(event)]
     ended = min((event.time for event in roles if event.term > term), default=facts.now)
@@ -135,7 +135,7 @@ def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.Rule]:
         return f"the candidate {best} was {state}", rules.ELECTION
     if again is not None and again.data.get("rule") == "dial-refused":  # only 0.5.0 and earlier do this
         return f"{best} started over before its votes arrived", rules.EARLY
-    if count < facts.needed:
+    if count < facts.quorum_size:
         return f"too few voted for {best}", rules.MAJORITY
     if again is not None:
         return f"{best}'s timer ran out before its votes arrived", rules.ELECTION
@@ -211,7 +211,7 @@ def explain_term(term: int, facts: Facts) -> Explanation:
     votes, win = _known_votes(term, facts), find_win(events, term)
     if facts.standings and term > facts.term and not votes:
         return Explanation(title, [f"Term {term} has not begun: the current term is {facts.term}."], [rules.ELECTION])
-    refusals = _refusals(events, term, win)
+    refusals = _vote_refusals(events, term, win)
     rows = [
         (
             name,
@@ -226,7 +226,7 @@ def explain_term(term: int, facts: Facts) -> Explanation:
     else:
         own = sum(vote == win.node for vote in votes.values())
         count = f"Including its own, that is {own} of {len(rows)} votes; it needed {majority(len(rows))}."
-        if lost := describe_lost_terms(term, facts):
+        if lost := describe_leaderless_terms(term, facts):
             count += f" Before that, {lost}."
         elected = f"It was elected at {facts.format_time(win.time)}. {_describe_end_of_leadership(win, facts)}"
         answer = [f"{describe_win(events, term)}. {count}", elected]
@@ -235,7 +235,7 @@ def explain_term(term: int, facts: Facts) -> Explanation:
     return Explanation(title, answer, cited, ("NODE", "VOTE", "WHY"), rows if votes else ())
 
 
-def _refusals(events: Sequence[Event], term: int, win: Event | None) -> list[Event]:
+def _vote_refusals(events: Sequence[Event], term: int, win: Event | None) -> list[Event]:
     """Return each voter's last refusal of each candidate. Pre-votes take place in the previous term."""
     last: dict[tuple[str, str], Event] = {}
     for event in events:
@@ -278,11 +278,11 @@ def _describe_term_without_win(term: int, votes: Mapping[str, str], facts: Facts
         return f"The retained events include no election for term {term}.", rules.ELECTION
     counts = Counter(votes.values())
     got = ", ".join(f"{name} got {counts[name]}" for name in natural_order(counts))
-    tally = f"{facts.needed} of {len(facts.voters)} votes are needed, and {got}"
+    tally = f"{facts.quorum_size} of {len(facts.voters)} votes are needed, and {got}"
     if term < facts.term:
         cause, rule = _why_no_winner(term, facts)
         return f"Nobody won term {term}: {cause}. {tally}.", rule
-    late = ", but the votes have not all reached it" if max(counts.values()) >= facts.needed else ""
+    late = ", but the votes have not all reached it" if max(counts.values()) >= facts.quorum_size else ""
     return f"Nobody has won term {term} yet: {tally}{late}.", rules.ONE_VOTE
 
 

@@ -114,11 +114,11 @@ def _describe_commit(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> t
     return "It is committed. The details are no longer known: a leader keeps them only in memory.", cited
 
 
-def _describe_uncommitted(entry: Copy, having: int, facts: Facts) -> tuple[str, list[rules.Rule]]:
-    copies = f"It is known to be on {having} of {len(facts.voters)} managers"
+def _describe_uncommitted(entry: Copy, copy_count: int, facts: Facts) -> tuple[str, list[rules.Rule]]:
+    copies = f"It is known to be on {copy_count} of {len(facts.voters)} managers"
     text = f"It is not committed, so it has changed nothing yet and may still be overwritten. {copies}"
     if entry.term >= facts.term:
-        return f"{text}; the leader needs acknowledgements from {facts.needed}.", [rules.COMMIT]
+        return f"{text}; the leader needs acknowledgements from {facts.quorum_size}.", [rules.COMMIT]
     return (
         f"{text}, but a leader of term {facts.term} does not count copies of an entry from term {entry.term}. "
         "If that leader has the entry, it commits it with the first entry of its own term."

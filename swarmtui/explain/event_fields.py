@@ -43,7 +43,7 @@ def reason_text(event: Event) -> str:
     return event.text.partition(": ")[2] or event.text
 
 
-def parse_pace(fault_text: str) -> float:
+def parse_slow_motion_factor(fault_text: str) -> float:
     return float(fault_text.removeprefix("pace "))
 
 

@@ -55,7 +55,7 @@ def _explain(event: Event, facts: Facts) -> Explanation:
         return explain_truncation(event)
     description = f"{_describe_event(event)}."
     if event.kind == "fault":
-        condition = f"Writes continue while {facts.needed} of {len(facts.voters)} managers reach one another."
+        condition = f"Writes continue while {facts.quorum_size} of {len(facts.voters)} managers reach one another."
         answer = [description, condition]
         return Explanation(
             "", answer, [rules.HOST, rules.MAJORITY], ("AFTER", "WHAT FOLLOWED"), _consequence_rows(event, facts)

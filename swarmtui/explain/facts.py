@@ -64,7 +64,7 @@ class Facts:
         return next((record for record in self.records if isinstance(record, Cluster)), Cluster(id="", name=""))
 
     @property
-    def needed(self) -> int:
+    def quorum_size(self) -> int:
         return majority(len(self.voters))
 
     @property

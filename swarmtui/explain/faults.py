@@ -26,10 +26,10 @@ def fault_between(node: str, peer: str, moment: float, events: Sequence[Event]) 
             in_force[fault_id] = event
     own = [fault for fault in in_force.values() if node in fault.data["nodes"]]
     power = next((fault for fault in own if fault.data["kind"] in POWER_STATES), None)
-    return power or next((fault for fault in own if _separates(fault, node, peer)), None)
+    return power or next((fault for fault in own if _fault_separates(fault, node, peer)), None)
 
 
-def _separates(fault: Event, node: str, peer: str) -> bool:
+def _fault_separates(fault: Event, node: str, peer: str) -> bool:
     if peer == node or peer not in fault.data["nodes"]:
         return False
     if fault.data["kind"] == "partition":

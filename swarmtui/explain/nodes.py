@@ -52,13 +52,13 @@ def _starts_pre_vote(event: Event) -> bool:
     return elections.new_role(event) == "pre-candidate" or event.data.get("what") == "pre-vote asked again"
 
 
-def _history_row(event: Event, times: int, facts: Facts) -> tuple[str, str]:
+def _history_row(event: Event, repeat_count: int, facts: Facts) -> tuple[str, str]:
     text = describe_truncations([event]) or elections.describe_election_event(event, facts.events)
-    return facts.format_time(event.time), text if times == 1 else f"{text} ({times} times in a row)"
+    return facts.format_time(event.time), text if repeat_count == 1 else f"{text} ({repeat_count} times in a row)"
 
 
 def _describe_role(name: str, standing: Standing, facts: Facts) -> tuple[str, rules.Rule]:
-    term, needs = standing.term, f"{facts.needed} of {len(facts.voters)}"
+    term, needs = standing.term, f"{facts.quorum_size} of {len(facts.voters)}"
     match standing.role:
         case "leader" if name == facts.leader:
             won = elections.describe_win(facts.events, term)

@@ -46,7 +46,7 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
     if service.is_job and not service.stopped:
         answer = [f"{name} is a job, whose tasks run until they are done; running now: {running}."]
     if not service.stopped:
-        answer += _describe_outcome(service, own, running < wanted, facts.now)
+        answer += _describe_run_or_update(service, own, running < wanted, facts.now)
     pending = Counter(task.status.error for task in own if is_active(task) and task.status.state is TaskState.PENDING)
     answer += [f"{count} cannot be placed: {error}." for error, count in pending.items() if error]
     behind = [task for task in own if is_active(task) and TaskState.PENDING < task.status.state < TaskState.RUNNING]
@@ -74,30 +74,30 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
     )
 
 
-def _describe_outcome(service: Service, own: Sequence[Task], is_short: bool, now: float) -> list[str]:
+def _describe_run_or_update(service: Service, tasks: Sequence[Task], lacks_tasks: bool, now: float) -> list[str]:
     """Describe the last run or update, and any failures that explain missing tasks."""
     sentences = []
-    update, ends = service.update_status, list_exits(service, own)
+    update, ends = service.update_status, list_exits(service, tasks)
     if service.is_job:
-        run = run_progress(service, own)
+        run = run_progress(service, tasks)
         sentences.append(f"Its run: {describe_job(service, run)}{f' ({run.error})' if run.error else ''}.")
     elif update is not None and (update.state.is_paused or update.state.is_rollback):
         sentences.append(f"Its last change: {update.message}.")
     if loop := crash_loop(ends, now):
         sentences.append(f"It {'is ' if loop.failed else ''}{loop.text(now)}.")
-    elif is_short and not sentences and (failed := [end for end in ends if end.failed]):
+    elif lacks_tasks and not sentences and (failed := [end for end in ends if end.failed]):
         sentences.append(f"Its last failure: {shorten_error(max(failed, key=lambda end: end.at).why)}.")
     return sentences
 
 
 def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
     """Return a row per node: why it was chosen, and whether it would get another task."""
-    sample, had = sample_task(service), placement_counts(facts, service.id)
-    pages = list(cluster_usage(facts.nodes.values(), facts.tasks.values()).nodes.values())
-    best = best_node(sample, pages, facts.now)
+    sample, prior_counts = sample_task(service), placement_counts(facts, service.id)
+    usages = list(cluster_usage(facts.nodes.values(), facts.tasks.values()).nodes.values())
+    best = best_node(sample, usages, facts.now)
     is_global = any(task.service_id == service.id and not task.slot for task in facts.tasks.values())
     rows: list[tuple[str, ...]] = []
-    for usage in pages:
+    for usage in usages:
         own = [task for task in usage.tasks.values() if task.service_id == service.id and is_active(task)]
         placed = sorted((task for task in own if task.status.state > TaskState.PENDING), key=lambda task: task.slot)
         counts = (str(len(own)), str(usage.active))
@@ -108,40 +108,41 @@ def node_rows(service: Service, facts: Facts) -> list[tuple[str, ...]]:
         if is_global:
             why = "chosen: eligible" if placed else f"not eligible: {refused}" if refused else "eligible"
         elif refused or best is None:
-            why = f"{_describe_placed_tasks(placed, had)}; no more: {refused}" if placed else f"not eligible: {refused}"
+            verdict = f"{_describe_placed_tasks(placed, prior_counts)}; no more" if placed else "not eligible"
+            why = f"{verdict}: {refused}"
         else:
-            rank_text = _describe_rank(usage, best, sample, pages, facts.now)
-            why = f"{_describe_placed_tasks(placed, had) if placed else 'eligible'}; {rank_text}"
+            rank_text = _describe_rank(usage, best, sample, usages, facts.now)
+            why = f"{_describe_placed_tasks(placed, prior_counts) if placed else 'eligible'}; {rank_text}"
         rows.append((usage.node.name, *counts, why))
     return rows
 
 
-def _describe_placed_tasks(tasks: Sequence[Task], had: PlacementCounts) -> str:
+def _describe_placed_tasks(tasks: Sequence[Task], prior_counts: PlacementCounts) -> str:
     def describe_task(task: Task) -> str:
-        if task.id in had:
-            return f"{task.name} (it had {had[task.id][0]} own, {had[task.id][1]} in total)"
+        if task.id in prior_counts:
+            return f"{task.name} (it had {prior_counts[task.id][0]} own, {prior_counts[task.id][1]} in total)"
         return f"{task.name} (rebalanced)" if task.node_hint == task.node_id else task.name
 
     more = f" and {len(tasks) - TASKS_NAMED} more" if len(tasks) > TASKS_NAMED else ""
     return f"chosen for {', '.join(map(describe_task, tasks[:TASKS_NAMED]))}{more}"
 
 
-def _describe_rank(usage: NodeUsage, best: NodeUsage, sample: Task, pages: Sequence[NodeUsage], now: float) -> str:
+def _describe_rank(usage: NodeUsage, best: NodeUsage, sample: Task, usages: Sequence[NodeUsage], now: float) -> str:
     """Describe the first scheduling criterion on which this node ranks below the best one."""
-    mine, theirs = _ranking_criteria(usage, sample, pages, now), _ranking_criteria(best, sample, pages, now)
+    mine, theirs = _ranking_criteria(usage, sample, usages, now), _ranking_criteria(best, sample, usages, now)
     for (count, what), (fewer, _) in zip(mine, theirs, strict=True):
         if count > fewer:
             return f"after {best.node.name}: {count} {what} versus {fewer}"
     return "first choice for the next task"
 
 
-def _ranking_criteria(usage: NodeUsage, sample: Task, pages: Sequence[NodeUsage], now: float) -> list[tuple[int, str]]:
+def _ranking_criteria(usage: NodeUsage, sample: Task, usages: Sequence[NodeUsage], now: float) -> list[tuple[int, str]]:
     numbers = []
     for key in spread_keys(sample):
         value = node_attribute(usage.node, key)
-        pages = [other for other in pages if node_attribute(other.node, key) == value]
+        usages = [other for other in usages if node_attribute(other.node, key) == value]
         group = f"in {key.rpartition('.')[2]} {value or '(not set)'}"
-        numbers.append((sum(other.active_task_count(sample.service_id) for other in pages), group))
+        numbers.append((sum(other.active_task_count(sample.service_id) for other in usages), group))
     return [
         *numbers,
         (usage.penalty(service_version(sample), now), "recent failures"),
@@ -166,7 +167,7 @@ def _why_refused(usage: NodeUsage, task: Task) -> str:
             return f"a task reserves {needs} MiB, and {left} of {has} MiB are free"
         case "constraints":
             unmet = [text for text in task.spec.placement.constraints if not satisfies(node, Placement((text,)))]
-            return "; ".join(f"needs {text}, {_describe_actual_value(node, text)}" for text in unmet)
+            return "; ".join(f"needs {text}, {_describe_node_attribute(node, text)}" for text in unmet)
         case "max replicas":
             return f"at most {task.spec.placement.max_replicas} per node"
     return refused.one
@@ -180,14 +181,14 @@ def why_unavailable(node: Node) -> str:
     return words.get(node.spec.availability, "")
 
 
-def _describe_actual_value(node: Node, text: str) -> str:
+def _describe_node_attribute(node: Node, text: str) -> str:
     constraint = parse_constraint(text)
     key = constraint.key if constraint is not None else text
     value = node.status.address.rpartition(":")[0] if key.lower() == "node.ip" else node_attribute(node, key)
     return f"which no node can meet: {key} is unknown" if value is None else f"and it has {value or 'none'}"
 
 
-def describe_failing_update(service: Service, own: Sequence[Task], is_short: bool) -> list[str]:
+def describe_failing_update(service: Service, tasks: Sequence[Task], lacks_tasks: bool) -> list[str]:
     """Return paragraphs about the last update if it is paused or its tasks fail. `is_short` means tasks are missing."""
     before, status = service.previous_spec, service.update_status
     if before is None or service.stopped or service.is_job or service.restarted:
@@ -196,7 +197,7 @@ def describe_failing_update(service: Service, own: Sequence[Task], is_short: boo
         return []
     is_paused = status is not None and status.state.is_paused
     has_new_tasks = before.task_template != service.spec.task_template
-    if not is_paused and not (is_short and has_new_tasks and any(end.failed for end in list_exits(service, own))):
+    if not is_paused and not (lacks_tasks and has_new_tasks and any(end.failed for end in list_exits(service, tasks))):
         return []
     changes = [_describe_change(key, before, service.spec) for key in differences(before, service.spec)]
     if not changes and service.previous_image_id not in ("", service.image_id):

@@ -26,11 +26,11 @@ def tasks_in_slot(task: Task, facts: Facts) -> list[Task]:
     return sorted(tasks, key=lambda task: task.desired_state <= TaskState.RUNNING)
 
 
-def why_not_moved(old: Task, facts: Facts) -> str:
+def why_not_replaced(old_task: Task, facts: Facts) -> str:
     """Return why a task on a lost or drained node has no running replacement, or "" if it has one."""
-    slot, node = tasks_in_slot(old, facts), facts.nodes.get(old.node_id)
-    failed = [task for task in slot if task.spec_version > old.spec_version and has_failed(task)]
-    if slot[-1].id != old.id:
+    slot, node = tasks_in_slot(old_task, facts), facts.nodes.get(old_task.node_id)
+    failed = [task for task in slot if task.spec_version > old_task.spec_version and has_failed(task)]
+    if slot[-1].id != old_task.id:
         why = _why_waiting(slot[-1], slot, facts)
         if not why or not failed or slot[-1].status.state.is_terminal:
             return why
@@ -39,7 +39,7 @@ def why_not_moved(old: Task, facts: Facts) -> str:
         return f"{count} failed ({last.error or f'exit {last.exit_code}'}), and {why}"
     if not facts.leader:
         return "there is no leader"
-    if old.desired_state > TaskState.RUNNING and old.spec.restart_policy.condition is RestartCondition.NONE:
+    if old_task.desired_state > TaskState.RUNNING and old_task.spec.restart_policy.condition is RestartCondition.NONE:
         return "its restart condition is none"
     if (
         node is not None
@@ -109,7 +109,7 @@ def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[st
     if status.state.is_terminal:
         return f"{name} ended on {where} at {at} ({status.state.word.lower()}){error}.", rules.DESIRED_STATE
     if node is not None and status.state > TaskState.PENDING:
-        why = why_not_moved(task, facts) if task.slot else "it belongs to its node"
+        why = why_not_replaced(task, facts) if task.slot else "it belongs to its node"
         stays = f" It has no running replacement: {why}." if why else ""
         if node.status.state is not NodeState.READY or where not in facts.standings:
             text = (

@@ -28,10 +28,10 @@ class Challenge:
     def goal(self) -> str:
         return GOALS[self.harm]
 
-    def grade(self, solved_in: int | None) -> str:
-        if solved_in is None:
+    def grade(self, moves_to_solve: int | None) -> str:
+        if moves_to_solve is None:
             return f"Not solved. Goal: {self.goal.lower()}."
-        return f"Solved in {solved_in} moves (par {self.par})."
+        return f"Solved in {moves_to_solve} moves (par {self.par})."
 
 
 CHALLENGES: Mapping[str, Challenge] = {

@@ -58,18 +58,18 @@ class Client:
     def next_value(self) -> str:
         return str(1 + self._writes)
 
-    def note_entry(self, ticket: int, index: int, term: int) -> None:
+    def record_log_entry(self, ticket: int, index: int, term: int) -> None:
         """Record which entry a leader has appended for a write."""
         write = self.requests[ticket]
         write.index, write.term = index, term
         self._appended.setdefault((write.node, index), []).append(write)
 
-    def take_writes_at(self, node: str, index: int) -> list[Request]:
+    def pop_pending_writes(self, node: str, index: int) -> list[Request]:
         """Remove and return the pending writes that this node appended at this index."""
         return [write for write in self._appended.pop((node, index), ()) if write.outcome is Outcome.PENDING]
 
-    def with_outcome(self, outcome: Outcome) -> list[Request]:
+    def requests_with_outcome(self, outcome: Outcome) -> list[Request]:
         return [request for request in self.requests if request.outcome is outcome]
 
     def pending_requests(self, node: str) -> list[Request]:
-        return [request for request in self.with_outcome(Outcome.PENDING) if request.node == node]
+        return [request for request in self.requests_with_outcome(Outcome.PENDING) if request.node == node]

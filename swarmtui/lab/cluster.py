@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarmtui.lab.client import Client, Outcome, Request
 from swarmtui.lab.judge import Judge
-from swarmtui.lab.narration import Event, Kind, Receipt, describe
+from swarmtui.lab.narration import Event, Kind, Receipt, name_and_fields
 from swarmtui.lab.node import Node
 from swarmtui.lab.rules import RULES, LabCore
 from swarmtui.raft.configuration import Configuration, Member
@@ -40,14 +40,14 @@ class Cluster:
         self.events: list[Event] = []
         self._sent = 0
         for node in self.nodes.values():
-            self.advance(node)
+            self.run_node_until_idle(node)
 
-    def note(self, kind: Kind, node: str, text: str) -> None:
+    def record_event(self, kind: Kind, node: str, text: str) -> None:
         self.events.append(Event(kind, node, text))
 
-    def outline(self) -> str:
+    def state_summary(self) -> str:
         """Return a summary of the nodes and the number of messages in flight, for comparing two runs."""
-        return " ".join([str(len(self.in_flight)), *(node.outline() for node in self.nodes.values())])
+        return " ".join([str(len(self.in_flight)), *(node.state_summary() for node in self.nodes.values())])
 
     def why_undeliverable(self, source: str, target: str) -> str:
         """Return why a message cannot arrive now, or ""."""
@@ -62,7 +62,7 @@ class Cluster:
 
     def drop_message(self, message: AnyMessage, cause: str) -> str:
         self.events.append(Event(Kind.LOST, text=cause, message=message))
-        return f"The {describe(message)[0]} from {message.source} never reaches {message.target} ({cause})."
+        return f"The {name_and_fields(message)[0]} from {message.source} never reaches {message.target} ({cause})."
 
     def deliver(self, number: int) -> str:
         """Deliver a message, and return a sentence about what its receiver did."""
@@ -71,23 +71,23 @@ class Cluster:
             return self.drop_message(message, cause)
         self.events.append(Event(Kind.DELIVERED, message=message))
         node = self.nodes[message.target]
-        receipt = Receipt(node.running, message)
-        effects = self.advance(node, Received(message))
-        return receipt.explain(effects, node.disk.last) if node.core else f"{node.id} {self.events[-1].text}."
+        receipt = Receipt(node.running_core, message)
+        effects = self.run_node_until_idle(node, Received(message))
+        return receipt.explain(effects, node.disk.last_index) if node.core else f"{node.id} {self.events[-1].text}."
 
     def crash(self, node: Node, text: str) -> None:
         node.crash()
         for request in self.client.pending_requests(node.id):
             request.outcome = Outcome.UNKNOWN
-        self.note(Kind.FAULT, node.id, text)
+        self.record_event(Kind.FAULT, node.id, text)
 
-    def advance(self, node: Node, event: Input | None = None) -> list[Effect]:
+    def run_node_until_idle(self, node: Node, event: Input | None = None) -> list[Effect]:
         """Feed a node an input, carry out its effects until there are no more, and return them."""
         done: list[Effect] = []
         try:
             if event is not None:
                 node.feed(event)
-            while (effects := node.running.drain()) or node.sync():
+            while (effects := node.running_core.drain()) or node.sync():
                 for effect in effects:
                     self._perform_effect(node, effect)
                 done += effects
@@ -105,24 +105,24 @@ class Cluster:
                     self.enqueue(message)
             case Write():
                 node.disk.waiting.append(effect)
-                with self.judge.checking(node) as observer:
+                with self.judge.recording_violations(node) as observer:
                     observer.check_log_write(node, effect)
             case Apply(entries):
                 self._apply(node, entries)
             case RoleChanged(role=Role.LEADER):
                 node.elected_by = effect.votes
-                self.note(Kind.ELECTED, node.id, f"leads term {effect.term}")
-                with self.judge.checking(node) as observer:
+                self.record_event(Kind.ELECTED, node.id, f"leads term {effect.term}")
+                with self.judge.recording_violations(node) as observer:
                     observer.check_new_leader(node, effect.term)
             case Accepted(ticket):
-                self.client.note_entry(ticket, effect.first_index, effect.term)
+                self.client.record_log_entry(ticket, effect.first_index, effect.term)
             case Refused(ticket) | ReadRefused(ticket):
                 self._answer_request(self.client.requests[ticket], Outcome.REFUSED)
             case ReadReady(ticket):
                 request = self.client.requests[ticket]
                 request.value = node.value
                 self._answer_request(request, Outcome.ANSWERED)
-                with self.judge.checking(node, request) as observer:
+                with self.judge.recording_violations(node, request) as observer:
                     observer.check_read(node, request.floor, node.value_index)
 
     def _apply(self, node: Node, entries: tuple[Entry, ...]) -> None:
@@ -133,7 +133,7 @@ class Cluster:
                 observer.check_applied_entry(node, entry, node.machine.digest)
             except InvariantViolation as error:
                 self.judge.record(error, node)
-            for write in self.client.take_writes_at(node.id, entry.index):
+            for write in self.client.pop_pending_writes(node.id, entry.index):
                 if write.term == entry.term:
                     observer.acknowledged = max(observer.acknowledged, entry.index)
                     self.client.last_acknowledged = write
@@ -148,4 +148,4 @@ class Cluster:
             text = f"refuses x={request.value}" if request.is_write else "refuses the read"
         else:
             text = f"{'acknowledges' if request.is_write else 'answers'} x={request.value}"
-        self.note(Kind.ANSWER, request.node, text)
+        self.record_event(Kind.ANSWER, request.node, text)

@@ -46,7 +46,7 @@ class Judge:
         self._nodes, self._client = nodes, client
 
     @contextmanager
-    def checking(self, node: Node, read: Request | None = None) -> Iterator[Observer]:
+    def recording_violations(self, node: Node, read: Request | None = None) -> Iterator[Observer]:
         """Record a violation that the block raises. The run continues, so that its consequences can be seen."""
         try:
             yield self.observer
@@ -55,13 +55,13 @@ class Judge:
             if read is not None:
                 read.harm = "stale"
 
-    def check_copies(self) -> None:
+    def check_last_write_survives(self) -> None:
         """Record a violation as soon as an acknowledged write exists on no node.
 
         Only the last such write is checked. Barring an earlier violation, a log that has it also has those before it.
         """
         write = self._client.last_acknowledged
-        if write is not None and not any(node.holds(write.index, write.term) for node in self._nodes.values()):
+        if write is not None and not any(node.has_entry(write.index, write.term) for node in self._nodes.values()):
             write.harm = "but lost"
             detail = f"No node has the acknowledged write x={write.value} any longer, in memory or on disk."
             self.violations.setdefault(Harm.WRITE_LOST, Violation(Harm.WRITE_LOST, detail))
@@ -90,8 +90,8 @@ class Judge:
 
     def _describe_loss(self, node: Node, index: int) -> tuple[Harm, str]:
         """Describe the node's data loss: a missing acknowledged write if there is one, or else the entry at `index`."""
-        for write in self._client.with_outcome(Outcome.ACKNOWLEDGED):
-            held = [(entry.term, entry.data) for entry in node.running.entries(write.index, write.index)]
+        for write in self._client.requests_with_outcome(Outcome.ACKNOWLEDGED):
+            held = [(entry.term, entry.data) for entry in node.running_core.entries(write.index, write.index)]
             if write.index <= index and held != [(write.term, write.value.encode())]:
                 write.harm = "but lost"
                 return Harm.WRITE_LOST, f"the acknowledged write x={write.value}"

@@ -34,7 +34,7 @@ def perform(cluster: Cluster, move: str) -> str:
     if len(words) < required or (len(words) > len(parameters) and "..." not in usage):
         raise InvalidMove(f"usage: {name} {usage}".rstrip())
     sentence = handler(cluster, *words)
-    cluster.judge.check_copies()
+    cluster.judge.check_last_write_survives()
     return sentence
 
 
@@ -43,9 +43,9 @@ def default_next_move(cluster: Cluster) -> str:
     if cluster.in_flight:
         return f"deliver {message_name(cluster, next(iter(cluster.in_flight)))}"
     working = [node for node in cluster.nodes.values() if node.core and not node.is_stalled]
-    for node in sorted(working, key=lambda node: (-node.running.log.last_term, -node.running.log.last)):
+    for node in sorted(working, key=lambda node: (-node.running_core.log.last_term, -node.running_core.log.last)):
         peers = [peer for peer in working if not cluster.why_undeliverable(node.id, peer.id)]
-        has_majority = node.running.members.quorum.reached({peer.id for peer in peers})
+        has_majority = node.running_core.members.quorum.reached({peer.id for peer in peers})
         if node.is_leader:
             has_reads = any(not request.is_write for request in cluster.client.pending_requests(node.id))
             if (has_reads and has_majority) or any(_lags_behind(peer, node) for peer in peers if peer is not node):
@@ -56,9 +56,9 @@ def default_next_move(cluster: Cluster) -> str:
 
 
 def _lags_behind(peer: Node, leader: Node) -> bool:
-    log, core = leader.running.log, peer.running
+    log, core = leader.running_core.log, peer.running_core
     is_behind = core.role.leader != leader.id or core.log.commit < log.commit
-    return is_behind or leader.running.progress[peer.id].match < log.last
+    return is_behind or leader.running_core.progress[peer.id].match < log.last
 
 
 def _find_node(cluster: Cluster, id: str) -> Node:
@@ -74,12 +74,12 @@ def _find_running_node(cluster: Cluster, id: str) -> Node:
     return node
 
 
-def _find_message(cluster: Cluster, word: str) -> int:
+def _find_message(cluster: Cluster, selector: str) -> int:
     """Find a message by its number, or the oldest one on a path such as n1>n2."""
     for number, message in cluster.in_flight.items():
-        if word in (str(number), f"{message.source}>{message.target}"):
+        if selector in (str(number), f"{message.source}>{message.target}"):
             return number
-    raise InvalidMove(f"no message {word!r} is in flight")
+    raise InvalidMove(f"no message {selector!r} is in flight")
 
 
 def message_name(cluster: Cluster, number: int) -> str:
@@ -89,25 +89,25 @@ def message_name(cluster: Cluster, number: int) -> str:
     return path if _find_message(cluster, path) == number else str(number)
 
 
-def _deliver(cluster: Cluster, word: str) -> str:
-    return cluster.deliver(_find_message(cluster, word))
+def _deliver(cluster: Cluster, selector: str) -> str:
+    return cluster.deliver(_find_message(cluster, selector))
 
 
-def _drop(cluster: Cluster, word: str) -> str:
-    if word != "all":
-        return cluster.drop_message(cluster.in_flight.pop(_find_message(cluster, word)), "dropped")
+def _drop(cluster: Cluster, selector: str) -> str:
+    if selector != "all":
+        return cluster.drop_message(cluster.in_flight.pop(_find_message(cluster, selector)), "dropped")
     messages, cluster.in_flight = cluster.in_flight, {}
     for message in messages.values():
         cluster.drop_message(message, "dropped")
     return f"Dropped {counted(len(messages), 'message')}."
 
 
-def _duplicate(cluster: Cluster, word: str) -> str:
-    number = _find_message(cluster, word)
+def _duplicate(cluster: Cluster, selector: str) -> str:
+    number = _find_message(cluster, selector)
     return f"Message {cluster.enqueue(cluster.in_flight[number])} is a copy of message {number}."
 
 
-def _settle(cluster: Cluster) -> str:
+def _deliver_all_messages(cluster: Cluster) -> str:
     count, last = 0, "No messages are in flight."
     while cluster.in_flight and count < SETTLE_MESSAGES_MAX:
         last = cluster.deliver(next(iter(cluster.in_flight)))
@@ -118,15 +118,15 @@ def _settle(cluster: Cluster) -> str:
     return " ".join([f"Delivered {count} messages.", *results[-SETTLE_RESULTS_MAX:]])
 
 
-def _timeout(cluster: Cluster, id: str) -> str:
+def _expire_timer(cluster: Cluster, id: str) -> str:
     node = _find_running_node(cluster, id)
     if node.is_leader:
         timer, result = "heartbeat", "sends an empty AppendEntries to every other node"
     else:
-        timer, result = "election", f"starts term {node.running.term + 1} as a candidate and votes for itself"
-    cluster.note(Kind.ACTION, id, f"{timer} timeout")
+        timer, result = "election", f"starts term {node.running_core.term + 1} as a candidate and votes for itself"
+    cluster.record_event(Kind.ACTION, id, f"{timer} timeout")
     node.expire_timer()
-    cluster.advance(node)
+    cluster.run_node_until_idle(node)
     return f"{id}'s {timer} timer expires, so it {result}."
 
 
@@ -135,9 +135,9 @@ def _write(cluster: Cluster, id: str, value: str = "") -> str:
     if not re.fullmatch("[A-Za-z0-9]*", value) or len(value) > VALUE_LETTERS_MAX:
         raise InvalidMove(f"invalid value {value!r}: use at most {VALUE_LETTERS_MAX} letters or digits")
     request = Request(id, is_write=True, value=value or cluster.client.next_value())
-    cluster.note(Kind.ACTION, id, f"client writes x={request.value}")
-    proposal = Proposed(cluster.client.add(request), node.running.term, (request.value.encode(),))
-    for effect in cluster.advance(node, proposal):
+    cluster.record_event(Kind.ACTION, id, f"client writes x={request.value}")
+    proposal = Proposed(cluster.client.add(request), node.running_core.term, (request.value.encode(),))
+    for effect in cluster.run_node_until_idle(node, proposal):
         if isinstance(effect, Refused):
             return f"The write is refused: {effect.why}."
     return (
@@ -148,13 +148,13 @@ def _write(cluster: Cluster, id: str, value: str = "") -> str:
 def _read(cluster: Cluster, id: str) -> str:
     node = _find_running_node(cluster, id)
     request = Request(id, is_write=False, floor=cluster.judge.observer.acknowledged)
-    cluster.note(Kind.ACTION, id, "client reads x")
-    for effect in cluster.advance(node, ReadAsked(cluster.client.add(request))):
+    cluster.record_event(Kind.ACTION, id, "client reads x")
+    for effect in cluster.run_node_until_idle(node, ReadAsked(cluster.client.add(request))):
         if isinstance(effect, ReadRefused):
             return f"The read is refused: {effect.why}."
     if request.outcome is Outcome.ANSWERED:
         return f"{id} answers x={request.value} without waiting for any other node."
-    if isinstance(role := node.running.role, Leader) and not role.may_read:
+    if isinstance(role := node.running_core.role, Leader) and not role.may_read:
         return f"{id} holds the read: until its no-op entry is committed, its commitIndex may be out of date."
     if node.is_leader:
         return f"{id} holds the read until a majority confirms that it is still the leader."
@@ -171,9 +171,9 @@ def _restart(cluster: Cluster, id: str) -> str:
     if node.core is not None:
         raise InvalidMove(f"{id} is already running")
     node.start()
-    cluster.note(Kind.ACTION, id, "restarts")
-    core = node.running
-    cluster.advance(node)
+    cluster.record_event(Kind.ACTION, id, "restarts")
+    core = node.running_core
+    cluster.run_node_until_idle(node)
     vote = f"a vote for {core.vote}" if core.vote else "no vote"
     commit = f", which it knows is committed up to {core.log.commit}" if core.log.commit else ""
     disk = f"term {core.term}, {vote} and a log up to index {core.log.last}{commit}"
@@ -186,29 +186,29 @@ def _partition(cluster: Cluster, *ids: str) -> str:
         raise InvalidMove("a partition needs a node on each side")
     cluster.separated = side
     sides = f"{' '.join(sorted(side))} | {' '.join(sorted(cluster.nodes.keys() - side))}"
-    cluster.note(Kind.FAULT, "", f"cut off {' '.join(sorted(side))}")
+    cluster.record_event(Kind.FAULT, "", f"cut off {' '.join(sorted(side))}")
     return f"The network is split into {sides}; messages between the sides are lost."
 
 
-def _heal(cluster: Cluster) -> str:
+def _heal_partition(cluster: Cluster) -> str:
     if not cluster.separated:
         raise InvalidMove("there is no partition")
     cluster.separated = set()
-    cluster.note(Kind.ACTION, "", "partition healed")
+    cluster.record_event(Kind.ACTION, "", "partition healed")
     return "The partition is healed."
 
 
-def _stall(cluster: Cluster, id: str) -> str:
+def _stall_disk(cluster: Cluster, id: str) -> str:
     _find_running_node(cluster, id).is_stalled = True
-    cluster.note(Kind.FAULT, id, "disk stalls")
+    cluster.record_event(Kind.FAULT, id, "disk stalls")
     return f"{id}'s disk stalls: what it writes from now on stays in memory until it syncs."
 
 
-def _sync(cluster: Cluster, id: str) -> str:
+def _sync_disk(cluster: Cluster, id: str) -> str:
     node = _find_running_node(cluster, id)
     node.is_stalled = False
-    cluster.note(Kind.ACTION, id, "disk syncs")
-    cluster.advance(node)
+    cluster.record_event(Kind.ACTION, id, "disk syncs")
+    cluster.run_node_until_idle(node)
     return f"{id}'s disk syncs its pending writes and works normally again."
 
 
@@ -216,15 +216,15 @@ MOVES: Mapping[str, tuple[Callable[..., str], str]] = {
     "deliver": (_deliver, "MESSAGE"),
     "drop": (_drop, "MESSAGE|all"),
     "duplicate": (_duplicate, "MESSAGE"),
-    "settle": (_settle, ""),
-    "timeout": (_timeout, "NODE"),
+    "settle": (_deliver_all_messages, ""),
+    "timeout": (_expire_timer, "NODE"),
     "write": (_write, "NODE [VALUE]"),
     "read": (_read, "NODE"),
     "crash": (_crash, "NODE"),
     "restart": (_restart, "NODE"),
     "partition": (_partition, "NODE..."),
-    "heal": (_heal, ""),
-    "stall": (_stall, "NODE"),
-    "sync": (_sync, "NODE"),
+    "heal": (_heal_partition, ""),
+    "stall": (_stall_disk, "NODE"),
+    "sync": (_sync_disk, "NODE"),
 }
 """The handler and the parameters of each move."""

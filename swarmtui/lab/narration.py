@@ -34,7 +34,7 @@ class Event:
     message: AnyMessage | None = None
 
 
-def describe(message: AnyMessage) -> tuple[str, str]:
+def name_and_fields(message: AnyMessage) -> tuple[str, str]:
     """Return a message's name and its fields. An entry is written as index/term, such as 3/t2."""
     match message:
         case VoteRequest():
@@ -76,7 +76,7 @@ def summary(message: AnyMessage) -> str:
             if message.accepted:
                 return f"ok, matchIndex {message.match}"
             return f"rejected, try after {message.conflict_index}" if message.conflict_index else "rejected, old term"
-    return describe(message)[0]
+    return name_and_fields(message)[0]
 
 
 def _describe_conflict_hint(reply: AppendReply) -> str:
@@ -100,13 +100,14 @@ class Receipt:
         self.next, self.match = (peer.next, peer.match) if peer else (0, 0)
 
     def explain(self, effects: Sequence[Effect], last_on_disk: int) -> str:
-        return f"{self.core.node_id} {'; it '.join(self._clauses(effects, last_on_disk))}."
+        return f"{self.core.node_id} {'; it '.join(self._explanation_clauses(effects, last_on_disk))}."
 
-    def _clauses(self, effects: Sequence[Effect], last_on_disk: int) -> Iterator[str]:
+    def _explanation_clauses(self, effects: Sequence[Effect], last_on_disk: int) -> Iterator[str]:
         core, message = self.core, self.message
         if message.term < self.term:
             verb = "rejects" if isinstance(message, VoteRequest | Append) else "ignores"
-            yield f"{verb} the {describe(message)[0]}: term {message.term} is older than its own term {self.term}"
+            name, _ = name_and_fields(message)
+            yield f"{verb} the {name}: term {message.term} is older than its own term {self.term}"
             return
         if core.term > self.term:
             yield f"adopts the newer term {core.term}" + ("" if self.role is Role.FOLLOWER else " and steps down")

@@ -54,7 +54,7 @@ class Node:
         self.disk.crash(CrashKind.POWER)
 
     @property
-    def running(self) -> RaftCore:
+    def running_core(self) -> RaftCore:
         assert self.core is not None
         return self.core
 
@@ -67,21 +67,21 @@ class Node:
         """The log in memory or, while the node is down, on disk."""
         return self.core.entries(1, self.core.log.last) if self.core else self.disk.entries
 
-    def outline(self) -> str:
+    def state_summary(self) -> str:
         if (core := self.core) is None:
-            return f"{self.disk.hard_state.vote}/{self.disk.last}"
+            return f"{self.disk.hard_state.vote}/{self.disk.last_index}"
         return f"{core.role.kind.value}/{core.term}/{core.vote}/{core.log.last}/{core.log.commit}"
 
-    def holds(self, index: int, term: int) -> bool:
+    def has_entry(self, index: int, term: int) -> bool:
         """Return whether this entry is in the node's memory or on its disk."""
-        return self.disk.holds(index, term) or (self.core is not None and self.core.term_at(index) == term)
+        return self.disk.has_entry(index, term) or (self.core is not None and self.core.term_at(index) == term)
 
     def feed(self, event: Input) -> None:
-        self.running.feed(event, self.running.now)
+        self.running_core.feed(event, self.running_core.now)
 
     def expire_timer(self) -> None:
         """Make a leader send heartbeats, or any other node start an election."""
-        core = self.running
+        core = self.running_core
         if self.is_leader:
             core.feed(Tick(), core.now + OPTIONS.heartbeat_s)
         else:

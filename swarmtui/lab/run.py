@@ -56,7 +56,7 @@ class Run:
         return tuple(self.cluster.judge.violations.values())
 
     @property
-    def solved_in(self) -> int | None:
+    def moves_to_solve(self) -> int | None:
         """The number of moves after which the challenge's goal was reached, if it was."""
         goal = self.cluster.judge.violations.get(self.challenge.harm) if self.challenge else None
         return self.violating_move(goal) if goal else None
@@ -68,7 +68,7 @@ class Run:
         """Return the script that leads to the current position."""
         return attrs.evolve(self.script, steps=tuple(self.steps[: self.position])).text()
 
-    def make(self, move: str) -> None:
+    def make_move(self, move: str) -> None:
         """Make a move, discarding any moves that were undone."""
         self._play(move, self.position + 1)
         self.steps[self.position - 1 :] = [Step(move)]
@@ -100,7 +100,7 @@ class Run:
             if not (self.violations and step.move == "rewind"):
                 raise InvalidScript(f"{self.script.name}: line {step.line}: {error}") from None
 
-    def switch_off(self, rule: str) -> Played | None:
+    def replay_without_rule(self, rule: str) -> Played | None:
         """Replay the moves with this rule off, or with all rules on for "".
 
         Stop after the first move whose result differs, and return the result that it had before the switch.
@@ -116,22 +116,22 @@ class Run:
                     return played
         return None
 
-    def _play(self, move: str, target: int) -> None:
+    def _play(self, move: str, target_position: int) -> None:
         if self.position >= MOVES_MAX:
             raise InvalidMove(f"a run is limited to {MOVES_MAX} moves")
         if move == "mark":
-            if len(self._marks()) >= MARKS_MAX:
+            if len(self._mark_positions()) >= MARKS_MAX:
                 raise InvalidMove(f"a script is limited to {MARKS_MAX} marks")
             sentence = self.played[-1].sentence if self.played else ""
         else:
             sentence = self._rewind() if move == "rewind" else perform(self.cluster, move)
-        self.played.append(Played(sentence, tuple(self.cluster.events), self.violations, self.cluster.outline()))
+        self.played.append(Played(sentence, tuple(self.cluster.events), self.violations, self.cluster.state_summary()))
         self.cluster.events.clear()
-        interval = NEAR_CHECKPOINT_MOVES if target - self.position < NEAR_MOVES else FAR_CHECKPOINT_MOVES
+        interval = NEAR_CHECKPOINT_MOVES if target_position - self.position < NEAR_MOVES else FAR_CHECKPOINT_MOVES
         if move == "mark" or self.position % interval == 0:
             self._checkpoints[self.position] = pickle.dumps(self.cluster)
 
-    def _marks(self) -> list[int]:
+    def _mark_positions(self) -> list[int]:
         """Return the position after each `mark` move so far. Each of these positions has a checkpoint."""
         return [at for at in self._checkpoints if at and self.steps[at - 1].move == "mark"]
 
@@ -139,51 +139,51 @@ class Run:
         """Restore the state at the last `mark`, so that a scene can show another ending."""
         if self.violations:
             raise InvalidMove("the scene ends at this violation; switch the rule on to see its other ending")
-        mark = max(self._marks(), default=None)
+        mark = max(self._mark_positions(), default=None)
         if mark is None:
             raise InvalidMove("rewind needs an earlier mark")
         self.cluster = pickle.loads(self._checkpoints[mark])
-        self.cluster.note(Kind.ACTION, "", f"back to move {mark}")
+        self.cluster.record_event(Kind.ACTION, "", f"back to move {mark}")
         return f"Everything is as it was after move {mark}."
 
     # ---- pages ----
 
     @property
-    def page_starts(self) -> list[int]:
+    def page_start_positions(self) -> list[int]:
         """The positions at which the script has a caption."""
         return [at for at, step in enumerate(self.script.steps) if step.caption]
 
     @property
-    def scripted_moves(self) -> int:
+    def scripted_move_count(self) -> int:
         """How many moves were played before the run left the script."""
         pairs = zip(self.steps[: self.position], self.script.steps, strict=False)
         differences = (at for at, (made, scripted) in enumerate(pairs) if made.move != scripted.move)
         return next(differences, min(self.position, len(self.script.steps)))
 
     @property
-    def page_start(self) -> int:
+    def current_page_start(self) -> int:
         """The position of the start of the page that contains the last move."""
-        return max((at for at in self.page_starts if at < self.position), default=0)
+        return max((at for at in self.page_start_positions if at < self.position), default=0)
 
     @property
     def caption(self) -> str:
         """The caption of the last move's page, or "" if the run has left the script."""
-        if not self.position or self.scripted_moves < self.position:
+        if not self.position or self.scripted_move_count < self.position:
             return ""
-        return self.script.caption_at(self.page_start)
+        return self.script.caption_at(self.current_page_start)
 
     @property
     def is_at_end(self) -> bool:
         """Whether the script has no further page."""
-        upcoming = [step.move for step in self.script.steps[self.scripted_moves : self.scripted_moves + 1]]
-        return not upcoming or (upcoming == ["rewind"] and bool(self.played[self.scripted_moves - 1].violations))
+        upcoming = [step.move for step in self.script.steps[self.scripted_move_count : self.scripted_move_count + 1]]
+        return not upcoming or (upcoming == ["rewind"] and bool(self.played[self.scripted_move_count - 1].violations))
 
     def next_page(self) -> None:
         """Return to the script if the run has left it, and play to the end of the next page."""
-        if self.page_starts and self.scripted_moves < len(self.script.steps):
-            self.go_to(self.scripted_moves)
+        if self.page_start_positions and self.scripted_move_count < len(self.script.steps):
+            self.go_to(self.scripted_move_count)
             self.steps = list(self.script.steps)
-        self.go_to(next((at for at in self.page_starts if at > self.position), len(self.steps)))
+        self.go_to(next((at for at in self.page_start_positions if at > self.position), len(self.steps)))
 
     def previous_page(self) -> None:
-        self.go_to(self.page_start)
+        self.go_to(self.current_page_start)

@@ -112,16 +112,16 @@ def parse_script(name: str, text: str) -> Script:
     return attrs.evolve(script, steps=tuple(steps))
 
 
-def find_script(word: str, directory: Path) -> Script:
+def find_script(name: str, directory: Path) -> Script:
     """Return the scene, challenge or file that `word` names."""
-    if word in SCENES:
-        return parse_script(word, (resources.files("swarmtui.lab") / "scenes" / f"{word}.lab").read_text("utf-8"))
-    if word in CHALLENGES:
-        return Script(word).with_setting("challenge", word)
+    if name in SCENES:
+        return parse_script(name, (resources.files("swarmtui.lab") / "scenes" / f"{name}.lab").read_text("utf-8"))
+    if name in CHALLENGES:
+        return Script(name).with_setting("challenge", name)
     try:
-        return parse_script(word, decode_text(read_user_file(directory / word)))
+        return parse_script(name, decode_text(read_user_file(directory / name)))
     except FileNotFoundError:
-        advice = did_you_mean(word, [*SCENES, *CHALLENGES]) or "list the scenes with: swarmtui lab ls"
-        raise InvalidScript(f"no such scene, challenge or file: {word!r}; {advice}") from None
+        advice = did_you_mean(name, [*SCENES, *CHALLENGES]) or "list the scenes with: swarmtui lab ls"
+        raise InvalidScript(f"no such scene, challenge or file: {name!r}; {advice}") from None
     except OSError as error:
-        raise InvalidScript(f"cannot read {word}: {error.strerror}") from None
+        raise InvalidScript(f"cannot read {name}: {error.strerror}") from None

@@ -32,22 +32,22 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--jobs", type=int, help="number of processes for --soak (default: one per core)")
     options = parser.parse_args(arguments)
     if options.quiet:
-        return run_quiet(options.quiet, options.trace)
+        return run_idle_cluster(options.quiet, options.trace)
     if options.soak:
         return run_soak(options.first, options.minutes * 60, options.jobs)
     if options.seeds:
         first, _, last = options.seeds.partition("..")
-        failed = [seed for seed in range(int(first), int(last or first) + 1) if not run(seed, options.trace)]
+        failed = [seed for seed in range(int(first), int(last or first) + 1) if not run_one_seed(seed, options.trace)]
         if failed:
             print(f"failed seeds: {' '.join(map(str, failed))}", file=sys.stderr)
         return 1 if failed else 0
     seed = 1 if options.seed is None else options.seed
     if not options.brief:
         print(parameters_for_seed(seed))
-    return 0 if run(seed, not options.brief) else 1
+    return 0 if run_one_seed(seed, not options.brief) else 1
 
 
-def run(seed: int, trace: bool) -> bool:
+def run_one_seed(seed: int, trace: bool) -> bool:
     try:
         print(SimulatedCluster(seed, trace=print if trace else None).run())
     except SimulationFailure as failure:
@@ -56,13 +56,13 @@ def run(seed: int, trace: bool) -> bool:
     return True
 
 
-def run_soak(first: int | None, seconds: float, jobs: int | None) -> int:
-    report = soak(fresh_seed() if first is None else first, seconds, print, jobs)
+def run_soak(first_seed: int | None, seconds: float, jobs: int | None) -> int:
+    report = soak(fresh_seed() if first_seed is None else first_seed, seconds, print, jobs)
     print(report)
     return 1 if report.failures else 0
 
 
-def run_quiet(nodes: int, trace: bool) -> int:
+def run_idle_cluster(nodes: int, trace: bool) -> int:
     """Run a cluster without load or faults, and print how fast simulated time passes."""
     began = time.perf_counter()
     outcome = SimulatedCluster(1, Parameters(nodes=nodes, duration_s=600.0), trace=print if trace else None).run()

@@ -93,7 +93,7 @@ class SimulatedAgent:
         """Attach the agent to the new Raft member that replaces its node, which counts as a restart."""
         self.node, self.incarnation = node, -1
 
-    def running(self) -> list[Task]:
+    def running_tasks(self) -> list[Task]:
         """Return the tasks that are actually running on this node."""
         if self.node.core is None:
             return []
@@ -108,7 +108,9 @@ class SimulatedAgent:
 
     def stop_tasks(self) -> None:
         """Stop all tasks, as `down` does before the node exits."""
-        for process in self.processes.values() if self.node.runs and self.node.incarnation == self.incarnation else ():
+        for process in (
+            self.processes.values() if self.node.is_running and self.node.incarnation == self.incarnation else ()
+        ):
             if not process.status.state.is_terminal:
                 self._set_state(process, TaskState.SHUTDOWN)
 
@@ -117,8 +119,8 @@ class SimulatedAgent:
             self.cluster.after(POLL_INTERVAL_S * self.rng.uniform(0.5, 1.5), self._poll)
         if self.node.incarnation != self.incarnation:
             self._on_node_restart()
-        if self.node.runs:
-            self._step()
+        if self.node.is_running:
+            self._advance_tasks_and_report()
 
     def _on_node_restart(self) -> None:
         """Drop the session and fail all tasks, because the node's process has ended since the last poll."""
@@ -129,11 +131,11 @@ class SimulatedAgent:
                 process.status = attrs.evolve(process.status, passed_monitor=False)  # lost on a restart
                 self._set_state(process, TaskState.FAILED, error=NODE_WAS_RESTARTED)
 
-    def _step(self) -> None:
+    def _advance_tasks_and_report(self) -> None:
         now, session = self.cluster.now, self.session
         for process in list(self.processes.values()):
             if self.rng.random() < STEP_SHARE:
-                self._advance(process)
+                self._advance_task(process)
         if session is None:
             self._connect()
             return
@@ -207,12 +209,12 @@ class SimulatedAgent:
             self.unreported.pop(id, None)
 
     def _set_state(self, process: Process, state: TaskState, error: str = "") -> None:
-        wall = max(self.scheduling.wall, process.status.timestamp + 1e-6)
+        wall = max(self.scheduling.wall_time, process.status.timestamp + 1e-6)
         process.status = attrs.evolve(process.status, state=state, timestamp=wall, error=error)
         process.state_since = self.cluster.now
         self.unreported[process.task.id] = None
 
-    def _draw_varied_next_state(self, process: Process) -> TaskState | None:
+    def _draw_optional_next_state(self, process: Process) -> TaskState | None:
         """Return a task's next state in a run with `Parameters.varied`, or None to advance it as in other runs."""
         state = process.status.state
         if self.scheduling.in_fault_phase and self.rng.random() < EARLY_END_SHARE:
@@ -222,7 +224,7 @@ class SimulatedAgent:
             return TaskState.COMPLETE
         return {TaskState.ASSIGNED: TaskState.ACCEPTED, TaskState.ACCEPTED: TaskState.PREPARING}.get(state)
 
-    def _advance(self, process: Process) -> None:
+    def _advance_task(self, process: Process) -> None:
         state, desired = process.status.state, process.task.desired_state
         program = task_program(process.task.spec)
         if state.is_terminal:
@@ -233,7 +235,7 @@ class SimulatedAgent:
             self._handle_failure(process, program)
         elif program is Program.MISSING:
             self._set_state(process, TaskState.REJECTED, error="no such program")
-        elif self.cluster.parameters.varied and (other := self._draw_varied_next_state(process)) is not None:
+        elif self.cluster.parameters.varied and (other := self._draw_optional_next_state(process)) is not None:
             self._set_state(process, other)
         elif state < TaskState.READY:
             self._set_state(process, TaskState.READY)
@@ -246,9 +248,9 @@ class SimulatedAgent:
         elif state is TaskState.STARTING and program is not Program.NEVER_HEALTHY:
             self._set_state(process, TaskState.RUNNING)
         elif state is TaskState.RUNNING:
-            self._keep_running(process)
+            self._update_running_task(process)
 
-    def _keep_running(self, process: Process) -> None:
+    def _update_running_task(self, process: Process) -> None:
         status = process.status
         may_fail = self.scheduling.in_fault_phase and not self.cluster.parameters.updates
         if may_fail and self.rng.random() < FAILURE_SHARE:
@@ -269,7 +271,7 @@ class SimulatedAgent:
 
 
 def send_frame(
-    cluster: Testbed, source: SimulatedNode, target: SimulatedNode, session: Session, arrive: Callable[[], None]
+    cluster: Testbed, source: SimulatedNode, target: SimulatedNode, session: Session, on_arrival: Callable[[], None]
 ) -> None:
     """Deliver a frame in order over the session's connection. Nothing is delivered after a lost frame."""
     if session.is_broken:
@@ -280,4 +282,4 @@ def send_frame(
         return
     at = cluster.network.arrival_time(path, cluster.now)
     session.last_arrival[path] = at = max(at, session.last_arrival.get(path, 0.0))
-    cluster.at(at, cluster.deliver_if_alive, target, target.incarnation, arrive)
+    cluster.at(at, cluster.deliver_if_alive, target, target.incarnation, on_arrival)

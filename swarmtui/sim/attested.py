@@ -32,7 +32,7 @@ class _QuorumRead:
 
     floor: int
     missing: int
-    found: Callable[[KeyValue | None], None]
+    on_result: Callable[[KeyValue | None], None]
     fall_back: Callable[[], None]
     attestations: list[Attestation] = attrs.field(factory=list)
     record: KeyValue | None = None
@@ -48,7 +48,7 @@ class AttestedReads:
         self.rng = random.Random(f"attested {cluster.seed} {client}")
         self.share = cluster.parameters.attested
 
-    def should_use(self) -> bool:
+    def should_use_quorum_read(self) -> bool:
         """Decide whether the next read is a quorum read. Draws no random number in runs without quorum reads."""
         return self.share > 0 and self.rng.random() < self.share
 
@@ -56,18 +56,18 @@ class AttestedReads:
         self,
         value_node: SimulatedNode,
         key: str,
-        found: Callable[[KeyValue | None], None],
+        on_result: Callable[[KeyValue | None], None],
         fall_back: Callable[[], None],
     ) -> None:
         """Request the value from `value_node`, and attestations from it and some other nodes."""
         cluster = self.cluster
         nodes = self._choose_nodes(value_node)
         value_node = nodes[0]
-        pending = _QuorumRead(cluster.observer.acknowledged, len(nodes), found, fall_back)
+        pending = _QuorumRead(cluster.observer.acknowledged, len(nodes), on_result, fall_back)
         queried = [node.id for node in nodes]
         for node in nodes:
             cluster.after(
-                self._draw_delay(), self._on_arrival, pending, node, key if node is value_node else "", queried
+                self._draw_delay(), self._on_query_received, pending, node, key if node is value_node else "", queried
             )
         cluster.after(cluster.parameters.client_patience_s * self.rng.uniform(*TIMEOUT_SHARE), self._fall_back, pending)
 
@@ -90,39 +90,39 @@ class AttestedReads:
     def _draw_delay(self) -> float:
         return self.rng.expovariate(1.0) * self.rng.choice(DELAYS_S)
 
-    def _on_arrival(self, pending: _QuorumRead, node: SimulatedNode, key: str, queried: list[str]) -> None:
+    def _on_query_received(self, read: _QuorumRead, node: SimulatedNode, key: str, queried_ids: list[str]) -> None:
         if node.core is None:
-            self.cluster.after(self._draw_delay(), self._fall_back, pending)
+            self.cluster.after(self._draw_delay(), self._fall_back, read)
         else:
-            node.when_awake(lambda: self._reply(pending, node, key, queried))
+            node.run_when_unpaused(lambda: self._reply(read, node, key, queried_ids))
 
-    def _reply(self, pending: _QuorumRead, node: SimulatedNode, key: str, queried: list[str]) -> None:
+    def _reply(self, read: _QuorumRead, node: SimulatedNode, key: str, queried_ids: list[str]) -> None:
         """Reply with an attestation, and with the value if `key` is set. Both are read in one atomic step."""
         if node.core is not None:
-            attestation = attest(node.core, queried)
+            attestation = attest(node.core, queried_ids)
             record = node.machine.read(key) if key else None
             applied = node.machine.index if key else 0
-            self.cluster.after(self._draw_delay(), self._on_reply, pending, node, attestation, record, applied)
+            self.cluster.after(self._draw_delay(), self._on_reply, read, node, attestation, record, applied)
 
     def _on_reply(
-        self, pending: _QuorumRead, node: SimulatedNode, attestation: Attestation, record: KeyValue | None, applied: int
+        self, read: _QuorumRead, node: SimulatedNode, attestation: Attestation, record: KeyValue | None, applied: int
     ) -> None:
-        if pending.is_over:
+        if read.is_over:
             return
-        pending.attestations.append(attestation)
-        pending.missing -= 1
+        read.attestations.append(attestation)
+        read.missing -= 1
         if applied:
-            pending.record, pending.applied = record, applied
-        if pending.missing:
+            read.record, read.applied = record, applied
+        if read.missing:
             return
-        if not may_serve(pending.applied, pending.attestations):
+        if not may_serve(read.applied, read.attestations):
             self.cluster.counts["attested reads not served"] += 1
-            self._fall_back(pending)
+            self._fall_back(read)
             return
-        pending.is_over = True
+        read.is_over = True
         self.cluster.counts["attested reads"] += 1
-        self.cluster.observer.check_quorum_read(pending.floor, pending.applied)
-        pending.found(pending.record)
+        self.cluster.observer.check_quorum_read(read.floor, read.applied)
+        read.on_result(read.record)
 
     @staticmethod
     def _fall_back(pending: _QuorumRead) -> None:

@@ -58,10 +58,10 @@ class Clients:
 
     def check(self) -> None:
         """Check the whole history for linearizability. Raises InvariantViolation with an explanation."""
-        pair = linearizability.check_versions(self.history)
+        pair = linearizability.find_misordered_versions(self.history)
         if pair is not None:
             raise InvariantViolation("versions follow real time", first=pair[0], then=pair[1])
-        for judgement in linearizability.judge(self.history):
+        for judgement in linearizability.check_history(self.history):
             if judgement.verdict is linearizability.Verdict.VIOLATED:
                 operations = [one for one in self.history if one.key == judgement.key]
                 raise InvariantViolation("histories are linearizable", because=explain(operations))
@@ -128,7 +128,7 @@ class Client:
         )
         self.cluster.note("", f"{self.name} asks {node.id}: {self.operation}", None)
         self.copies = 0
-        if kind is Kind.GET and self.attested.should_use():
+        if kind is Kind.GET and self.attested.should_use_quorum_read():
             self._start_quorum_read(node, self.number, self.operation)
         else:
             transaction = None if kind is Kind.GET else self._new_transaction(self.operation)
@@ -156,7 +156,7 @@ class Client:
         if number != self.number or self.operation is None:
             return
         self.copies += 1
-        self._after_network_delay(self._on_arrival, node, number, operation, transaction)
+        self._after_network_delay(self._on_request_received, node, number, operation, transaction)
         if self.session is not None and transaction is not None:
             self.cluster.after(self.rng.uniform(*RETRY_S), self._send_again, number, operation, transaction)
 
@@ -169,12 +169,12 @@ class Client:
             return leader
         return self.rng.choice(list(self.cluster.nodes.values()))
 
-    def _after_network_delay(self, then: Callable[..., None], *arguments: object) -> None:
-        self.cluster.after(self.rng.expovariate(1.0) * NETWORK_DELAY_S, then, *arguments)
+    def _after_network_delay(self, callback: Callable[..., None], *arguments: object) -> None:
+        self.cluster.after(self.rng.expovariate(1.0) * NETWORK_DELAY_S, callback, *arguments)
 
     # ---- at the node ----
 
-    def _on_arrival(
+    def _on_request_received(
         self, node: SimulatedNode, number: int, operation: Operation, transaction: Transaction | None
     ) -> None:
         if node.core is None:
@@ -182,7 +182,7 @@ class Client:
         elif transaction is None:
             node.requests.read(lambda why: self._serve_read(node, number, operation, why))
         else:
-            node.when_awake(lambda: self._write(node, number, transaction, None))
+            node.run_when_unpaused(lambda: self._write(node, number, transaction, None))
 
     def _write(self, node: SimulatedNode, number: int, transaction: Transaction, via: SimulatedNode | None) -> None:
         """Propose the write if `node` is the leader. Otherwise forward it, at most once, to the known leader."""
@@ -232,12 +232,12 @@ class Client:
                 "a client's write is done, in conflict or absent", told=result, operation=self.operation
             )
         version = result.index if ending is Ending.DONE else result.found if ending is Ending.CONFLICT else None
-        self._finish(attrs.evolve(self.operation, ended=self.cluster.now, ending=ending, version=version))
+        self._finish_operation(attrs.evolve(self.operation, ended=self.cluster.now, ending=ending, version=version))
 
     def _on_value(self, number: int, record: KeyValue | None) -> None:
         if number == self.number and self.operation is not None:
             value, version = (record.value, record.version) if record is not None else (None, 0)
-            self._finish(
+            self._finish_operation(
                 attrs.evolve(self.operation, ended=self.cluster.now, ending=Ending.DONE, value=value, version=version)
             )
 
@@ -254,7 +254,7 @@ class Client:
             assert self.node is not None
             self._send(self.node, number, self.operation, self._new_transaction(self.operation))
         else:
-            self._finish(self.operation)
+            self._finish_operation(self.operation)
 
     def _on_refused(self, number: int, why: str) -> None:
         """Drop a refused operation without recording it, unless another copy of the write may still be applied."""
@@ -270,9 +270,9 @@ class Client:
 
     def _on_timeout(self, number: int) -> None:
         if number == self.number and self.operation is not None:
-            self._finish(self.operation)
+            self._finish_operation(self.operation)
 
-    def _finish(self, finished: Operation) -> None:
+    def _finish_operation(self, finished: Operation) -> None:
         self.operation = None
         self.cluster.note("", f"{self.name} was told: {finished}", None)
         self.cluster.counts[f"{finished.kind} {finished.ending}"] += 1

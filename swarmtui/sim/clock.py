@@ -42,8 +42,8 @@ class NodeClock:
         self._floor = deadline
         return True
 
-    def true_time(self, time: float) -> float:
-        return (time - self._offset) / self._rate
+    def to_simulation_time(self, local_time: float) -> float:
+        return (local_time - self._offset) / self._rate
 
     def seconds_until(self, time: float) -> float:
         """Return the true seconds until this clock reaches `time`; negative if it already has."""

@@ -72,7 +72,7 @@ class SimulatedCluster(Testbed):
             self.begin()
             self.run_until(self.parameters.duration_s)
             self.healing.heal()
-            self.scheduling.settle()
+            self.scheduling.run_until_converged()
             self.healing.recover()
             self.healing.check_stable()
             self.healing.check_clients_are_served()
@@ -80,7 +80,9 @@ class SimulatedCluster(Testbed):
             if self.parameters.loses_majority:
                 NewEpoch(self, self.faults, self.clients, self.healing).run()
         except Exception as error:
-            raise SimulationFailure(self.seed, self.now, f"{type(error).__name__}: {error}", self.recent()) from error
+            raise SimulationFailure(
+                self.seed, self.now, f"{type(error).__name__}: {error}", self.recent_trace()
+            ) from error
         return self.outcome()
 
     def begin(self) -> None:
@@ -94,7 +96,7 @@ class SimulatedCluster(Testbed):
         self.scheduling.begin()
 
     def outcome(self) -> Outcome:
-        last = self.observer.last
+        last = self.observer.last_committed_index
         return Outcome(
             seed=self.seed,
             simulated_s=self.now,

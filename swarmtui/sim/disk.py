@@ -73,12 +73,12 @@ class SimulatedDisk:
     # ---- what the cluster's invariants look at ----
 
     @property
-    def last(self) -> int:
+    def last_index(self) -> int:
         return self.base + len(self.entries)
 
-    def holds(self, index: int, term: int) -> bool:
+    def has_entry(self, index: int, term: int) -> bool:
         """Whether the entry is durable on this disk, in the log or in a snapshot."""
-        if self.base < index <= self.last:
+        if self.base < index <= self.last_index:
             return self.entries[index - self.base - 1].term == term
         return self.newest is not None and index <= self.newest.index
 
@@ -126,14 +126,14 @@ class SimulatedDisk:
         A snapshot that was fully received but not installed replaces the log, unless the log continues it.
         """
         newest = self.newest
-        if newest is not None and (newest.index > self.last or not self._log_matches(newest)):
+        if newest is not None and (newest.index > self.last_index or not self._log_matches_snapshot(newest)):
             self.base, self.entries = newest.index, []
         configuration = self.newest.configuration if self.newest else self.genesis
         return Restored(
             hard_state=self.hard_state, snapshot=self.newest, configuration=configuration, entries=tuple(self.entries)
         )
 
-    def _log_matches(self, mark: SnapshotMark) -> bool:
+    def _log_matches_snapshot(self, mark: SnapshotMark) -> bool:
         at = mark.index - self.base - 1
         return at < 0 or self.entries[at].term == mark.term
 
@@ -148,7 +148,7 @@ class SimulatedDisk:
         if type(operation) is WriteChunk:
             return self._write_chunk(operation)
         if type(operation) is InstallSnapshot:
-            return self._install(operation)
+            return self._install_snapshot(operation)
         if type(operation) is SaveSnapshot:
             self._keep_snapshot(operation.mark, operation.data)
             return SnapshotTaken(operation.mark)
@@ -157,12 +157,13 @@ class SimulatedDisk:
         return None
 
     def _write(self, write: Write) -> None:
-        if write.truncate_after is not None and write.truncate_after < self.last:
+        if write.truncate_after is not None and write.truncate_after < self.last_index:
             require(write.truncate_after >= self.base, "the log on disk is truncated behind its base", write=write)
             del self.entries[write.truncate_after - self.base :]
         if write.entries:
             first = write.entries[0]
-            require(first.index == self.last + 1, "entries on disk follow one another", last=self.last, first=first)
+            last = self.last_index
+            require(first.index == last + 1, "entries on disk follow one another", last=last, first=first)
             self.entries.extend(write.entries)
         if write.hard_state is not None:
             self.hard_state = write.hard_state
@@ -202,7 +203,7 @@ class SimulatedDisk:
         self._keep_snapshot(mark, have)  # from now on a restart finds the snapshot
         return ChunkWritten(mark, len(have), ChunkOutcome.COMPLETE)
 
-    def _install(self, install: InstallSnapshot) -> Input:
+    def _install_snapshot(self, install: InstallSnapshot) -> Input:
         self.base = install.mark.index
         self.entries = list(install.kept)
         return SnapshotInstalled(install.mark)

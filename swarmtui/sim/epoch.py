@@ -51,8 +51,8 @@ class NewEpoch:
         if survivor is None:
             return
         cluster.counts["new epochs"] += 1
-        self._write_epoch(survivor)
-        self._retire_others(survivor)
+        self._force_new_cluster(survivor)
+        self._retire_other_nodes(survivor)
         survivor.start()
         highest = max((one.version or 0 for one in self.clients.history), default=0)
         self.clients.history.clear()
@@ -62,7 +62,7 @@ class NewEpoch:
         self.healing.check_stable()
         self.healing.check_clients_are_served()
         for operation in self.clients.history:
-            if operation.writes and operation.version is not None:
+            if operation.may_have_written and operation.version is not None:
                 require(operation.version > highest, "a version never comes up twice", operation=operation, old=highest)
 
     # ---- the end of the old one ----
@@ -77,7 +77,7 @@ class NewEpoch:
         for other in list(cluster.nodes):
             if other != leader.id and self.rng.random() < 0.5:
                 cuts = {(leader.id, other), (other, leader.id)}
-                cluster.after(self.rng.uniform(0, LOAD_S), self._cut, cuts)
+                cluster.after(self.rng.uniform(0, LOAD_S), self._cut_links, cuts)
         cluster.run_until(cluster.now + self.rng.uniform(0, LOAD_S))
         self.is_over = True
         for node in cluster.nodes.values():
@@ -85,13 +85,14 @@ class NewEpoch:
                 node.crash(CrashKind.POWER)
         cluster.network.heal()
 
-    def _cut(self, paths: set[tuple[str, str]]) -> None:
+    def _cut_links(self, paths: set[tuple[str, str]]) -> None:
         if not self.is_over:
             self.cluster.network.cuts |= paths
 
     def _choose_survivor(self) -> SimulatedNode | None:
         """Choose a random node that can still start and is a member according to its own log."""
-        nodes = [node for node in self.cluster.nodes.values() if not node.is_gone and isinstance(node.disk, StoredDisk)]
+        restartable = (node for node in self.cluster.nodes.values() if not node.cannot_restart)
+        nodes = [node for node in restartable if isinstance(node.disk, StoredDisk)]
         self.rng.shuffle(nodes)
         for node in nodes:
             assert isinstance(node.disk, StoredDisk)
@@ -103,7 +104,7 @@ class NewEpoch:
 
     # ---- the new one ----
 
-    def _write_epoch(self, survivor: SimulatedNode) -> None:
+    def _force_new_cluster(self, survivor: SimulatedNode) -> None:
         disk = survivor.disk
         assert isinstance(disk, StoredDisk)
         member = summarize_log(disk.restore()).configuration.member(survivor.id)
@@ -112,12 +113,12 @@ class NewEpoch:
         machine = self._replay_log(disk)
         frozen = machine.store.freeze()
 
-        def state(index: int, term: int) -> Iterable[bytes]:
+        def snapshot_chunks(index: int, term: int) -> Iterable[bytes]:
             machine.index = index
             return [machine.snapshot_header(), *attrs.evolve(frozen, index=index, term=term).chunks()]
 
         try:
-            mark = disk.begin_epoch(member, state)
+            mark = disk.begin_epoch(member, snapshot_chunks)
         except NoSurvivor as error:
             raise AssertionError(f"{survivor.id} was chosen as a survivor: {error}") from None
         self.cluster.note(survivor.id, f"begins a new epoch at {mark.index}/t{mark.term}", None)
@@ -138,12 +139,12 @@ class NewEpoch:
                 machine.apply(entry)
         return machine
 
-    def _retire_others(self, survivor: SimulatedNode) -> None:
+    def _retire_other_nodes(self, survivor: SimulatedNode) -> None:
         """Stop all nodes except `survivor` for good, apart from a few ghosts that restart with their old disks.
 
         A ghost must know `survivor` as a voter, because it learns of its removal only by requesting that node's vote.
         """
-        others = [node for node in self.cluster.nodes.values() if node is not survivor and not node.is_gone]
+        others = [node for node in self.cluster.nodes.values() if node is not survivor and not node.cannot_restart]
         self.rng.shuffle(others)
         ghosts: set[str] = set()
         for node in others:
@@ -180,4 +181,4 @@ class NewEpoch:
         count = self.rng.randint(1, NEWCOMERS_MAX)
         newcomers = (self.faults.members.choose_newcomer(core.members.current) for _ in range(count))
         joining = {member.id: AddVoter(member) for member in newcomers}
-        survivor.requests.change(tuple(joining.values()))
+        survivor.requests.change_members(tuple(joining.values()))

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 import attrs
 
 from swarmtui.sim.history import NEVER, Ending, Operation
-from swarmtui.sim.linearizability import STEPS_MAX, Judgement, Verdict, judge_key
+from swarmtui.sim.linearizability import STEPS_MAX, Judgement, Verdict, check_key_history
 from swarmtui.sim.register import why_impossible
 
 SHOWN_ORDER_MAX = 6  # how many of the last linearizable operations are shown
@@ -22,8 +22,8 @@ SHOWN_STUCK_MAX = 20
 
 def explain(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> str:
     """Return a multi-line explanation of why the operations on one key are not linearizable."""
-    smallest = shrink(operations, steps_max)
-    judgement = judge_key(smallest, steps_max)
+    smallest = shrink_history(operations, steps_max)
+    judgement = check_key_history(smallest, steps_max)
     left_out = len(judgement.order) - SHOWN_ORDER_MAX
     lines = [
         (
@@ -42,15 +42,15 @@ def _first_stuck_operations(judgement: Judgement) -> list[Operation]:
     return sorted(judgement.stuck, key=lambda one: one.ended)[:SHOWN_STUCK_MAX]
 
 
-def shrink(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> list[Operation]:
+def shrink_history(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> list[Operation]:
     """Reduce a non-linearizable history to a small part that is still non-linearizable."""
     kept = _shortest_violating_prefix(operations, steps_max)
     size = max(1, len(kept) // 2)
     while size:
         at = 0
         while at < len(kept):
-            fewer = kept[:at] + [one for one in kept[at : at + size] if one.writes] + kept[at + size :]
-            if len(fewer) < len(kept) and _is_violated(fewer, steps_max):
+            fewer = kept[:at] + [one for one in kept[at : at + size] if one.may_have_written] + kept[at + size :]
+            if len(fewer) < len(kept) and _violates_linearizability(fewer, steps_max):
                 kept = fewer
             else:
                 at += size
@@ -64,24 +64,24 @@ def _shortest_violating_prefix(operations: Sequence[Operation], steps_max: int) 
     low, high = 0, len(ends) - 1
     while low < high:
         middle = (low + high) // 2
-        if _is_violated(history_at(operations, ends[middle]), steps_max):
+        if _violates_linearizability(history_until(operations, ends[middle]), steps_max):
             high = middle
         else:
             low = middle + 1
-    return history_at(operations, ends[high])
+    return history_until(operations, ends[high])
 
 
-def history_at(operations: Sequence[Operation], end: float) -> list[Operation]:
+def history_until(operations: Sequence[Operation], end: float) -> list[Operation]:
     seen: list[Operation] = []
     for one in operations:
         if one.began > end:
             continue
         if one.ended <= end:
             seen.append(one)
-        elif one.writes:
+        elif one.may_have_written:
             seen.append(attrs.evolve(one, ended=NEVER, ending=Ending.UNKNOWN, version=None))
     return seen
 
 
-def _is_violated(operations: Sequence[Operation], steps_max: int) -> bool:
-    return judge_key(operations, steps_max).verdict is Verdict.VIOLATED
+def _violates_linearizability(operations: Sequence[Operation], steps_max: int) -> bool:
+    return check_key_history(operations, steps_max).verdict is Verdict.VIOLATED

@@ -12,7 +12,7 @@ from swarmtui.sim.node_faults import NodeFaults
 from swarmtui.sim.testbed import Testbed
 
 
-def _ignore(why: str) -> None:
+def _ignore_read_result(why: str) -> None:
     """Discard a read's result, which the observer has already checked."""
 
 
@@ -32,22 +32,22 @@ class Faults:
             (parameters.proposals_rate, self._propose),
             (parameters.reads_rate, self._read),
             (parameters.transfers_rate, self._transfer_leadership),
-            (parameters.hints_rate, self._send_false_hint),
+            (parameters.hints_rate, self._send_false_leader_lost),
             (parameters.stale_leaders_rate, self.make_leader_stale),
             (parameters.partitions_rate, links.partition),
             (parameters.one_way_rate, links.cut_one_way),
-            (parameters.clogs_rate, links.clog),
+            (parameters.clogs_rate, links.congest_paths),
             (parameters.resets_rate, links.reset),
             (parameters.crashes_rate, power.crash_one),
             (parameters.kills_rate, power.kill_one),
-            (parameters.midway_crashes_rate, power.crash_midway),
+            (parameters.midway_crashes_rate, power.crash_between_effects),
             (parameters.power_cuts_rate, power.cut_power),
             (parameters.pauses_rate, power.pause_one),
             (parameters.tick_bursts_rate, power.send_early_ticks),
             (parameters.disk_failures_rate, power.fail_disk),
             (parameters.damages_rate, power.damage_disk),
             (parameters.copies_rate, power.back_up_or_restore),
-            (parameters.changes_rate, self.members.change),
+            (parameters.changes_rate, self.members.request_random_change),
         ):
             if rate:
                 self._schedule(rate, action)
@@ -82,25 +82,25 @@ class Faults:
             self._propose()
 
     def _read(self) -> None:
-        self._any_node().requests.read(_ignore)
+        self._any_node().requests.read(_ignore_read_result)
 
     def _read_if_active(self, node: SimulatedNode) -> None:
         """Start a read, unless the fault phase has ended. A later read would fail `Healing.check_stable`."""
         if self.is_active:
-            node.requests.read(_ignore)
+            node.requests.read(_ignore_read_result)
 
     def _transfer_leadership(self) -> None:
         leader = self.cluster.leader
         if leader is not None:
             target = self.cluster.rng.choice(["", self._any_node().id])
-            leader.requests.transfer(target)
+            leader.requests.transfer_leadership(target)
 
     # ---- leadership ----
 
-    def _send_false_hint(self) -> None:
+    def _send_false_leader_lost(self) -> None:
         """Falsely tell a random node that its leader is down."""
         node = self._any_node()
-        if node.runs and node.core is not None:
+        if node.is_running and node.core is not None:
             node.feed(LeaderLost(node.core.role.leader, node.core.term))
 
     def make_leader_stale(self) -> None:
@@ -119,7 +119,7 @@ class Faults:
                 self.cluster.rng.expovariate(200.0), self.cluster.nodes[other].feed, LeaderLost(leader.id, term)
             )
         if self.cluster.parameters.timed_faults and self.cluster.parameters.changes_rate:
-            self.members.change()  # only the stale leader will know of this change
+            self.members.request_random_change()  # only the stale leader will know of this change
         for _ in range(10):
             self.cluster.after(self.cluster.rng.expovariate(5.0), self._read_if_active, leader)
             self.cluster.after(self.cluster.rng.expovariate(5.0), self._propose_if_active)

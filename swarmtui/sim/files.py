@@ -88,7 +88,7 @@ class StoredDisk(SimulatedDisk):
         reports = super().finish_batch()
         self._chunk_results.clear()
         if self.counts_starts and self.rng.random() < NOTED_SHARE:
-            self._write_progress_note()
+            self._write_progress_file()
         return reports
 
     def _write_chunk(self, write: WriteChunk) -> Input:
@@ -126,9 +126,9 @@ class StoredDisk(SimulatedDisk):
                 self._is_writing_log = False
                 writes = []
             if operation is not None:
-                self._retry_while_refused(partial(self._store_one, operation))
+                self._retry_while_refused(partial(self._store_operation, operation))
 
-    def _store_one(self, operation: Operation) -> None:
+    def _store_operation(self, operation: Operation) -> None:
         snapshots = self.storage.snapshots
         if isinstance(operation, WriteChunk):
             self._chunk_results[id(operation)] = snapshots.receive(operation.mark, operation.offset, operation.data)
@@ -150,27 +150,27 @@ class StoredDisk(SimulatedDisk):
         """Crash partway through the batch, and check that the recovered storage holds a prefix of it."""
         batch = self.working
         if self.counts_starts and self.rng.random() < NOTED_AT_LAST_SHARE:
-            self._write_progress_note()
-        self._fail_during(batch, kind)
+            self._write_progress_file()
+        self._store_with_failure(batch, kind)
         if kind is CrashKind.POWER:
             self.files.lose_power(self.rng.random)
         else:
-            self.files.lose_process()
+            self.files.kill_process()
         self._chunk_results.clear()
         self.storage = self._open()
         found = _comparable_state(self.storage.restored)
-        seen = [self._model_state()]
+        seen = [self._model_state_after_restart()]
         for operation in batch:
             if found == seen[-1]:
                 break
             self._perform(operation)
-            seen.append(self._model_state())
+            seen.append(self._model_state_after_restart())
         require(found == seen[-1], "the disk holds some first part of what was written", found=found, known=seen)
         marks = [*self.partial, *[operation.mark for operation in batch if isinstance(operation, WriteChunk)]]
         self._sync_model_from_storage(marks)
         self.working, self.waiting = [], []
 
-    def _model_state(self) -> object:
+    def _model_state_after_restart(self) -> object:
         """Return the state that the model would have after a restart.
 
         `restore` may discard the model's log, so the log is put back afterwards: the rest of the batch still needs it.
@@ -202,20 +202,20 @@ class StoredDisk(SimulatedDisk):
         found = [name for name in self.files.names(PATH) if name in parts]
         self.partial = {parts[name]: self.files.read(PATH / name)[: parts[name].size_bytes] for name in found}
 
-    def _fail_during(self, batch: list[Operation], kind: CrashKind) -> None:
+    def _store_with_failure(self, batch: list[Operation], kind: CrashKind) -> None:
         """Store the batch, failing at a random file operation."""
         steps_left = self.rng.randint(0, 12 * len(batch))
         if kind is CrashKind.IO_ERROR:
             steps_left %= STEPS_OF_A_WRITE  # fail early, or most batches would finish before the error
 
-        def on_step(what: str, path: Path, length: int) -> None:
+        def on_step(operation: str, path: Path, length: int) -> None:
             nonlocal steps_left
             steps_left -= 1
             if steps_left >= 0:
                 return
             if kind in (CrashKind.POWER, CrashKind.KILLED):
                 raise PowerCut
-            if what in WRITING:
+            if operation in WRITING:
                 self.files.on_step = None  # fail only once: a retried fsync falsely succeeds (fsyncgate)
                 number = errno.EIO if kind is CrashKind.IO_ERROR else errno.ENOSPC
                 raise OSError(number, os.strerror(number), str(path))
@@ -243,7 +243,7 @@ class StoredDisk(SimulatedDisk):
     def flip_a_bit(self) -> bool:
         paths = [PATH / name for name in self.files.names(PATH)]
         path = self.rng.choice([path for path in paths if self.files.size(path)])
-        self.files.flip(path, self.rng.randrange(self.files.size(path)), self.rng.randrange(8))
+        self.files.flip_bit(path, self.rng.randrange(self.files.size(path)), self.rng.randrange(8))
         return True
 
     def reopen(self) -> None:
@@ -290,7 +290,7 @@ class StoredDisk(SimulatedDisk):
         """Run `action`, cut the power at a random file operation or after the last one, and reopen the storage."""
         steps_left = self.rng.randint(0, steps_max)
 
-        def on_step(what: str, path: Path, length: int) -> None:
+        def on_step(operation: str, path: Path, length: int) -> None:
             nonlocal steps_left
             steps_left -= 1
             if steps_left < 0:
@@ -322,9 +322,9 @@ class StoredDisk(SimulatedDisk):
         now = Seen(member=self.node_id, term=restored.hard_state.term, commit=commit)
         self.seen = self.started = record_start(PATH.parent, PATH, now, last, self.files)
 
-    def _write_progress_note(self) -> None:
+    def _write_progress_file(self) -> None:
         """Save the term and commit index to the progress file. Until it is synced, a power cut may lose it."""
-        far = attrs.evolve(self.started, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last))
+        far = attrs.evolve(self.started, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last_index))
         self.seen = self.started
         record_progress(PATH.parent, far, self.files)
         if self.rng.random() < NOTE_SYNCED_SHARE:
@@ -334,7 +334,7 @@ class StoredDisk(SimulatedDisk):
 
     def take_backup(self) -> None:
         """Take a backup copy of the node's directory."""
-        self.copy = (attrs.evolve(self.seen, term=self.hard_state.term), self.last, self.files.copy())
+        self.copy = (attrs.evolve(self.seen, term=self.hard_state.term), self.last_index, self.files.copy())
 
     def restore_backup(self) -> bool:
         """Restore a stopped node's backup, but only if the node will detect the restore. Return whether it was done.

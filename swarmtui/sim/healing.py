@@ -57,7 +57,7 @@ class Healing:
                 node.remove_clock_drift()
                 if node.paused_since is not None:
                     node.resume()
-            elif not node.is_gone:
+            elif not node.cannot_restart:
                 node.start()
         for one, other in combinations(cluster.nodes.values(), 2):
             self.faults.links.connect(one, other)
@@ -74,12 +74,12 @@ class Healing:
         while cluster.now < limit:
             cluster.run_until(cluster.now + timeout_s / 4)
             leader = cluster.leader
-            if leader is None or leader.core is None or self._replace_lost(leader):
+            if leader is None or leader.core is None or self._replace_lost_member(leader):
                 continue
             if leader.core.term != term:  # write again, because a new leader may have overwritten the test entry
                 target, term = 0, leader.core.term
             if not target:
-                committed = cluster.observer.last
+                committed = cluster.observer.last_committed_index
                 leader.requests.propose((b"after healing",))
                 if leader.core is not None and leader.core.log.last > committed:
                     target = leader.core.log.last
@@ -91,7 +91,7 @@ class Healing:
         leader = self.cluster.leader
         return str(leader.core.members.current) if leader and leader.core else "no leader"
 
-    def _replace_lost(self, leader: SimulatedNode) -> bool:
+    def _replace_lost_member(self, leader: SimulatedNode) -> bool:
         """Request the replacement of a member that lost its disk. Return whether any such member remains."""
         core = leader.core
         assert core is not None
@@ -108,10 +108,10 @@ class Healing:
             leaving = (AddVoter(newcomer), Remove(lost[0]))
         elif waits:
             return True  # the member leaves once its replacement has caught up
-        leader.requests.change(leaving)
+        leader.requests.change_members(leaving)
         return True
 
-    def _has_recovered(self, leader: SimulatedNode, target: int) -> bool:
+    def _has_recovered(self, leader: SimulatedNode, target_index: int) -> bool:
         """Whether the membership is settled and all members have applied the same log, at least up to `target`."""
         assert leader.core is not None
         current = leader.core.members.current
@@ -119,12 +119,12 @@ class Healing:
             return False
         members = self.member_nodes(current)
         if any(
-            node.core is None or node.core.applied < target or node.core.log.commit != node.core.log.last
+            node.core is None or node.core.applied < target_index or node.core.log.commit != node.core.log.last
             for node in members
         ):
             return False
         for node in members:
-            self.cluster.observer.check_state(node)
+            self.cluster.observer.check_state_machine(node)
         return len({node.machine.index for node in members}) == 1
 
     def member_nodes(self, configuration: Configuration) -> list[SimulatedNode]:

@@ -49,12 +49,12 @@ class Operation:
     version: int | None = None
 
     @property
-    def writes(self) -> bool:
+    def may_have_written(self) -> bool:
         """Whether the operation changed the key, or may have."""
         return self.kind is not Kind.GET and self.ending in (Ending.DONE, Ending.UNKNOWN)
 
     @property
-    def is_open(self) -> bool:
+    def has_unknown_outcome(self) -> bool:
         return self.ending is Ending.UNKNOWN
 
     def __str__(self) -> str:

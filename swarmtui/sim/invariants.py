@@ -67,7 +67,7 @@ class Observer:
         self.removed: set[str] = set()  # nodes whose removal is committed
 
     @property
-    def last(self) -> int:
+    def last_committed_index(self) -> int:
         """The last index known to be committed."""
         return self.base + len(self.committed)
 
@@ -84,7 +84,7 @@ class Observer:
         require(known == node.id, "one leader in a term", term=term, one=known, other=node.id)
         if core.term != term:
             return
-        for index in range(self.last, self.base, -1):
+        for index in range(self.last_committed_index, self.base, -1):
             committed = self.committed[index]
             if committed.by_term < core.term:
                 if index > core.log.base:
@@ -136,7 +136,7 @@ class Observer:
             term = core.term_at(index)
             if term is None:
                 continue
-            holders = {id for id, other in self.nodes.items() if other.disk.holds(index, term)}
+            holders = {id for id, other in self.nodes.items() if other.disk.has_entry(index, term)}
             require(
                 any(quorum.reached(holders) for quorum in quorums),
                 "committed means durable on a quorum of disks",
@@ -196,11 +196,11 @@ class Observer:
                 assert core is not None
                 term = core.term_at(message.match)
                 require(
-                    message.match <= core.log.base or (term is not None and disk.holds(message.match, term)),
+                    message.match <= core.log.base or (term is not None and disk.has_entry(message.match, term)),
                     "an acknowledged entry is durable",
                     node=node.id,
                     match=message.match,
-                    disk=disk.last,
+                    disk=disk.last_index,
                 )
         elif kind is VoteReply and message.granted and not message.pre:  # type: ignore[union-attr]
             self._check_vote_is_durable(node, message.term, message.target)
@@ -218,7 +218,7 @@ class Observer:
 
     def check_durable_apply(self, node: ObservedNode, entry: Entry, digest: int) -> bool:
         """Check that an applied entry is durable on the node's own disk. Return True if no node applied it before."""
-        require(node.disk.holds(entry.index, entry.term), "applied is durable", node=node.id, entry=entry)
+        require(node.disk.has_entry(entry.index, entry.term), "applied is durable", node=node.id, entry=entry)
         return self.check_applied_entry(node, entry, digest)
 
     def check_applied_entry(self, node: ObservedNode, entry: Entry, digest: int) -> bool:
@@ -229,7 +229,7 @@ class Observer:
             return False  # an old member is applying an entry from before --force-new-cluster
         committed = self.committed.get(entry.index)
         if committed is None:
-            require(entry.index == self.last + 1, "applied without a hole", node=node.id, entry=entry)
+            require(entry.index == self.last_committed_index + 1, "applied without a hole", node=node.id, entry=entry)
             self.committed[entry.index] = Committed(entry.term, core.term, entry, digest)
             return True
         require(
@@ -245,9 +245,9 @@ class Observer:
         committed = self.committed.get(index)
         is_committed = committed is not None and committed.digest == digest
         require(is_committed, "a snapshot is the committed state", node=node.id, index=index, digest=digest)
-        self.check_state(node)
+        self.check_state_machine(node)
 
-    def check_state(self, node: ObservedNode) -> None:
+    def check_state_machine(self, node: ObservedNode) -> None:
         """Check that the state machine's content is the same on every node at the same index."""
         state = node.machine.state()
         known = self.states.setdefault(node.machine.index, state)
@@ -277,7 +277,7 @@ class Observer:
         """Check that an acknowledged write is committed, and that every quorum of disks has a copy of it."""
         core = node.core
         assert core is not None
-        without = {id for id, other in self.nodes.items() if not other.lost and not other.disk.holds(index, term)}
+        without = {id for id, other in self.nodes.items() if not other.lost and not other.disk.has_entry(index, term)}
         require(
             not core.members.quorum.reached(without),
             "an acknowledged write is on every quorum of disks",
@@ -290,14 +290,14 @@ class Observer:
         require(is_committed, "an acknowledged write is committed", index=index, term=term)
         self.acknowledged = max(self.acknowledged, index)
 
-    def check_quorum_read(self, floor: int, applied: int) -> None:
+    def check_quorum_read(self, min_index: int, applied: int) -> None:
         """Check that a client's quorum read, served at index `applied`, is not stale."""
-        require(applied >= floor, "an attested read is not stale", applied=applied, acknowledged_before=floor)
+        require(applied >= min_index, "an attested read is not stale", applied=applied, acknowledged_before=min_index)
         self.acknowledged = max(self.acknowledged, applied)
 
-    def check_read(self, node: ObservedNode, floor: int, index: int) -> None:
+    def check_read(self, node: ObservedNode, min_index: int, index: int) -> None:
         """Check that a read sees everything that any client had observed before the read began (`floor`)."""
-        require(index >= floor, "a read is not stale", node=node.id, index=index, acknowledged_before=floor)
+        require(index >= min_index, "a read is not stale", node=node.id, index=index, acknowledged_before=min_index)
         assert node.core is not None
         require(node.core.applied >= index, "a read waits for its index", node=node.id, index=index)
         self.acknowledged = max(self.acknowledged, index)

@@ -46,7 +46,7 @@ class Jobs:
         if job.stopped or chance < 0.15:
             return apply_start(job) if job.stopped else apply_stop(job)
         if chance < 0.3 and job.previous_spec is not None:
-            return apply_rollback(job, self.scheduling.wall)
+            return apply_rollback(job, self.scheduling.wall_time)
         if chance < 0.6 and isinstance(job.mode, ReplicatedJobMode):
             mode = attrs.evolve(job.mode, replicas=self.rng.randint(0, SLOTS_MAX))
             return with_spec(job, attrs.evolve(job.spec, mode=mode))
@@ -95,9 +95,9 @@ class Jobs:
                 self._done.add(slot)
 
 
-def why_unfinished(job: Service, places: int) -> str:
+def why_unfinished(job: Service, eligible_node_count: int) -> str:
     """Describe what the job has yet to do, or return "". `places` is the number of nodes that accept tasks."""
     status = job_status_of(job)
-    wanted = job.mode.replicas if isinstance(job.mode, ReplicatedJobMode) else places
+    wanted = job.mode.replicas if isinstance(job.mode, ReplicatedJobMode) else eligible_node_count
     is_over = not (job.stopped or job.schedule or status.is_running or is_run_requested(job))
     return "" if is_over and status.completed >= wanted else f"{job.name}: {wanted} completed, not {status}"

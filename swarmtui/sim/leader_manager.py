@@ -63,7 +63,7 @@ class LeaderManager:
 
     @property
     def moment(self) -> Moment:
-        return Moment(self.node.clock.time, self.scheduling.wall + self.jobs.clock_errors.get(self.node.id, 0.0))
+        return Moment(self.node.clock.time, self.scheduling.wall_time + self.jobs.clock_errors.get(self.node.id, 0.0))
 
     @property
     def is_active(self) -> bool:
@@ -89,7 +89,7 @@ class LeaderManager:
             return
         self.step_due_at = None
         if self.is_active:
-            self.node.when_awake(self.step)
+            self.node.run_when_unpaused(self.step)
 
     def step(self) -> None:
         """Run one round of the manager: submit its proposals, carry out its effects and schedule the next round."""
@@ -120,7 +120,7 @@ class LeaderManager:
             self.manager.on_outcome(batch, None if result is None else result.verdict, self.moment)
             self.step_soon()
 
-    def check_members(self) -> None:
+    def notify_if_members_changed(self) -> None:
         """Notify the manager if the Raft membership has changed."""
         if self.memberships is not None and self.memberships.have_changed():
             self.manager.on_members_changed(self.moment)
@@ -146,15 +146,15 @@ class LeaderManager:
             case Probe(node_id, _):
                 self._probe(node_id)
 
-    def _confirm_leadership(self, keys: tuple[SessionKey, ...]) -> None:
+    def _confirm_leadership(self, sessions: tuple[SessionKey, ...]) -> None:
         if self.is_active:
-            self.node.requests.read(partial(self._on_confirmed, keys))
+            self.node.requests.read(partial(self._on_leadership_checked, sessions))
 
-    def _on_confirmed(self, keys: tuple[SessionKey, ...], why: str) -> None:
-        if why:
-            self.cluster.after(RETRY_S, self._confirm_leadership, keys)
+    def _on_leadership_checked(self, sessions: tuple[SessionKey, ...], refusal: str) -> None:
+        if refusal:
+            self.cluster.after(RETRY_S, self._confirm_leadership, sessions)
         elif self.is_active:
-            self.manager.dispatcher.on_leadership_confirmed(keys)
+            self.manager.dispatcher.on_leadership_confirmed(sessions)
             self.step_soon()
 
     def _probe(self, node_id: str) -> None:
@@ -163,9 +163,9 @@ class LeaderManager:
         path, back = (self.node.id, target.id), (target.id, self.node.id)
         hangs = path in self.cluster.network.cuts or back in self.cluster.network.cuts
         refused = not hangs and target.core is None
-        self.cluster.after(PROBE_TIMEOUT_S if hangs else 0.002, self._on_probed, node_id, refused)
+        self.cluster.after(PROBE_TIMEOUT_S if hangs else 0.002, self._on_probe_result, node_id, refused)
 
-    def _on_probed(self, node_id: str, refused: bool) -> None:
+    def _on_probe_result(self, node_id: str, refused: bool) -> None:
         if self.is_active:
             self.manager.health.on_probe_result(node_id, refused, self.moment)
             self.step_soon()
@@ -195,9 +195,9 @@ class LeaderMembers:
         return before != self._known
 
     def submit(self, request: MembershipRequest) -> None:
-        self.leading.node.requests.change((to_raft_change(request),), self._on_result)
+        self.leading.node.requests.change_members((to_raft_change(request),), self._on_membership_result)
 
-    def _on_result(self, refused: Refused | None) -> None:
+    def _on_membership_result(self, refused: Refused | None) -> None:
         if self.leading.is_active:
             refusal = None if refused is None else Refusal(refused.rule, refused.reason)
             self.leading.manager.on_membership_result(refusal, self.leading.moment)

@@ -24,7 +24,7 @@ from collections.abc import Iterable, Iterator, Sequence
 import attrs
 
 from swarmtui.sim.history import Ending, Kind, Operation
-from swarmtui.sim.register import Register, step
+from swarmtui.sim.register import Register, apply_operation
 
 STEPS_MAX = 400_000  # placements tried per key
 
@@ -51,23 +51,24 @@ class Judgement:
     stuck: tuple[Operation, ...] = ()
 
 
-def judge(history: Iterable[Operation], steps_max: int = STEPS_MAX) -> list[Judgement]:
+def check_history(history: Iterable[Operation], steps_max: int = STEPS_MAX) -> list[Judgement]:
     """Check each key separately, and return the results sorted by key."""
     by_key: dict[str, list[Operation]] = {}
     for operation in history:
         by_key.setdefault(operation.key, []).append(operation)
-    return [judge_key(by_key[key], steps_max) for key in sorted(by_key)]
+    return [check_key_history(by_key[key], steps_max) for key in sorted(by_key)]
 
 
-def judge_key(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> Judgement:
+def check_key_history(operations: Sequence[Operation], steps_max: int = STEPS_MAX) -> Judgement:
     """Check the operations on one key, which may be given in any order."""
     key = operations[0].key if operations else ""
-    search = _Search(_infer_write_versions([one for one in operations if one.writes or not one.is_open]), steps_max)
+    relevant = [one for one in operations if one.may_have_written or not one.has_unknown_outcome]
+    search = _Search(_infer_write_versions(relevant), steps_max)
     verdict = search.run()
     return Judgement(key, verdict, search.steps, tuple(search.best_order), search.best_register, tuple(search.stuck))
 
 
-def check_versions(history: Iterable[Operation]) -> tuple[Operation, Operation] | None:
+def find_misordered_versions(history: Iterable[Operation]) -> tuple[Operation, Operation] | None:
     """Return the first pair of operations whose versions contradict real time, or None.
 
     Versions are indexes of one log, so a write has a higher version than any operation that ended before it began, even
@@ -82,7 +83,7 @@ def check_versions(history: Iterable[Operation]) -> tuple[Operation, Operation] 
             if highest is None or (ended[position].version or 0) > (highest.version or 0):
                 highest = ended[position]
             position += 1
-        if later.writes and highest is not None and (later.version or 0) <= (highest.version or 0):
+        if later.may_have_written and highest is not None and (later.version or 0) <= (highest.version or 0):
             return highest, later
     return None
 
@@ -92,11 +93,11 @@ def check_versions(history: Iterable[Operation]) -> tuple[Operation, Operation] 
 
 def _infer_write_versions(operations: Sequence[Operation]) -> list[Operation]:
     """Give each open write the version with which its value was read, if no other write had that value."""
-    writers = Counter(one.value for one in operations if one.writes)
+    writers = Counter(one.value for one in operations if one.may_have_written)
     read = {one.value: one.version for one in operations if one.kind is Kind.GET and one.value is not None}
     return [
         attrs.evolve(one, version=read[one.value])
-        if one.is_open and one.value in read and writers[one.value] == 1
+        if one.has_unknown_outcome and one.value in read and writers[one.value] == 1
         else one
         for one in operations
     ]
@@ -113,9 +114,9 @@ class _Frame:
     counts the placed operations.
     """
 
-    placed_closed: int
-    placed_open: int
-    low: int
+    placed_known: int
+    placed_unknown: int
+    first_unplaced: int
     register: Register
     depth: int
     choices: list[tuple[bool, int, Register]]
@@ -126,8 +127,8 @@ class _Search:
 
     def __init__(self, operations: Sequence[Operation], steps_max: int) -> None:
         ordered = sorted(operations, key=lambda one: (one.began, one.ended))
-        self.closed = [one for one in ordered if not one.is_open]
-        self.open = [one for one in ordered if one.is_open]
+        self.closed = [one for one in ordered if not one.has_unknown_outcome]
+        self.open = [one for one in ordered if one.has_unknown_outcome]
         self.steps = 0
         self.steps_max = steps_max
         self.order: list[Operation] = []
@@ -138,11 +139,11 @@ class _Search:
         self._visited: set[tuple[int, int, Register]] = set()
 
     def run(self) -> Verdict:
-        first = self._advance(0, 0, 0, Register(), 0)
+        first = self._build_next_frame(0, 0, 0, Register(), 0)
         stack = [] if first is None else [first]
         while stack:
             frame = stack[-1]
-            if frame.low == len(self.closed):
+            if frame.first_unplaced == len(self.closed):
                 self.best_order, self.stuck = self.order, []
                 return Verdict.LINEARIZABLE
             if self.steps > self.steps_max:
@@ -153,87 +154,95 @@ class _Search:
             is_open, at, register = frame.choices.pop()
             del self.order[frame.depth :]
             self.order.append((self.open if is_open else self.closed)[at])
-            placed_closed = frame.placed_closed | (0 if is_open else 1 << at)
-            placed_open = frame.placed_open | (1 << at if is_open else 0)
-            arrived = self._advance(placed_closed, placed_open, frame.low, register, frame.depth + 1)
+            placed_known = frame.placed_known | (0 if is_open else 1 << at)
+            placed_unknown = frame.placed_unknown | (1 << at if is_open else 0)
+            arrived = self._build_next_frame(
+                placed_known, placed_unknown, frame.first_unplaced, register, frame.depth + 1
+            )
             if arrived is not None:
                 stack.append(arrived)
         return Verdict.VIOLATED
 
-    def _advance(self, placed_closed: int, placed_open: int, low: int, register: Register, depth: int) -> _Frame | None:
+    def _build_next_frame(
+        self, placed_known: int, placed_unknown: int, first_unplaced: int, register: Register, depth: int
+    ) -> _Frame | None:
         """Place all operations that change nothing and return the resulting frame, or None if it was visited before."""
         closed = self.closed
         while True:
-            while low < len(closed) and placed_closed >> low & 1:
-                low += 1
-            candidates, limit = self._candidates(placed_closed, low)
-            idle = [at for at in candidates if step(register, closed[at]) == register]
+            while first_unplaced < len(closed) and placed_known >> first_unplaced & 1:
+                first_unplaced += 1
+            candidates, earliest_end = self._candidates_and_earliest_end(placed_known, first_unplaced)
+            idle = [at for at in candidates if apply_operation(register, closed[at]) == register]
             self.steps += len(candidates)
             if not idle:
                 break
             for at in idle:
-                placed_closed |= 1 << at
+                placed_known |= 1 << at
                 self.order.append(closed[at])
             depth += len(idle)
-        met = (placed_closed, placed_open, register)
+        met = (placed_known, placed_unknown, register)
         if met in self._visited:
             return None
         self._visited.add(met)
         if depth > len(self.best_order) or not self.stuck:
             self.best_order, self.best_register = list(self.order), register
             self.stuck = [closed[at] for at in candidates]
-        choices = self._placements_to_try(candidates, limit, placed_open, register)
-        return _Frame(placed_closed, placed_open, low, register, depth, choices)
+        choices = self._placements_to_try(candidates, earliest_end, placed_unknown, register)
+        return _Frame(placed_known, placed_unknown, first_unplaced, register, depth, choices)
 
-    def _candidates(self, placed: int, low: int) -> tuple[list[int], float]:
+    def _candidates_and_earliest_end(self, placed_known: int, first_unplaced: int) -> tuple[list[int], float]:
         """Return the operations that began early enough to come next, and the earliest end of any unplaced one."""
-        limit = float("inf")
+        earliest_end = float("inf")
         found: list[int] = []
-        for at in range(low, len(self.closed)):
+        for at in range(first_unplaced, len(self.closed)):
             one = self.closed[at]
-            if one.began > limit:
+            if one.began > earliest_end:
                 break
-            if not placed >> at & 1:
+            if not placed_known >> at & 1:
                 found.append(at)
-                limit = min(limit, one.ended)
-        return [at for at in found if self.closed[at].began <= limit], limit
+                earliest_end = min(earliest_end, one.ended)
+        return [at for at in found if self.closed[at].began <= earliest_end], earliest_end
 
     def _placements_to_try(
-        self, candidates: list[int], limit: float, placed_open: int, register: Register
+        self, candidates: list[int], earliest_end: float, placed_unknown: int, register: Register
     ) -> list[tuple[bool, int, Register]]:
         """Return the placements to try, the most likely last. Low versions and known outcomes are more likely."""
         choices: list[tuple[float, bool, float, int, Register]] = []
         for at in candidates:
             one = self.closed[at]
-            after = step(register, one)
+            after = apply_operation(register, one)
             if after is not None:
                 choices.append((_version_sort_key(one), False, one.ended, at, after))
-        for at in self._useful_open_writes(candidates, limit, placed_open, register):
+        for at in self._useful_unknown_outcome_writes(candidates, earliest_end, placed_unknown, register):
             one = self.open[at]
-            after = step(register, one)
+            after = apply_operation(register, one)
             assert after is not None
             choices.append((_version_sort_key(one), True, one.began, at, after))
         self.steps += len(choices)
         choices.sort(key=lambda choice: choice[:4], reverse=True)
         return [(is_open, at, after) for _, is_open, _, at, after in choices]
 
-    def _useful_open_writes(
-        self, candidates: list[int], limit: float, placed_open: int, register: Register
+    def _useful_unknown_outcome_writes(
+        self, candidates: list[int], earliest_end: float, placed_unknown: int, register: Register
     ) -> Iterator[int]:
         """Yield the index of each write with an unknown outcome that could explain another operation's result."""
-        began = [(at, one) for at, one in enumerate(self.open) if not placed_open >> at & 1 and one.began <= limit]
+        began = [
+            (at, one) for at, one in enumerate(self.open) if not placed_unknown >> at & 1 and one.began <= earliest_end
+        ]
         tells = register.version is None
-        blocked = [self.closed[at] for at in candidates if tells or step(register, self.closed[at]) is None]
-        blocked += [one for _, one in began if one.expected is not None and (tells or step(register, one) is None)]
+        blocked = [self.closed[at] for at in candidates if tells or apply_operation(register, self.closed[at]) is None]
+        blocked += [
+            one for _, one in began if one.expected is not None and (tells or apply_operation(register, one) is None)
+        ]
         alike: set[tuple[object, ...]] = set()
         for at, one in began if blocked else ():
             observed_value = one.value if one.value in self._read else None
             same = (one.kind is Kind.DELETE, observed_value, one.expected, one.version)
-            after = None if same in alike else step(register, one)
+            after = None if same in alike else apply_operation(register, one)
             alike.add(same)
             if after is not None:
                 self.steps += len(blocked)
-                if any(step(after, other) is not None for other in blocked if other is not one):
+                if any(apply_operation(after, other) is not None for other in blocked if other is not one):
                     yield at
 
 

@@ -69,9 +69,9 @@ class LinkFaults:
         if self.rng.random() < NOTICED_SHARE:
             for source, target in sorted(paths):
                 cluster.nodes[source].feed(Unreachable(target))
-        cluster.after(self._fault_duration(), self._uncut, paths)
+        cluster.after(self._fault_duration(), self._restore_paths, paths)
 
-    def _uncut(self, paths: Paths) -> None:
+    def _restore_paths(self, paths: Paths) -> None:
         self.cluster.network.cuts -= paths
         if self.rng.random() < 0.5:
             self._report_reachable(sorted(paths))
@@ -84,7 +84,7 @@ class LinkFaults:
 
     # ---- clogs and breaks ----
 
-    def clog(self) -> None:
+    def congest_paths(self) -> None:
         """Hold back the messages on some paths for a while, then deliver them all at once."""
         network = self.cluster.network
         until = min(self.cluster.now + self._fault_duration(), self.cluster.parameters.duration_s)

@@ -38,7 +38,7 @@ class MemberChanges:
         self.links = links
         self.rng = cluster.rng
 
-    def change(self) -> None:
+    def request_random_change(self) -> None:
         """Request a random membership change, usually from the leader."""
         cluster = self.cluster
         leader = cluster.leader
@@ -53,7 +53,7 @@ class MemberChanges:
         asked = leader if self.rng.random() < 0.9 else self.rng.choice(list(cluster.nodes.values()))
         if asked.core is not None:
             cluster.counts["changes asked"] += 1
-            asked.requests.change(tuple(changes.values()))
+            asked.requests.change_members(tuple(changes.values()))
 
     def _draw_changes(self, current: Configuration) -> dict[str, Change]:
         changes: dict[str, Change] = {}
@@ -103,7 +103,7 @@ class MemberChanges:
         """Return a node to add: a spare non-member, or else a new node, which may start late."""
         cluster = self.cluster
         gone = {*cluster.observer.removed, *current.removed}
-        joined = (node for node in cluster.nodes.values() if node.joined_later and not node.is_gone)
+        joined = (node for node in cluster.nodes.values() if node.joined_later and not node.cannot_restart)
         spare = [node.id for node in joined if node.id not in gone and current.member(node.id) is None]
         if spare:
             id = self.rng.choice(spare)
@@ -115,7 +115,7 @@ class MemberChanges:
         return Member(id, id, f"sim:{id}")
 
     def _start_newcomer(self, node: SimulatedNode) -> None:
-        if node.core is None and not node.is_gone and node.incarnation == 0:
+        if node.core is None and not node.cannot_restart and node.incarnation == 0:
             node.start()
             self.links.connect_to_all(node)
 
@@ -136,12 +136,12 @@ class MemberChanges:
         spare = 1 if self.cluster.parameters.changes_rate else 0
         return all(self._has_intact_quorum(known, {node.id}, spare) for known in self._configurations())
 
-    def _has_intact_quorum(self, configuration: Configuration, without: set[str], spare: int) -> bool:
+    def _has_intact_quorum(self, configuration: Configuration, excluded_ids: set[str], spare_voters: int) -> bool:
         nodes = self.cluster.nodes
         for half in (configuration.voters, configuration.outgoing):
-            staying = (member.id for member in half if member.id not in without)
+            staying = (member.id for member in half if member.id not in excluded_ids)
             well = [id for id in staying if not nodes[id].lost and not nodes[id].suspect]
-            if half and len(well) < majority(len(half)) + spare:
+            if half and len(well) < majority(len(half)) + spare_voters:
                 return False
         return True
 
@@ -150,6 +150,6 @@ class MemberChanges:
         for node in self.cluster.nodes.values():
             if node.core is not None:
                 found += [node.core.members.current, node.core.members.previous]
-            elif not node.is_gone:
+            elif not node.cannot_restart:
                 found += node.disk.configurations()
         return found

@@ -37,7 +37,7 @@ class Packet:
         require(message == self.message, "the wire carries what was sent", sent=self.message, came=message)
         return self.message
 
-    def tear(self, rng: random.Random) -> None:
+    def check_truncated_frame(self, rng: random.Random) -> None:
         """Cut the frame short, as a broken connection does, and check that no message is read from it."""
         if self.frame:
             reader = FrameReader()
@@ -82,7 +82,7 @@ class SimulatedNetwork:
             times.append(self.arrival_time(path, now) + rng.expovariate(10.0))
         return times
 
-    def replayed_at(self, now: float) -> float | None:
+    def draw_replay_time(self, now: float) -> float | None:
         """Return when a message sent now is replayed, even over a later connection. Usually None."""
         share = self.parameters.replayed
         return now + self.rng.uniform(*REPLAYED_AFTER_S) if share and self.rng.random() < share else None

@@ -95,12 +95,12 @@ class SimulatedNode:
     # ---- life ----
 
     @property
-    def is_gone(self) -> bool:
+    def cannot_restart(self) -> bool:
         """Whether the node will never start again."""
         return self.lost or self.retired
 
     @property
-    def runs(self) -> bool:
+    def is_running(self) -> bool:
         return self.core is not None and self.paused_since is None
 
     def start(self) -> None:
@@ -126,7 +126,7 @@ class SimulatedNode:
         self.saving = self.hung = False
         self.tick_at = None
         sim.note(self.id, "start", None)
-        self.pump()
+        self.run_effects()
 
     def _open_disk(self) -> bool:
         """Open the disk. If it is damaged, mark the node as lost and return False."""
@@ -194,7 +194,7 @@ class SimulatedNode:
             self.held_back.append(partial(self.feed, event))
             return
         self.feed_without_drain(event)
-        self.pump_soon()
+        self.run_effects_soon()
 
     def feed_without_drain(self, event: Input) -> None:
         """Feed an input to the core without draining its effects."""
@@ -202,26 +202,26 @@ class SimulatedNode:
         self.sim.note(self.id, "<", event)
         self.core.feed(event, self.clock.time)
 
-    def when_awake(self, action: Callable[[], None]) -> None:
+    def run_when_unpaused(self, action: Callable[[], None]) -> None:
         """Run `action` now, or on resuming if the node is paused."""
         if self.paused_since is not None:
             self.held_back.append(action)
         else:
             action()
 
-    def pump_soon(self) -> None:
+    def run_effects_soon(self) -> None:
         sim = self.sim
         batching = sim.parameters.batching
         if batching and sim.rng.random() < batching:
-            sim.after(sim.rng.uniform(0, 0.002), self.pump_if_alive, self.incarnation)
+            sim.after(sim.rng.uniform(0, 0.002), self.run_effects_if_alive, self.incarnation)
         else:
-            self.pump()
+            self.run_effects()
 
-    def pump_if_alive(self, incarnation: int) -> None:
-        if incarnation == self.incarnation and self.runs:
-            self.pump()
+    def run_effects_if_alive(self, incarnation: int) -> None:
+        if incarnation == self.incarnation and self.is_running:
+            self.run_effects()
 
-    def pump(self) -> None:
+    def run_effects(self) -> None:
         """Carry out the core's effects until none remain."""
         core = self.core
         assert core is not None
@@ -273,7 +273,7 @@ class SimulatedNode:
         elif isinstance(effect, Accepted):
             self.requests.on_accepted(effect)
         elif isinstance(effect, ReadReady | ReadRefused):
-            self.requests.settle_read(effect)
+            self.requests.resolve_read(effect)
         elif isinstance(effect, MembersChanged):
             sim.counts["configurations"] += 1
             sim.observer.check_member_change(self, effect)
@@ -324,7 +324,7 @@ class SimulatedNode:
         deadline = None if self.core is None else self.core.deadline
         if deadline is None:
             return
-        at = self.clock.true_time(deadline)
+        at = self.clock.to_simulation_time(deadline)
         if self.tick_at is None or at < self.tick_at - 1e-9:
             late = self.sim.parameters.tick_late_s
             at = max(at, self.sim.now) + (self.sim.rng.uniform(0, late) if late else 0.0)
@@ -335,7 +335,7 @@ class SimulatedNode:
         if incarnation != self.incarnation or self.tick_at != at:
             return
         self.tick_at = None
-        if not self.runs:
+        if not self.is_running:
             return
         assert self.core is not None
         deadline = self.core.deadline
@@ -365,7 +365,8 @@ class SimulatedNode:
         reports = self.disk.finish_batch()
         if truncates:
             self.sim.observer.check_disk_truncation(
-                self, [entry for entry in before if entry.index > base and not self.disk.holds(entry.index, entry.term)]
+                self,
+                [entry for entry in before if entry.index > base and not self.disk.has_entry(entry.index, entry.term)],
             )
         for report in reports:
             if self.incarnation != incarnation:
@@ -397,7 +398,7 @@ class SimulatedNode:
         self.saving = True
         self.snapshot_due_after = index + self.sim.parameters.snapshot_entries
         data = self.machine.snapshot()
-        self.sim.observer.check_state(self)
+        self.sim.observer.check_state_machine(self)
         mark = SnapshotMark(index, term, core.configuration_at(index), len(data), checksum(data))
         self._submit_to_disk(SaveSnapshot(mark, data))
         self.sim.counts["snapshots taken"] += 1

@@ -44,7 +44,7 @@ class NodeFaults:
         """Kill a node's process. The machine stays up, so unsynced writes survive."""
         self.crash(self._choose_target(), CrashKind.KILLED)
 
-    def crash_midway(self) -> None:
+    def crash_between_effects(self) -> None:
         """Plan a crash between two effects, so that only some of a step's messages and writes happen."""
         self._choose_target().effects_left = self.rng.randint(1, EFFECTS_UNTIL_CRASH_MAX)
 
@@ -77,7 +77,7 @@ class NodeFaults:
             peer.feed(LeaderLost(node.id, term))
 
     def _restart(self, node: SimulatedNode, incarnation: int) -> None:
-        if node.core is None and node.incarnation == incarnation and not node.is_gone:
+        if node.core is None and node.incarnation == incarnation and not node.cannot_restart:
             self.start(node)
 
     def start(self, node: SimulatedNode) -> None:
@@ -91,7 +91,7 @@ class NodeFaults:
         self.pause(self._any_node())
 
     def pause(self, node: SimulatedNode) -> None:
-        if node.runs:
+        if node.is_running:
             self.cluster.note(node.id, "pause", None)
             self.cluster.counts["pauses"] += 1
             node.paused_since = self.cluster.now
@@ -129,7 +129,7 @@ class NodeFaults:
     def back_up_or_restore(self) -> None:
         """Back up a running node's directory, or restore the backup on a stopped node if a quorum stays intact."""
         node = self._any_node()
-        if not isinstance(node.disk, StoredDisk) or node.is_gone or node.suspect:
+        if not isinstance(node.disk, StoredDisk) or node.cannot_restart or node.suspect:
             return
         if node.core is not None:
             node.disk.take_backup()
@@ -144,7 +144,9 @@ class NodeFaults:
         Only a minority is damaged, since no algorithm survives more. A node that detects damage stays down.
         """
         down = [
-            node for node in self.cluster.nodes.values() if node.core is None and not node.is_gone and node.incarnation
+            node
+            for node in self.cluster.nodes.values()
+            if node.core is None and not node.cannot_restart and node.incarnation
         ]
         if not down:
             return

@@ -60,7 +60,7 @@ class Operator:
         every_s = VARIED_INTERVAL_S if self.is_varied or self.updates else COMMAND_INTERVAL_S
         self.cluster.after(self.rng.expovariate(1 / every_s), self.submit_command)
         leader = self.cluster.leader
-        if leader is None or not isinstance(leader.machine, StoreMachine) or not leader.runs or leader.core is None:
+        if not leader or not isinstance(leader.machine, StoreMachine) or not leader.is_running or leader.core is None:
             return
         store = leader.machine.store
         draw = self._random_operations if self.scheduling.in_fault_phase else self._recovery_operations
@@ -89,7 +89,7 @@ class Operator:
             return Update(self.jobs.random_change(service), version=service.version)
         chance = self.rng.random()
         if chance < 0.1 and service.previous_spec is not None:
-            return Update(apply_rollback(service, self.scheduling.wall), version=service.version)
+            return Update(apply_rollback(service, self.scheduling.wall_time), version=service.version)
         if chance < 0.6 and isinstance(service.mode, ReplicatedMode):
             spec = attrs.evolve(service.spec, mode=ReplicatedMode(self.rng.randint(0, REPLICAS_MAX)))
         else:

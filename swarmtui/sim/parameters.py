@@ -95,7 +95,7 @@ def draw_parameters(seed: int) -> Parameters:
     """Draw unbiased parameters, in which each kind of fault appears in about half of the seeds at a random rate."""
     rng = random.Random(f"parameters {seed}")
 
-    def sometimes(chance: float, low: float, high: float) -> float:
+    def draw_or_zero(chance: float, low: float, high: float) -> float:
         present, value = rng.random() < chance, rng.uniform(low, high)
         return value if present else 0.0
 
@@ -116,16 +116,16 @@ def draw_parameters(seed: int) -> Parameters:
     network = NetworkParameters(
         delay_min_s=rng.choice([0.0, 0.0005, 0.005]),
         delay_mean_s=rng.choice([0.0005, 0.002, 0.02]),
-        loss=sometimes(0.5, 0.0, 0.2),
-        duplication=sometimes(0.5, 0.0, 0.2),
+        loss=draw_or_zero(0.5, 0.0, 0.2),
+        duplication=draw_or_zero(0.5, 0.0, 0.2),
         keeps_order=rng.random() < 0.7,
-        replayed=sometimes(0.3, 0.0, 0.05),
+        replayed=draw_or_zero(0.3, 0.0, 0.05),
         through_wire=rng.random() < 0.15,
     )
     disk = DiskParameters(
         sync_min_s=rng.choice([0.0, 0.0005]),
         sync_mean_s=rng.choice([0.0002, 0.002, 0.02]),
-        stall_chance=sometimes(0.3, 0.001, 0.02),
+        stall_chance=draw_or_zero(0.3, 0.001, 0.02),
         stall_max_s=rng.uniform(0.1, 3.0),
     )
     with_store, segment_bytes = rng.random() < 0.3, rng.choice([0, 0, 0, 4096, 65536])
@@ -138,20 +138,20 @@ def draw_parameters(seed: int) -> Parameters:
         disk=disk,
         proposals_rate=rng.choice([5.0, 30.0, 100.0]),
         payload_bytes_max=rng.choice([8, 64, 600]),
-        reads_rate=sometimes(0.6, 1.0, 20.0),
-        transfers_rate=sometimes(0.3, 0.1, 2.0),
-        crashes_rate=sometimes(0.6, 0.1, 3.0),
-        partitions_rate=sometimes(0.5, 0.1, 2.0),
-        one_way_rate=sometimes(0.4, 0.1, 2.0),
-        pauses_rate=sometimes(0.3, 0.1, 1.0),
-        hints_rate=sometimes(0.4, 0.2, 10.0),
-        stale_leaders_rate=sometimes(0.4, 0.1, 1.0),
-        disk_failures_rate=sometimes(0.3, 0.05, 0.5),
-        power_cuts_rate=sometimes(0.2, 0.05, 0.3),
+        reads_rate=draw_or_zero(0.6, 1.0, 20.0),
+        transfers_rate=draw_or_zero(0.3, 0.1, 2.0),
+        crashes_rate=draw_or_zero(0.6, 0.1, 3.0),
+        partitions_rate=draw_or_zero(0.5, 0.1, 2.0),
+        one_way_rate=draw_or_zero(0.4, 0.1, 2.0),
+        pauses_rate=draw_or_zero(0.3, 0.1, 1.0),
+        hints_rate=draw_or_zero(0.4, 0.2, 10.0),
+        stale_leaders_rate=draw_or_zero(0.4, 0.1, 1.0),
+        disk_failures_rate=draw_or_zero(0.3, 0.05, 0.5),
+        power_cuts_rate=draw_or_zero(0.2, 0.05, 0.3),
         fault_s=rng.choice([0.05, 0.3, 1.0, 2.0]),
         clock_drift=rng.choice([0.0, 0.0, 0.0, 0.1, 0.3, 1.0]),
-        tick_late_s=sometimes(0.4, 0.0, 0.05),
-        batching=sometimes(0.5, 0.0, 0.8),
+        tick_late_s=draw_or_zero(0.4, 0.0, 0.05),
+        batching=draw_or_zero(0.5, 0.0, 0.8),
         snapshot_entries=rng.choice([3, 10, 40, 1000]),
         with_store=with_store or clients > 0,
         segment_bytes=segment_bytes,
@@ -159,30 +159,30 @@ def draw_parameters(seed: int) -> Parameters:
         client_rate=rng.choice([2.0, 10.0, 50.0]),
         client_patience_s=rng.choice([0.2, 1.0, 4.0]),
         keys=rng.choice([1, 2, 5]),
-        kills_rate=sometimes(0.4, 0.1, 2.0),
-        midway_crashes_rate=sometimes(0.4, 0.1, 3.0),
-        clogs_rate=sometimes(0.3, 0.1, 2.0),
-        resets_rate=sometimes(0.4, 0.1, 5.0),
-        tick_bursts_rate=sometimes(0.2, 0.1, 2.0),
-        damages_rate=sometimes(0.3, 0.1, 2.0),
-        apply_late_s=sometimes(0.3, 0.0, 0.1),
+        kills_rate=draw_or_zero(0.4, 0.1, 2.0),
+        midway_crashes_rate=draw_or_zero(0.4, 0.1, 3.0),
+        clogs_rate=draw_or_zero(0.3, 0.1, 2.0),
+        resets_rate=draw_or_zero(0.4, 0.1, 5.0),
+        tick_bursts_rate=draw_or_zero(0.2, 0.1, 2.0),
+        damages_rate=draw_or_zero(0.3, 0.1, 2.0),
+        apply_late_s=draw_or_zero(0.3, 0.0, 0.1),
         sessions=rng.choice([0.0, 0.5, 1.0]),
         wall_speed=rng.choice([1.0, 3000.0]),
-        changes_rate=sometimes(0.4, 0.2, 4.0),
+        changes_rate=draw_or_zero(0.4, 0.2, 4.0),
     )
     services = rng.choice([0, 0, 0, 0, 1, 2])
     return with_services(drawn, services) if services else drawn
 
 
-def with_services(drawn: Parameters, services: int) -> Parameters:
+def with_services(base: Parameters, services: int) -> Parameters:
     """Adapt parameters to a run with services, which needs more time, fixed members and undamaged disks."""
     return attrs.evolve(
-        drawn,
+        base,
         services=services,
         with_store=True,
-        duration_s=drawn.duration_s * 2,
+        duration_s=base.duration_s * 2,
         changes_rate=0.0,
         damages_rate=0.0,
-        options=attrs.evolve(drawn.options, uncommitted_bytes_max=1_000_000),
-        proposals_rate=min(drawn.proposals_rate, 5.0),
+        options=attrs.evolve(base.options, uncommitted_bytes_max=1_000_000),
+        proposals_rate=min(base.proposals_rate, 5.0),
     )

@@ -30,23 +30,23 @@ class Register:
         return f"{shown} = {self.value!r}"
 
 
-def step(register: Register, operation: Operation) -> Register | None:
+def apply_operation(register: Register, operation: Operation) -> Register | None:
     """Return the register after the operation, or None if the operation's response is impossible in this state."""
     if operation.kind is Kind.GET:
-        found = _at_version(register, operation.version)
+        found = _register_at_version(register, operation.version)
         return found if found is not None and found.value == operation.value else None
     if operation.ending is Ending.ABSENT:
         return register if register.version == 0 else None
     if operation.ending is Ending.CONFLICT:
-        found = _at_version(register, operation.version)
+        found = _register_at_version(register, operation.version)
         return None if found is None or found.version == operation.expected else found
-    return _write(register, operation)
+    return _apply_write(register, operation)
 
 
-def _write(register: Register, operation: Operation) -> Register | None:
+def _apply_write(register: Register, operation: Operation) -> Register | None:
     """Return the register after a successful or open write, or None if the write is impossible in this state."""
     if operation.expected is not None:
-        found = _at_version(register, operation.expected)
+        found = _register_at_version(register, operation.expected)
         if found is None:
             return None
         register = found
@@ -61,7 +61,7 @@ def _write(register: Register, operation: Operation) -> Register | None:
     return Register(version, operation.value, floor)
 
 
-def _at_version(register: Register, version: int | None) -> Register | None:
+def _register_at_version(register: Register, version: int | None) -> Register | None:
     """Return the register at `version`, or None if it cannot have that version. A `version` of None always fits."""
     if version is None or version == register.version:
         return register
@@ -80,7 +80,7 @@ def why_impossible(register: Register, operation: Operation) -> str:
         if operation.version == operation.expected:
             return "it reported a conflict with the version that it expected"
         return f"it found version {operation.version}, the key is at {register}"
-    if operation.expected is not None and _at_version(register, operation.expected) is None:
+    if operation.expected is not None and _register_at_version(register, operation.expected) is None:
         return f"it expected version {operation.expected}, the key is at {register}"
     if operation.kind is Kind.DELETE and register.version == 0:
         return "there is nothing to delete"

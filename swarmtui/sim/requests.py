@@ -40,8 +40,8 @@ class RequestTarget(ObservedNode, Protocol):
 
     def feed(self, event: Input) -> None: ...
     def feed_without_drain(self, event: Input) -> None: ...
-    def pump_soon(self) -> None: ...
-    def when_awake(self, action: Callable[[], None]) -> None: ...
+    def run_effects_soon(self) -> None: ...
+    def run_when_unpaused(self, action: Callable[[], None]) -> None: ...
 
 
 class Requests:
@@ -53,7 +53,10 @@ class Requests:
     def reset(self) -> None:
         """Drop all pending requests, as a crash does."""
         self.proposals = Proposals(
-            self.node.feed_without_drain, self.node.pump_soon, wall=self._wall_time, entry_bytes_max=ENTRY_BYTES_MAX
+            self.node.feed_without_drain,
+            self.node.run_effects_soon,
+            wall=self._wall_time,
+            entry_bytes_max=ENTRY_BYTES_MAX,
         )
         self._timeouts: dict[PendingCall, tuple[float, float]] = {}  # the deadline and timeout of each write
         self.reads = Reads(self.node.feed)
@@ -119,12 +122,12 @@ class Requests:
 
     # ---- changes of the members, transfers of leadership ----
 
-    def change(self, changes: tuple[Change, ...], callback: RequestCallback = lambda refused: None) -> None:
+    def change_members(self, changes: tuple[Change, ...], callback: RequestCallback = lambda refused: None) -> None:
         """Request a membership change in the current term. `callback` receives the refusal, or None on acceptance."""
         if self.node.core is not None:
             self.leader_requests.change_members(self.node.core.term, changes, callback)
 
-    def transfer(self, target: str) -> None:
+    def transfer_leadership(self, target: str) -> None:
         self.leader_requests.transfer(target, lambda refused: None)
 
     # ---- reads ----
@@ -133,20 +136,20 @@ class Requests:
         """Confirm a read. `callback` receives "" once the local state may be read, or the reason for refusal."""
         if self.node.core is not None:
             floor = self.sim.observer.acknowledged
-            self.node.when_awake(lambda: self.reads.begin(partial(self._on_read_confirmed, floor, callback)))
+            self.node.run_when_unpaused(lambda: self.reads.begin(partial(self._on_read_confirmed, floor, callback)))
 
-    def settle_read(self, effect: ReadReady | ReadRefused) -> None:
+    def resolve_read(self, effect: ReadReady | ReadRefused) -> None:
         if isinstance(effect, ReadReady):
             self.read_index = effect.index
         self.reads.settle(effect)
 
-    def _on_read_confirmed(self, floor: int, callback: Callable[[str], None], why: str) -> None:
+    def _on_read_confirmed(self, min_index: int, callback: Callable[[str], None], refusal: str) -> None:
         sim = self.sim
-        if why:
+        if refusal:
             sim.counts["reads refused"] += 1
-            callback(why)
+            callback(refusal)
             return
-        sim.observer.check_read(self.node, floor, self.read_index)
+        sim.observer.check_read(self.node, min_index, self.read_index)
         sim.counts["reads"] += 1
         sim.after(sim.rng.uniform(0, SERVED_LATE_S), self._serve_read, self.node.incarnation, callback)
 

@@ -67,7 +67,9 @@ class Roles:
 
     def _leaders_store(self) -> Store | None:
         leader = self.cluster.leader
-        return leader.machine.store if leader and leader.runs and isinstance(leader.machine, StoreMachine) else None
+        return (
+            leader.machine.store if leader and leader.is_running and isinstance(leader.machine, StoreMachine) else None
+        )
 
     def _request_role(self, node: Node, role: NodeRole) -> None:
         leader = self.cluster.leader
@@ -93,7 +95,7 @@ class Roles:
                 late_s = self.rng.expovariate(1 / HOST_LATE_S)
                 self.cluster.after(late_s, self._apply_role, record, known)
 
-    def _apply_role(self, record: Node, introduction: Configuration) -> None:
+    def _apply_role(self, record: Node, initial_members: Configuration) -> None:
         agent = self.agents[record.id]
         if (record.role, record.promotions) != self._recorded_roles[record.id]:
             return  # the role has changed again
@@ -101,7 +103,7 @@ class Roles:
             self._retire(agent.node)
         elif agent.node.id != record.member_id:
             self._retire(agent.node)
-            agent.move_to(self._new_member(record, introduction))
+            agent.move_to(self._new_member(record, initial_members))
 
     def _retire(self, node: SimulatedNode) -> None:
         """Stop a member for good, as if its log and vote were deleted."""
@@ -109,10 +111,10 @@ class Roles:
             self.power.crash(node, CrashKind.KILLED)
         node.retired = True
 
-    def _new_member(self, record: Node, introduction: Configuration) -> SimulatedNode:
+    def _new_member(self, record: Node, initial_members: Configuration) -> SimulatedNode:
         cluster = self.cluster
         node = cluster.nodes[record.member_id] = SimulatedNode(
-            cluster, cluster.hooks, record.member_id, introduction, None
+            cluster, cluster.hooks, record.member_id, initial_members, None
         )
         cluster.counts["promoted again"] += 1
         self.power.start(node)
@@ -120,14 +122,14 @@ class Roles:
 
     # ---- what must come about ----
 
-    def why_unsettled(self, core: RaftCore, store: Store) -> str:
+    def describe_role_mismatch(self, core: RaftCore, store: Store) -> str:
         """Describe a node whose desired role, recorded role and membership disagree on this leader, or return ""."""
         if not self.rate:
             return ""
         if store.index < core.log.last:
             return "pending log entries, which may change a role"
         nodes, memberships, agents = store.all(Node), current_memberships(core), self.agents
-        if nodes and self._correct_if_needed(nodes, memberships):
+        if nodes and self._correct_roles_if_needed(nodes, memberships):
             return "unfulfilled role changes"
         for node in nodes:
             own = [one for one in memberships.for_node(node.id) if one.id == node.member_id and one.votes]
@@ -139,7 +141,7 @@ class Roles:
                 return f"{node.name}: runs as {agents[node.id].node.id}, its membership is that of {node.member_id}"
         return ""
 
-    def _correct_if_needed(self, nodes: Sequence[Node], memberships: Memberships) -> bool:
+    def _correct_roles_if_needed(self, nodes: Sequence[Node], memberships: Memberships) -> bool:
         """Request a role correction that only an operator can make, and return whether one was needed.
 
         A manager whose Raft member was removed is demoted. If every node is to become a worker, one stays a manager.

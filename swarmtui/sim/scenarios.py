@@ -41,18 +41,18 @@ def parameters_for_seed(seed: int) -> Parameters:
     )
 
 
-def _with_quorum_reads(biased: Parameters, rng: random.Random) -> Parameters:
+def _with_quorum_reads(base: Parameters, rng: random.Random) -> Parameters:
     """Enable quorum reads, and add clients to a third of the runs that have none."""
     share = rng.choice([0.2, 0.5, 0.9])
-    if not biased.clients and rng.random() < 1 / 3:
-        biased = attrs.evolve(biased, clients=rng.choice([2, 4]), with_store=True)
-    return attrs.evolve(biased, attested=share)
+    if not base.clients and rng.random() < 1 / 3:
+        base = attrs.evolve(base, clients=rng.choice([2, 4]), with_store=True)
+    return attrs.evolve(base, attested=share)
 
 
-def _membership_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
+def _membership_scenario(base: Parameters, rng: random.Random) -> Parameters:
     """Change the membership constantly, often several members at once, with catch-up by snapshot or by log."""
     return attrs.evolve(
-        drawn,
+        base,
         nodes=rng.choice([2, 3, 3, 4, 5]),
         changes_rate=rng.uniform(2.0, 8.0),
         changes_together=rng.choice([0.2, 0.8]),
@@ -61,23 +61,23 @@ def _membership_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
     )
 
 
-def _joint_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
+def _joint_scenario(base: Parameters, rng: random.Random) -> Parameters:
     """Make every change a joint one, and prolong it with slow disks, slow links and frequent crashes."""
     return attrs.evolve(
-        _membership_scenario(drawn, rng),
+        _membership_scenario(base, rng),
         changes_together=1.0,
-        options=attrs.evolve(drawn.options, keep_entries=rng.choice([0, 0, 50]), keep_bytes_max=0),
+        options=attrs.evolve(base.options, keep_entries=rng.choice([0, 0, 50]), keep_bytes_max=0),
         snapshot_entries=rng.choice([10, 1000, 1000]),
         crashes_rate=rng.uniform(0.5, 3.0),
-        network=attrs.evolve(drawn.network, delay_mean_s=rng.choice([0.01, 0.03])),
-        disk=attrs.evolve(drawn.disk, sync_mean_s=rng.choice([0.01, 0.03])),
+        network=attrs.evolve(base.network, delay_mean_s=rng.choice([0.01, 0.03])),
+        disk=attrs.evolve(base.disk, sync_mean_s=rng.choice([0.01, 0.03])),
     )
 
 
-def _snapshot_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
+def _snapshot_scenario(base: Parameters, rng: random.Random) -> Parameters:
     """Make followers need a snapshot after even a brief absence. Send it in many chunks, under a heavy read load."""
     options = attrs.evolve(
-        drawn.options,
+        base.options,
         keep_entries=rng.choice([0, 1]),
         keep_bytes_max=0,
         snapshot_chunk_bytes=rng.choice([100, 300]),
@@ -86,11 +86,11 @@ def _snapshot_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
         inflight_bytes_max=1_000_000,
     )
     return attrs.evolve(
-        drawn,
+        base,
         options=options,
         nodes=rng.choice([3, 3, 4, 5]),
         snapshot_entries=rng.choice([1, 3, 10]),
-        network=attrs.evolve(drawn.network, loss=rng.choice([drawn.network.loss, 0.1, 0.2])),
+        network=attrs.evolve(base.network, loss=rng.choice([base.network.loss, 0.1, 0.2])),
         proposals_rate=rng.choice([30.0, 100.0]),
         reads_rate=rng.uniform(10.0, 40.0),
         one_way_rate=rng.uniform(0.5, 3.0),
@@ -99,10 +99,10 @@ def _snapshot_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
     )
 
 
-def _stale_leader_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
+def _stale_leader_scenario(base: Parameters, rng: random.Random) -> Parameters:
     """Cut off or pause leaders that hold unreplicated entries, including configurations."""
     return attrs.evolve(
-        drawn,
+        base,
         nodes=rng.choice([3, 4, 5, 5]),
         stale_leaders_rate=rng.uniform(1.0, 3.0),
         hints_rate=rng.uniform(1.0, 10.0),
@@ -113,20 +113,20 @@ def _stale_leader_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
     )
 
 
-def _role_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
+def _role_scenario(base: Parameters, rng: random.Random) -> Parameters:
     """Promote and demote nodes through the manager's role loop."""
     return attrs.evolve(
-        with_services(drawn, 1),
+        with_services(base, 1),
         nodes=rng.choice([3, 3, 4, 5]),
         roles_rate=rng.uniform(0.3, 2.0),
         snapshot_entries=rng.choice([10, 40, 1000]),
     )
 
 
-def _backup_scenario(drawn: Parameters, rng: random.Random) -> Parameters:
+def _backup_scenario(base: Parameters, rng: random.Random) -> Parameters:
     """Back up node directories and restore them some restarts later."""
     return attrs.evolve(
-        drawn,
+        base,
         nodes=rng.choice([3, 3, 4, 5]),
         segment_bytes=rng.choice([4096, 65536]),
         copies_rate=rng.uniform(3.0, 20.0),

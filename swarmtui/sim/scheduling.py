@@ -78,7 +78,7 @@ class Scheduling:
             del self.leading[node.id]
             leading = None
         if leading is not None:
-            leading.check_members()
+            leading.notify_if_members_changed()
         if leading is not None or not self.state.is_active or core is None or not isinstance(core.role, Leader):
             return
         if isinstance(node.machine, StoreMachine) and node.machine.index >= core.role.first_index:
@@ -91,10 +91,10 @@ class Scheduling:
         """Send an agent's message to the leader of its session."""
         leader = self.cluster.nodes[session.leader]
         send_frame(
-            self.cluster, agent.node, leader, session, partial(self._on_arrival, leader, agent, session, message)
+            self.cluster, agent.node, leader, session, partial(self._on_agent_message, leader, agent, session, message)
         )
 
-    def _on_arrival(
+    def _on_agent_message(
         self, leader: SimulatedNode, agent: SimulatedAgent, session: Session, message: DispatchMessage
     ) -> None:
         leading = self.leading.get(leader.id)
@@ -144,7 +144,7 @@ class Scheduling:
         """Stop the operator's random changes and the random task failures."""
         self.state.in_fault_phase = False
 
-    def settle(self) -> None:
+    def run_until_converged(self) -> None:
         """Run until all services have converged. Raises InvariantViolation if that takes too long."""
         if not self.state.is_active:
             return
@@ -160,15 +160,15 @@ class Scheduling:
         if leader is None or leader.core is None or not isinstance(leader.machine, StoreMachine):
             return "a leader"
         store = leader.machine.store
-        if why_unsettled := self.roles.why_unsettled(leader.core, store):
+        if why_unsettled := self.roles.describe_role_mismatch(leader.core, store):
             return why_unsettled
         if self.verdicts:
             return self.verdicts.why_not_converged(store)
-        running = Counter(slot_key(task) for agent in self.agents.values() for task in agent.running())
+        running = Counter(slot_key(task) for agent in self.agents.values() for task in agent.running_tasks())
         if twice := [slot for slot, count in running.items() if count > 1]:
             return f"one too many of {twice}"
         active = [node.id for node in store.all(Node) if node.spec.availability is Availability.ACTIVE]
-        places = [id for id in active if not self.agents[id].node.is_gone]
+        places = [id for id in active if not self.agents[id].node.cannot_restart]
         for service in store.all(Service):
             wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(places)
             if service.is_job or not places:

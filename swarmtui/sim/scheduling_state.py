@@ -17,7 +17,7 @@ class SchedulingState:
         self.executions: list[Execution] = []
 
     @property
-    def wall(self) -> float:
+    def wall_time(self) -> float:
         return WALL + self.cluster.now
 
     def new_id(self) -> str:

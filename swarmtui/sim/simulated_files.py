@@ -27,20 +27,20 @@ class Content:
     unsynced: list[tuple[int, bytes]] = attrs.field(factory=list)
 
     def write(self, offset: int, data: bytes) -> None:
-        _overlay(self.seen, offset, data)
+        _overwrite_bytes(self.seen, offset, data)
         self.unsynced.append((offset, data))
 
     def sync(self) -> None:
         for offset, data in self.unsynced:
-            _overlay(self.durable, offset, data)
+            _overwrite_bytes(self.durable, offset, data)
         self.unsynced.clear()
 
     def fail_to_sync(self, draw: Callable[[], float]) -> None:
         """Persist a random subset of the unsynced sectors. The others stay visible but never become durable."""
         for offset, data in self.unsynced:
-            for start, piece in _sectors(offset, data):
+            for start, piece in _split_into_sectors(offset, data):
                 if draw() < 0.5:
-                    _overlay(self.durable, start, piece)
+                    _overwrite_bytes(self.durable, start, piece)
         self.unsynced.clear()
 
     def lose_power(self, draw: Callable[[], float]) -> None:
@@ -48,13 +48,13 @@ class Content:
         self.seen = bytearray(self.durable)
 
 
-def _overlay(content: bytearray, offset: int, data: bytes) -> None:
+def _overwrite_bytes(content: bytearray, offset: int, data: bytes) -> None:
     if len(content) < offset:
         content.extend(bytes(offset - len(content)))
     content[offset : offset + len(data)] = data
 
 
-def _sectors(offset: int, data: bytes) -> list[tuple[int, bytes]]:
+def _split_into_sectors(offset: int, data: bytes) -> list[tuple[int, bytes]]:
     """Split a write at sector boundaries."""
     pieces = []
     start = 0
@@ -77,7 +77,7 @@ class SimulatedFile:
         self._generation = disk.generation
 
     def write_at(self, data: bytes, offset: int) -> None:
-        self._step("write", len(data))
+        self._begin_operation("write", len(data))
         grown = offset + len(data) - len(self._content.seen)
         self._disk.require_space(max(0, grown), self._path)
         self._content.write(offset, bytes(data))
@@ -88,18 +88,18 @@ class SimulatedFile:
         self.sync()
 
     def read_at(self, offset: int, length: int) -> bytes:
-        self._step("read", length)
+        self._begin_operation("read", length)
         return bytes(self._content.seen[offset : offset + length])
 
     def truncate(self, size: int) -> None:
         """Truncate the file durably at once, to expose any caller that relies on a power cut undoing it."""
-        self._step("truncate", size)
+        self._begin_operation("truncate", size)
         del self._content.seen[size:]
         del self._content.durable[size:]
 
     def sync(self) -> None:
         try:
-            self._step("sync", 0)
+            self._begin_operation("sync", 0)
         except OSError:
             self._content.fail_to_sync(self._disk.draw)
             raise
@@ -112,10 +112,10 @@ class SimulatedFile:
     def close(self) -> None:
         """Do nothing: closing a file does not sync it."""
 
-    def _step(self, what: str, length: int) -> None:
+    def _begin_operation(self, operation: str, length: int) -> None:
         if self._generation != self._disk.generation:
             raise OSError(errno.EBADF, os.strerror(errno.EBADF), str(self._path))
-        self._disk.step(what, self._path, length)
+        self._disk.begin_operation(operation, self._path, length)
 
 
 class SimulatedDisk:
@@ -139,11 +139,11 @@ class SimulatedDisk:
     # ---- what a program does
 
     def make_directory(self, path: Path) -> None:
-        self.step("make directory", path)
+        self.begin_operation("make directory", path)
         self._directories.update((path, *path.parents))
 
     def names(self, directory: Path) -> list[str]:
-        self.step("list", directory)
+        self.begin_operation("list", directory)
         if directory not in self._directories:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), str(directory))
         return sorted(path.name for path in self._seen if path.parent == directory)
@@ -152,31 +152,31 @@ class SimulatedDisk:
         return len(self._find(path).seen)
 
     def create(self, path: Path, size: int) -> SimulatedFile:
-        self.step("create", path)
+        self.begin_operation("create", path)
         self.require_space(size, path)
         content = Content(bytearray(size))
         if size:
             content.unsynced.append((0, bytes(size)))
-        self._set_name(path, content)
+        self._set_directory_entry(path, content)
         return SimulatedFile(self, path, content)
 
     def open(self, path: Path) -> SimulatedFile:
-        self.step("open", path)
+        self.begin_operation("open", path)
         return SimulatedFile(self, path, self._find(path))
 
     def rename(self, old: Path, new: Path) -> None:
-        self.step("rename", new)
+        self.begin_operation("rename", new)
         content = self._find(old)
-        self._set_name(new, content)
-        self._set_name(old, None)
+        self._set_directory_entry(new, content)
+        self._set_directory_entry(old, None)
 
     def unlink(self, path: Path) -> None:
-        self.step("unlink", path)
+        self.begin_operation("unlink", path)
         if path in self._seen:
-            self._set_name(path, None)
+            self._set_directory_entry(path, None)
 
     def sync_directory(self, directory: Path) -> None:
-        self.step("sync directory", directory)
+        self.begin_operation("sync directory", directory)
         for path, content in self._unsynced:
             if path.parent == directory:
                 _link_or_unlink(self._durable, path, content)
@@ -200,18 +200,18 @@ class SimulatedDisk:
             content.lose_power(draw)
         self._seen = dict(self._durable)
 
-    def lose_process(self) -> None:
+    def kill_process(self) -> None:
         """Simulate a killed process: invalidate open files, but keep all writes visible."""
         self.generation += 1
 
-    def flip(self, path: Path, offset: int, bit: int) -> None:
+    def flip_bit(self, path: Path, offset: int, bit: int) -> None:
         self.damage(path, offset, bytes([self._find(path).seen[offset] ^ (1 << bit)]))
 
     def damage(self, path: Path, offset: int, data: bytes) -> None:
         """Overwrite bytes in both the visible and the durable state, as disk corruption does."""
         content = self._find(path)
-        _overlay(content.seen, offset, data)
-        _overlay(content.durable, offset, data)
+        _overwrite_bytes(content.seen, offset, data)
+        _overwrite_bytes(content.durable, offset, data)
 
     def read(self, path: Path) -> bytes:
         return bytes(self._find(path).seen)
@@ -241,10 +241,10 @@ class SimulatedDisk:
             if path.is_relative_to(directory):
                 self._seen[path] = self._durable[path] = Content(bytearray(content.seen), bytearray(content.seen))
 
-    def step(self, what: str, path: Path, length: int = 0) -> None:
+    def begin_operation(self, operation: str, path: Path, length: int = 0) -> None:
         self.steps += 1
         if self.on_step is not None:
-            self.on_step(what, path, length)
+            self.on_step(operation, path, length)
 
     def require_space(self, length: int, path: Path) -> None:
         if length > self.free_bytes(path.parent):
@@ -256,7 +256,7 @@ class SimulatedDisk:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), str(path))
         return content
 
-    def _set_name(self, path: Path, content: Content | None) -> None:
+    def _set_directory_entry(self, path: Path, content: Content | None) -> None:
         _link_or_unlink(self._seen, path, content)
         self._unsynced.append((path, content))
 

@@ -73,18 +73,18 @@ class Simulation:
 
     # ---- the trace ----
 
-    def note(self, id: str, mark: str, what: Input | Effect | None) -> None:
+    def note(self, node_id: str, label: str, event: Input | Effect | None) -> None:
         """Add a line to the trace. `id` is the node concerned, or ""."""
-        self._recent.append((self.now, id, mark, what))
+        self._recent.append((self.now, node_id, label, event))
         if self.trace is not None:
-            self.trace(_format_trace_line(self.now, id, mark, what))
+            self.trace(_format_trace_line(self.now, node_id, label, event))
 
-    def recent(self) -> list[str]:
+    def recent_trace(self) -> list[str]:
         return [_format_trace_line(*item) for item in self._recent]
 
 
-def _format_trace_line(time: float, id: str, mark: str, what: Input | Effect | None) -> str:
-    line = f"{time:11.6f} {id or '--'} {mark}"
-    if what is None:
+def _format_trace_line(time: float, node_id: str, label: str, event: Input | Effect | None) -> str:
+    line = f"{time:11.6f} {node_id or '--'} {label}"
+    if event is None:
         return line
-    return f"{line} {input_line(what) if mark == '<' else effect_line(what)}"  # type: ignore[arg-type]
+    return f"{line} {input_line(event) if label == '<' else effect_line(event)}"  # type: ignore[arg-type]

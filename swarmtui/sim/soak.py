@@ -103,11 +103,11 @@ def _collect_result(results: Queue[SeedResult], report: Report, log: Log) -> Non
         log(f"{ran.failure}\nagain: python -m swarmtui.sim --seed {ran.seed}")
 
 
-def _run_worker(seed: int, end: int | None, stride: int, seconds: float, results: Queue[SeedResult]) -> None:
+def _run_worker(seed: int, end_seed: int | None, stride: int, seconds: float, results: Queue[SeedResult]) -> None:
     ends_at = time.monotonic() + seconds
     parent = multiprocessing.parent_process()
     assert parent is not None
-    while time.monotonic() < ends_at and (end is None or seed < end) and parent.is_alive():
+    while time.monotonic() < ends_at and (end_seed is None or seed < end_seed) and parent.is_alive():
         results.put(run_seed(seed))
         seed += stride
 

@@ -35,10 +35,10 @@ class Testbed(Simulation):
         leading = [node for node in self.nodes.values() if node.core and node.core.role.kind is Role.LEADER]
         return max(leading, key=lambda node: node.core.term if node.core else 0, default=None)
 
-    def add_node(self, introduction: Configuration) -> SimulatedNode:
+    def add_node(self, initial_members: Configuration) -> SimulatedNode:
         """Create a stopped node that has an empty log and is not yet a member."""
         id = f"n{len(self.nodes) + 1}"
-        node = self.nodes[id] = SimulatedNode(self, self.hooks, id, introduction, None)
+        node = self.nodes[id] = SimulatedNode(self, self.hooks, id, initial_members, None)
         self.counts["nodes added"] += 1
         return node
 
@@ -54,21 +54,21 @@ class Testbed(Simulation):
         packet = network.pack(message)
         for at in network.arrival_times(node.id, message.target, self.now):
             self.at(at, self._deliver, target, packet)
-        again_at = network.replayed_at(self.now)
+        again_at = network.draw_replay_time(self.now)
         if again_at is not None:
             self.last_replay_at = max(self.last_replay_at, again_at)
             self.at(again_at, self._deliver_again, target, message)
 
-    def send_request(self, source: SimulatedNode, target: SimulatedNode, arrive: Callable[[], None]) -> None:
+    def send_request(self, source: SimulatedNode, target: SimulatedNode, on_arrival: Callable[[], None]) -> None:
         """Deliver a non-Raft message over the network, at most once and never after the target has restarted."""
         for at in self.network.arrival_times(source.id, target.id, self.now)[:1]:
-            self.at(at, self.deliver_if_alive, target, target.incarnation, arrive)
+            self.at(at, self.deliver_if_alive, target, target.incarnation, on_arrival)
 
     @staticmethod
-    def deliver_if_alive(target: SimulatedNode, incarnation: int, arrive: Callable[[], None]) -> None:
+    def deliver_if_alive(target: SimulatedNode, incarnation: int, on_arrival: Callable[[], None]) -> None:
         """Call `arrive` once the target is not paused, unless it has crashed since `incarnation`."""
         if target.core is not None and target.incarnation == incarnation:
-            target.when_awake(arrive)
+            target.run_when_unpaused(on_arrival)
 
     def _deliver(self, target: SimulatedNode, packet: Packet) -> None:
         if target.core is None:
@@ -76,7 +76,7 @@ class Testbed(Simulation):
         if packet.connection == self.network.connections[packet.path]:
             target.feed(Received(packet.unpack()))
         else:
-            packet.tear(self.rng)
+            packet.check_truncated_frame(self.rng)
 
     def _deliver_again(self, target: SimulatedNode, message: AnyMessage) -> None:
         """Deliver a replayed message, without counting its immediate replies in `messages`."""

@@ -50,7 +50,7 @@ class TimedFaults:
             self._force_snapshots,
             self._force_snapshots,
             self._read,
-            self._send_false_hints,
+            self._send_false_leader_lost,
             self._pause,
             self._change_members,
         )
@@ -97,7 +97,7 @@ class TimedFaults:
         leader = self.cluster.leader
         if leader is not None:
             target = node.id if node is not leader and self.rng.random() < 0.6 else ""
-            leader.requests.transfer(target)
+            leader.requests.transfer_leadership(target)
 
     def _force_snapshots(self, node: SimulatedNode) -> None:
         """Make some nodes take a snapshot at their next step."""
@@ -109,7 +109,7 @@ class TimedFaults:
         for _ in range(READS_AT_ONCE):
             node.requests.read(lambda why: None)
 
-    def _send_false_hints(self, node: SimulatedNode) -> None:
+    def _send_false_leader_lost(self, node: SimulatedNode) -> None:
         """Falsely tell this node and some others that the leader is down."""
         for other in self.cluster.nodes.values():
             if other.core is not None and (other is node or self.rng.random() < 0.3):
@@ -120,7 +120,7 @@ class TimedFaults:
 
     def _change_members(self, node: SimulatedNode) -> None:
         if self.cluster.parameters.changes_rate:
-            self.faults.members.change()
+            self.faults.members.request_random_change()
 
 
 def rare_states(node: SimulatedNode) -> Iterator[RareState]:

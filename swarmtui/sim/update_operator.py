@@ -56,7 +56,7 @@ class UpdateOperator:
         specs = [
             ServiceSpec(f"s{number}", mode=self.rng.choice(MODES)) for number in range(self.cluster.parameters.services)
         ]
-        return [Create(Service(id=spec.name, spec=self._new_version(spec, Program.GOOD))) for spec in specs]
+        return [Create(Service(id=spec.name, spec=self._spec_with_program(spec, Program.GOOD))) for spec in specs]
 
     def random_operations(self, store: Store) -> tuple[Operation, ...]:
         settings, chance = get_cluster(store), self.rng.random()
@@ -95,7 +95,7 @@ class UpdateOperator:
 
     def _random_lifecycle_command(self, service: Service) -> Service:
         commands = [apply_restart, apply_restart, apply_start, apply_stop, apply_resume]
-        order = self.rng.choice([*commands, _with_forced_label, _scaled_to_zero])
+        order = self.rng.choice([*commands, _with_labeled_forced_update, _scaled_to_zero])
         self.cluster.counts[f"orders {order.__name__.lstrip('_')}"] += 1
         return order(service)
 
@@ -112,16 +112,16 @@ class UpdateOperator:
     def _random_service_change(self, service: Service) -> Service:
         chance = self.rng.random()
         if chance < 0.15 and service.previous_spec is not None:
-            return apply_rollback(service, self.scheduling.wall)
+            return apply_rollback(service, self.scheduling.wall_time)
         if chance < 0.3 and isinstance(service.mode, ReplicatedMode):
             return updates.with_spec(service, attrs.evolve(service.spec, mode=self._random_replicas()))
         program = self.rng.choice([Program.GOOD, Program.GOOD, *Program])
-        return updates.with_spec(service, self._new_version(service.spec, program))
+        return updates.with_spec(service, self._spec_with_program(service.spec, program))
 
     def _random_replicas(self) -> ReplicatedMode:
         return ReplicatedMode(self.rng.randint(1, REPLICAS_MAX))
 
-    def _new_version(self, spec: ServiceSpec, program: Program) -> ServiceSpec:
+    def _spec_with_program(self, spec: ServiceSpec, program: Program) -> ServiceSpec:
         health = HealthConfig(("TCP",)) if program.needs_health_check or self.rng.random() < 0.5 else None
         container = ContainerSpec("x:1", (program.value, self.scheduling.new_id()), healthcheck=health)
         return attrs.evolve(
@@ -138,7 +138,7 @@ class UpdateOperator:
         return UpdateConfig(parallelism, failure_action=action, monitor_ns=int(MONITOR_S * SECOND_NS), order=order)
 
 
-def _with_forced_label(service: Service) -> Service:
+def _with_labeled_forced_update(service: Service) -> Service:
     spec = with_forced_update(service.spec)
     return apply_force(service, attrs.evolve(spec, labels={FORCED_LABEL: str(spec.task_template.force_update)}))
 

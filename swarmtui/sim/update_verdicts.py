@@ -54,28 +54,28 @@ class UpdateVerdicts:
             is_by_hand = is_news and status is not None and status.message == MANUAL_ROLLBACK
             if is_news and status is not None:
                 self.scheduling.cluster.counts[f"updates {status.state}"] += 1
-                deployment = self._check(store, service, status, deployment)
+                deployment = self._check_update(store, service, status, deployment)
                 self._states[service.id] = status.state
             if is_by_hand or deployment.spec != service.spec.task_template:
-                has_completed = deployment.has_completed and _keeps_version(service, deployment) and not is_by_hand
+                has_completed = deployment.has_completed and _has_deployed_spec(service, deployment) and not is_by_hand
                 deployment = _build_deployment(store, service, has_completed=has_completed)
             self._deployments[service.id] = deployment
 
-    def _check(self, store: Store, service: Service, status: UpdateStatus, deployment: Deployment) -> Deployment:
+    def _check_update(self, store: Store, service: Service, status: UpdateStatus, deployment: Deployment) -> Deployment:
         """Check an update's new state, and return the deployment as it now stands."""
         if status.completed_at:
             self._check_completed(store, service, deployment)
             return attrs.evolve(deployment, has_completed=True)
         if status.state is UpdateState.UPDATING:
             is_forced = service.spec.labels.get(FORCED_LABEL) == str(service.spec.task_template.force_update)
-            was_settled = deployment.has_completed and _keeps_version(service, deployment)
+            was_settled = deployment.has_completed and _has_deployed_spec(service, deployment)
             is_resumed = self._states.get(service.id) is UpdateState.PAUSED
             require(is_forced or is_resumed or not was_settled, "a restart is no update", status=status)
         elif status.message != MANUAL_ROLLBACK:
             may_be_lost = deployment.spec.restart_policy.condition is RestartCondition.NONE
             is_bad = task_program(deployment.spec) is not Program.GOOD
             require(is_bad or may_be_lost, "an interruption fails no good update", status=status)
-            stays = _keeps_version(service, deployment)
+            stays = _has_deployed_spec(service, deployment)
             require(stays or not deployment.has_completed, "a version that has completed stays", status=status)
         return deployment
 
@@ -86,7 +86,7 @@ class UpdateVerdicts:
             if one.task.spec == deployment.spec and one.task.spec_version > deployment.index
             if one.healthy_s >= MONITOR_S
         }
-        unproven = _slots_with_a_node(store, service, deployment.index) - proven
+        unproven = _assigned_slots(store, service, deployment.index) - proven
         require(
             bool(proven) and not unproven,
             "completed means that every slot has run the version healthily for the monitor period",
@@ -109,7 +109,7 @@ class UpdateVerdicts:
         return ""
 
 
-def _keeps_version(service: Service, deployment: Deployment) -> bool:
+def _has_deployed_spec(service: Service, deployment: Deployment) -> bool:
     return service.spec.task_template.container_spec == deployment.spec.container_spec
 
 
@@ -122,7 +122,7 @@ def _build_deployment(store: Store, service: Service, *, has_completed: bool) ->
     return Deployment(spec, store.index, done, has_completed)
 
 
-def _slots_with_a_node(store: Store, service: Service, since: int) -> set[SlotKey]:
+def _assigned_slots(store: Store, service: Service, since_index: int) -> set[SlotKey]:
     tasks = sorted(store.tasks(service_id=service.id), key=lambda task: task.spec_version)
     newest = {slot_key(task): task for task in tasks if task.desired_state is not TaskState.REMOVE}
     if not isinstance(service.mode, GlobalMode):
@@ -133,5 +133,5 @@ def _slots_with_a_node(store: Store, service: Service, since: int) -> set[SlotKe
         for node in store.all(Node)
         if node.spec.availability is Availability.ACTIVE and node.status.state is not NodeState.DOWN
         for slot in [(service.id, 0, node.id)]
-        if node.version <= since or (slot in newest and newest[slot].desired_state <= TaskState.RUNNING)
+        if node.version <= since_index or (slot in newest and newest[slot].desired_state <= TaskState.RUNNING)
     }

@@ -153,7 +153,7 @@ class Connection:
 
     def send_mark(self) -> None:
         self.is_due = False
-        if not self.is_open or not self.node.runs or self.node.incarnation != self.incarnation:
+        if not self.is_open or not self.node.is_running or self.node.incarnation != self.incarnation:
             return
         mark = attrs.evolve(self.observing.mark(self.previous), time=self.onlooker.wall)
         self.previous, self.sent_at = mark, self.onlooker.cluster.now
@@ -257,7 +257,7 @@ class Onlooker:
 
     def _sample(self) -> None:
         nodes, cuts = self.cluster.nodes, self.cluster.network.cuts
-        runs = frozenset(name for name, node in nodes.items() if node.runs)
+        runs = frozenset(name for name, node in nodes.items() if node.is_running)
         leads = {
             name: node.core.term for name, node in nodes.items() if node.core and node.core.role.kind is Role.LEADER
         }
@@ -276,7 +276,7 @@ class Onlooker:
             if (core := nodes[name].core)
             and not core.members.quorum.reached(core.role.replication.responsive_voters(core.options.silence_s))
         )
-        tasks = frozenset(task.id for agent in agents if agent.node.runs for task in agent.running())
+        tasks = frozenset(task.id for agent in agents if agent.node.is_running for task in agent.running_tasks())
         lives = frozenset(name for name, node in nodes.items() if node.core is not None)
         self.history.append(Truth(self.cluster.now, runs, lives, leads, reaches, writes, doubts, tasks))
         for connection in self.connections.values():
@@ -323,7 +323,12 @@ class Onlooker:
         ):
             self.source, self.watch = best, None
             here = self.connections.get(best)
-        if here is None or not here.is_open or not here.node.runs or not isinstance(here.node.machine, StoreMachine):
+        if (
+            here is None
+            or not here.is_open
+            or not here.node.is_running
+            or not isinstance(here.node.machine, StoreMachine)
+        ):
             return
         store, tables = here.node.machine.store, frozenset(("cluster", "node", "service", "task"))
         changes = self.watch.take() if self.watch is not None and self.watch_store is store else Resync(0, "begun")
@@ -399,7 +404,7 @@ class Onlooker:
         names, observer = tuple(self.connections), self.cluster.observer
         book = self.model.log
         for row in book.rows(names, picture.voters, picture.leadership.name, book.last, ROWS):
-            if row.committed and row.index > observer.last:
+            if row.committed and row.index > observer.last_committed_index:
                 self.fail(f"{row} is not committed", picture)
             if (committed := observer.committed.get(row.index)) is None:
                 continue
@@ -417,7 +422,7 @@ class Onlooker:
             self.fail(statement, picture)
         for row in figure.rows:
             for index, box in zip(figure.indexes, row.boxes, strict=True):
-                if box.entry is Entry.COMMITTED and index > self.cluster.observer.last:
+                if box.entry is Entry.COMMITTED and index > self.cluster.observer.last_committed_index:
                     self.fail(f"entry {index} is not committed", picture)
                 is_the_committed_one = index in committed and committed[index].term == box.term
                 if box.entry is Entry.CONFLICTING and is_the_committed_one:

@@ -35,7 +35,7 @@ async def test_a_task_change_that_no_count_shows_is_still_noticed(fake_swarm, is
     fake_swarm.set_task(task, "pending")
     timing = RARELY_ALL_TASKS if is_focused else attrs.evolve(QUICK, all_tasks_min_s=0.05, all_tasks_factor=1)
     async with observing("prod", timing) as seen:
-        seen.poller.focus([service["ID"], "removed"] if is_focused else [])
+        seen.poller.watch_services([service["ID"], "removed"] if is_focused else [])
         fake_swarm.set_task(task, "pending", "no suitable node")
         await seen.event("no suitable node")
 

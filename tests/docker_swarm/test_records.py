@@ -100,11 +100,12 @@ async def test_job_progress_counts_completed_tasks(mode):
 async def test_the_quorum_counts_only_reachable_managers():
     state = FakeState()
     state.add_node("w1")
-    assert (await snapshot_of(state)).quorum.may_fail == 1
+    assert (await snapshot_of(state)).quorum.failures_tolerated == 1
     state.kill_node("n1")
     quorum = (await snapshot_of(state)).quorum
-    assert (quorum.total, quorum.reachable, quorum.needed, quorum.may_fail, quorum.leader.name) == (3, 2, 2, 0, "n2")
-    assert quorum.held
+    assert (quorum.total, quorum.reachable, quorum.majority, quorum.failures_tolerated) == (3, 2, 2, 0)
+    assert quorum.leader.name == "n2"
+    assert quorum.is_held
 
 
 def test_strict_reading_ignores_case_and_names_an_invalid_field():

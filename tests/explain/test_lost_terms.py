@@ -7,7 +7,7 @@ import pytest
 
 from swarmtui.explain import rules
 from swarmtui.explain.cluster import explain_cluster
-from swarmtui.explain.elections import describe_lost_terms, explain_term
+from swarmtui.explain.elections import describe_leaderless_terms, explain_term
 from swarmtui.explain.facts import Standing
 from swarmtui.explain.tasks import _describe_node_timeout
 from swarmtui.host.faults import FaultKind, FaultTable
@@ -62,14 +62,15 @@ def test_a_lost_term_names_a_killed_or_overtaken_candidate():
         *(narrated(n, "vote granted", term=6, to="n1") for n in ("n2", "n3")),
     ]
     assert (
-        describe_lost_terms(7, won_after(*votes, fault(KILLED))) == "term 6 had no winner: the candidate n1 was killed"
+        describe_leaderless_terms(7, won_after(*votes, fault(KILLED)))
+        == "term 6 had no winner: the candidate n1 was killed"
     )
-    assert describe_lost_terms(7, won_after(*votes)).endswith("the next term began before n1's votes arrived")
+    assert describe_leaderless_terms(7, won_after(*votes)).endswith("the next term began before n1's votes arrived")
 
 
 def test_a_term_whose_leader_only_a_follower_reported_is_not_lost():
     follows = became("n2", Role.FOLLOWER, Why("leader-heard", leader="n1"), 6, leader="n1")
-    assert describe_lost_terms(7, won_after(narrated("n2", "vote granted", term=6, to="n1"), follows)) == ""
+    assert describe_leaderless_terms(7, won_after(narrated("n2", "vote granted", term=6, to="n1"), follows)) == ""
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import pytest
 
 from swarmtui.explain.facts import Facts, Standing
 from swarmtui.explain.services import explain_service
-from swarmtui.explain.tasks import explain_task, why_not_moved
+from swarmtui.explain.tasks import explain_task, why_not_replaced
 from swarmtui.objects.records import Cluster, Node, Service, Task, UpdateStatus
 from swarmtui.objects.states import UpdateOrder, UpdateState
 from tests.manager.minicluster import MiniCluster, Program
@@ -69,12 +69,12 @@ def test_a_task_on_a_silent_node_waits_for_the_timeout_whatever_an_earlier_drain
     (task,) = cluster.running()
     cluster.drain("n1", UpdateOrder.START_FIRST)
     cluster.run(1)
-    assert why_not_moved(task, facts_of(cluster)).startswith("no suitable node")
+    assert why_not_replaced(task, facts_of(cluster)).startswith("no suitable node")
     cluster.activate("n1")
     cluster.pause("n1")
     cluster.run(1)
-    assert why_not_moved(task, facts_of(cluster)) == "n1 is marked down after 3 s of silence"
-    assert why_not_moved(task, attrs.evolve(facts_of(cluster), leader="")) == "there is no leader"
+    assert why_not_replaced(task, facts_of(cluster)) == "n1 is marked down after 3 s of silence"
+    assert why_not_replaced(task, attrs.evolve(facts_of(cluster), leader="")) == "there is no leader"
 
 
 def test_a_successor_waits_for_the_old_task_to_stop():
@@ -83,9 +83,9 @@ def test_a_successor_waits_for_the_old_task_to_stop():
     (task,) = cluster.running()
     cluster.drain("n1")
     cluster.run(1)
-    assert why_not_moved(task, facts_of(cluster)) == "the old task on n1 has to stop first"
+    assert why_not_replaced(task, facts_of(cluster)) == "the old task on n1 has to stop first"
     cluster.run(2)
-    assert why_not_moved(task, facts_of(cluster)) == ""
+    assert why_not_replaced(task, facts_of(cluster)) == ""
 
 
 def test_a_service_says_why_its_tasks_fail():
@@ -111,6 +111,6 @@ def test_replacements_that_crashed_are_named_before_the_restart_delay():
     cluster.kill("n1")
     cluster.run_until(lambda: sum(one.status.exit_code == 3 for one in cluster.tasks()) == 3)
     cluster.run(0.1)
-    assert why_not_moved(task, facts_of(cluster)) == (
+    assert why_not_replaced(task, facts_of(cluster)) == (
         "3 replacements have failed (exit 3), and the restart delay has not elapsed"
     )

@@ -29,4 +29,4 @@ def make_random_move(run: Run, rng: random.Random) -> None:
             f"sync {node}": 4,
         }
         with suppress(InvalidMove):
-            run.make(rng.choices(list(weights), list(weights.values()))[0])
+            run.make_move(rng.choices(list(weights), list(weights.values()))[0])

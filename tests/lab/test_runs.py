@@ -46,17 +46,17 @@ def caption(run: Run, **selections) -> str:
 def played(moves: str, without: str = "") -> Run:
     run = Run(Script(without=without))
     for move in moves.split("; "):
-        run.make(move)
+        run.make_move(move)
     return run
 
 
 def test_figure_8_has_the_logs_of_the_paper():
     run, pages = scene("figure-8"), []
-    for _ in run.page_starts:
+    for _ in run.page_start_positions:
         run.next_page()
         nodes = run.cluster.nodes.values()
         logs = " ".join("".join(str(entry.term) for entry in node.entries) for node in nodes)
-        pages.append((logs, [(node.id, node.running.log.commit) for node in nodes if node.is_leader]))
+        pages.append((logs, [(node.id, node.running_core.log.commit) for node in nodes if node.is_leader]))
     assert pages[0] == ("12 12 1 1 1", [("n1", 1)])
     assert pages[1] == ("12 12 1 1 13", [("n5", 1)])
     assert pages[4] == ("124 12 12 1 13", [("n1", 1)])
@@ -120,15 +120,15 @@ def test_each_scene_has_a_question_that_ends_its_page(rule):
 def test_switching_a_rule_rewinds_to_the_first_move_with_another_result(rule, move, sentence):
     run = scene(RULES[rule].scene)
     run.play_all()
-    with_rule = run.switch_off(rule)
+    with_rule = run.replay_without_rule(rule)
     position = run.position
     assert run.steps[position - 1].move == move
     assert sentence in run.played[-1].sentence
     assert caption(run, other_run=with_rule).endswith(run.played[-1].sentence)
-    assert run.switch_off("") is not None
+    assert run.replay_without_rule("") is not None
     assert (run.position, run.played[-1]) == (position, with_rule)
     run.go_to(position - 1)
-    assert (run.switch_off(rule), run.position) == (None, position - 1)
+    assert (run.replay_without_rule(rule), run.position) == (None, position - 1)
 
 
 def test_changes_since_the_start_of_a_page_are_marked():
@@ -153,15 +153,15 @@ def test_candidates_stay_candidates_after_a_split_vote():
     run = played("timeout n1; timeout n2; timeout n3; settle")
     assert "".join(screen_lines(run, 80, 24)).count("▲ candidate") == 3
     for move in ("timeout n2", "settle"):
-        run.make(move)
-    assert [node.running.role.leader for node in run.cluster.nodes.values()] == ["n2"] * 3
+        run.make_move(move)
+    assert [node.running_core.role.leader for node in run.cluster.nodes.values()] == ["n2"] * 3
 
 
 def test_an_acknowledged_write_is_lost_with_its_last_copy():
     moves = "timeout n1; settle; stall n1; stall n2; stall n3; write n1; settle; crash n1; crash n2"
     run = played(moves, "sync-before-reply")
     assert not run.violations
-    run.make("crash n3")
+    run.make_move("crash n3")
     screen = screen_lines(run, 80, 24)
     assert "VIOLATION: acknowledged write lost" in screen[0]
     assert "acknowledged, but lost" in screen[-2]
@@ -174,9 +174,9 @@ def test_a_rejection_shows_the_hint_by_which_the_leader_skips_back():
         f"timeout n1; settle; crash n3; {writes}restart n3; timeout n2; deliver n2>n1; deliver n1>n2; drop all"
     )
     for move in ("timeout n2", "drop n2>n1", "deliver n2>n3"):
-        run.make(move)
+        run.make_move(move)
     assert "success=false hint=2/t2" in "".join(screen_lines(run))
-    run.make("deliver n3>n2")
+    run.make_move("deliver n3>n2")
     assert "from 6 to 3 and retries: the hint says that their logs cannot match after index 2" in caption(run)
 
 
@@ -201,7 +201,7 @@ def test_every_scene_can_be_played_without_any_rule(without):
 def test_the_next_page_returns_to_the_scene_after_other_moves():
     run, undisturbed = scene("power-cut"), scene("power-cut")
     run.next_page()
-    run.make("crash n1")
+    run.make_move("crash n1")
     run.next_page()
     undisturbed.next_page()
     undisturbed.next_page()
@@ -229,8 +229,8 @@ def play_randomly(seed: int, without: str) -> Run:
     for _ in range(500):
         make_random_move(run, rng)
         if not run.violations:
-            for write in run.cluster.client.with_outcome(Outcome.ACKNOWLEDGED):
-                assert any(node.holds(write.index, write.term) for node in run.cluster.nodes.values())
+            for write in run.cluster.client.requests_with_outcome(Outcome.ACKNOWLEDGED):
+                assert any(node.has_entry(write.index, write.term) for node in run.cluster.nodes.values())
         if rng.random() < 0.1:
             screen_lines(run, *rng.choice(SIZES))
         if rng.random() < 0.02:
@@ -244,13 +244,13 @@ def test_random_moves_violate_nothing_and_the_cluster_recovers(seeds):
     for seed in range(seeds):
         run = play_randomly(seed, "")
         cluster = run.cluster
-        acknowledged += len(cluster.client.with_outcome(Outcome.ACKNOWLEDGED))
+        acknowledged += len(cluster.client.requests_with_outcome(Outcome.ACKNOWLEDGED))
         for id, node in cluster.nodes.items():
-            run.make(f"sync {id}" if node.core else f"restart {id}")
+            run.make_move(f"sync {id}" if node.core else f"restart {id}")
         if cluster.separated:
-            run.make("heal")
+            run.make_move("heal")
         while move := default_next_move(cluster):
-            run.make(move)
+            run.make_move(move)
         assert not run.violations, run.text()
         assert len({node.machine.digest for node in cluster.nodes.values()}) == 1, run.text()
     assert acknowledged >= seeds
@@ -270,12 +270,12 @@ def test_sentences_explain_where_commit_index_differs_from_figure_2():
     votes = "timeout n1, deliver n1>n2, deliver n1>n3, deliver n2>n1, deliver n3>n1"
     run = Run(parse_script("test", ""))
     for move in f"{votes}, read n1, deliver n1>n2, deliver n1>n3, deliver n2>n1".split(", "):
-        run.make(move)
+        run.make_move(move)
     while "n3 accepts the heartbeat" not in " ".join(screen_lines(run)):
-        run.make(default_next_move(run.cluster))
+        run.make_move(default_next_move(run.cluster))
     assert "an earlier AppendEntries showed" in caption(run)
-    run.make("crash n3")
-    run.make("restart n3")
+    run.make_move("crash n3")
+    run.make_move("restart n3")
     assert "which it knows is committed up to" in caption(run)
 
 

@@ -72,7 +72,7 @@ def test_a_challenge_is_solved_and_saved():
     [answer] = Path().glob("*.lab")
     run = Run(find_script(answer.name, Path()))
     run.play_all()
-    assert run.solved_in == 3
+    assert run.moves_to_solve == 3
 
 
 def test_running_elects_a_leader_and_stepping_back_pauses():
@@ -89,7 +89,7 @@ def test_running_elects_a_leader_and_stepping_back_pauses():
 
 def test_random_keys_violate_nothing():
     async def user(app, pilot):
-        actions = [key.action for key in KEYS if key.action not in ("leave", "menu", "help", "rule", "theme")]
+        actions = [key.action for key in KEYS if key.action not in ("leave", "menu", "help", "toggle_rule", "theme")]
         for action in random.Random(1).choices(actions, k=1000):
             assert await app.run_action(action)
             assert not app.lab.run.violations

@@ -155,7 +155,7 @@ class Client:
     def _record_result(self, observed: Operation) -> None:
         record = self.record
         record.counts[f"{observed.kind} {observed.ending}"] += 1
-        if observed.kind is Kind.GET and observed.is_open:
+        if observed.kind is Kind.GET and observed.has_unknown_outcome:
             return
         record.history.append(observed)
         if observed.kind is not Kind.GET and observed.ending is Ending.DONE:

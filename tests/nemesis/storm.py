@@ -24,7 +24,7 @@ from swarmtui.objects.records import KeyValue, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.sim.explanation import explain
 from swarmtui.sim.history import Ending, Kind, Operation
-from swarmtui.sim.linearizability import Verdict, check_versions, judge
+from swarmtui.sim.linearizability import Verdict, check_history, find_misordered_versions
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeReport, Records
 from tests.nemesis.faults import Log, Nemesis
 from tests.nemesis.machine import Machine
@@ -222,11 +222,11 @@ def check_replicas_agree(found: dict[str, dict[str, tuple[int, bytes]]], record:
 
 def judge_history(history: list[Operation]) -> dict[str, int]:
     """Check that the history is linearizable, and count the verdicts for the shared keys. Raises Violation."""
-    pair = check_versions(history)
+    pair = find_misordered_versions(history)
     if pair is not None:
         raise Violation(f"versions do not follow real time:\n  {pair[0]}\n  {pair[1]}")
     counts: dict[str, int] = {}
-    for judgement in judge(history):
+    for judgement in check_history(history):
         if judgement.verdict is Verdict.VIOLATED:
             raise Violation(explain([one for one in history if one.key == judgement.key]))
         if not judgement.key.startswith(CREATED):

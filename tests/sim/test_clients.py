@@ -65,11 +65,11 @@ def test_reporting_a_timeout_as_a_refusal_is_noticed(monkeypatch: pytest.MonkeyP
 
 def test_a_retry_without_a_session_is_noticed(monkeypatch: pytest.MonkeyPatch):
     """Without a session, a retry after a timeout may be applied twice."""
-    arrive = Client._on_arrival
+    arrive = Client._on_request_received
 
     def twice(client, node, number, asked, transaction):
         arrive(client, node, number, asked, transaction)
         client.cluster.after(0.3, arrive, client, node, number, asked, transaction)
 
-    monkeypatch.setattr(Client, "_on_arrival", twice)
+    monkeypatch.setattr(Client, "_on_request_received", twice)
     assert "histories are linearizable" in first_failure()

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from swarmtui.sim.explanation import explain, shrink
+from swarmtui.sim.explanation import explain, shrink_history
 from swarmtui.sim.history import NEVER, Kind
-from swarmtui.sim.linearizability import Verdict, check_versions, judge, judge_key
+from swarmtui.sim.linearizability import Verdict, check_history, check_key_history, find_misordered_versions
 from tests.sim.histories import (
     can_be_ordered,
     cas,
@@ -123,13 +123,13 @@ BAD = {
 
 @pytest.mark.parametrize("name", GOOD)
 def test_good_history_is_accepted(name):
-    assert judge_key(GOOD[name]).verdict is Verdict.LINEARIZABLE
+    assert check_key_history(GOOD[name]).verdict is Verdict.LINEARIZABLE
     assert can_be_ordered(GOOD[name])
 
 
 @pytest.mark.parametrize("name", BAD)
 def test_bad_history_is_refused_and_explained(name):
-    assert judge_key(BAD[name]).verdict is Verdict.VIOLATED
+    assert check_key_history(BAD[name]).verdict is Verdict.VIOLATED
     assert not can_be_ordered(BAD[name])
     assert "one of these had to come next" in explain(BAD[name])
 
@@ -138,10 +138,10 @@ def test_bad_history_is_refused_and_explained(name):
 @settings(max_examples=200, deadline=None)
 def test_sequential_run_with_overlap_is_linearizable(seed, count, unknown):
     history = overlapping_run(random.Random(seed), count, unknown)
-    judgement = judge_key(history)
+    judgement = check_key_history(history)
     assert judgement.verdict is Verdict.LINEARIZABLE
     placed = {one.client for one in judgement.order}
-    assert placed >= {one.client for one in history if not one.is_open}
+    assert placed >= {one.client for one in history if not one.has_unknown_outcome}
 
 
 @given(st.integers(0, 2**40), st.integers(1, 7))
@@ -152,7 +152,7 @@ def test_the_checker_agrees_with_brute_force(seed, count):
     for _ in range(3):
         history = mutated(rng, history)
         expected = Verdict.LINEARIZABLE if can_be_ordered(history) else Verdict.VIOLATED
-        assert judge_key(history).verdict is expected, [str(one) for one in history]
+        assert check_key_history(history).verdict is expected, [str(one) for one in history]
 
 
 @given(st.integers(0, 2**40))
@@ -160,9 +160,9 @@ def test_the_checker_agrees_with_brute_force(seed, count):
 def test_a_shrunk_history_is_still_not_linearizable(seed):
     rng = random.Random(seed)
     history = mutated(rng, overlapping_run(rng, 40, 0.2))
-    if judge_key(history).verdict is Verdict.VIOLATED:
-        smallest = shrink(history)
-        assert judge_key(smallest).verdict is Verdict.VIOLATED
+    if check_key_history(history).verdict is Verdict.VIOLATED:
+        smallest = shrink_history(history)
+        assert check_key_history(smallest).verdict is Verdict.VIOLATED
         assert len(smallest) <= len(history)
 
 
@@ -176,30 +176,30 @@ def test_explanation_names_the_stale_read_and_leaves_out_the_rest():
 
 def test_keys_are_checked_independently():
     bad = [attrs.evolve(one, key="other") for one in BAD["a lost write"]]
-    verdicts = {one.key: one.verdict for one in judge([*GOOD["one after the other"], *bad])}
+    verdicts = {one.key: one.verdict for one in check_history([*GOOD["one after the other"], *bad])}
     assert verdicts == {"k": Verdict.LINEARIZABLE, "other": Verdict.VIOLATED}
 
 
 def test_versions_of_different_keys_follow_real_time():
     first = attrs.evolve(put(0, 1, "a", 5), key="one")
-    assert check_versions([first, put(2, 3, "b", 6)]) is None
-    assert check_versions([first, put(0.5, 3, "b", 4)]) is None
+    assert find_misordered_versions([first, put(2, 3, "b", 6)]) is None
+    assert find_misordered_versions([first, put(0.5, 3, "b", 4)]) is None
     second = put(2, 3, "b", 4)
-    assert check_versions([first, second]) == (first, second)
-    assert judge_key([second]).verdict is Verdict.LINEARIZABLE  # each key alone is linearizable
+    assert find_misordered_versions([first, second]) == (first, second)
+    assert check_key_history([second]).verdict is Verdict.LINEARIZABLE  # each key alone is linearizable
 
 
 def test_the_verdict_is_undecided_at_the_step_limit():
     rng = random.Random(1)
     history = [put(rng.uniform(0, 1), 10, f"{n}") for n in range(40)] + [get(11, 12, "nobody", 3)]
-    judgement = judge_key(history, steps_max=2000)
+    judgement = check_key_history(history, steps_max=2000)
     assert judgement.verdict is Verdict.UNDECIDED
     assert judgement.steps < 20_000
 
 
 def test_long_history_with_many_unknown_writes_is_quick():
     history = overlapping_run(random.Random(5), 3000, 0.1, repeated=0.0)
-    assert sum(1 for one in history if one.is_open and one.kind is not Kind.GET) > 100
-    judgement = judge_key(history)
+    assert sum(1 for one in history if one.has_unknown_outcome and one.kind is not Kind.GET) > 100
+    judgement = check_key_history(history)
     assert judgement.verdict is Verdict.LINEARIZABLE
     assert judgement.steps < 100 * len(history)

@@ -174,7 +174,7 @@ def test_a_power_cut_at_every_step_loses_nothing_and_invents_nothing(
 def test_a_killed_process_leaves_what_the_next_one_makes_durable(make_node: type[Node], seed: int) -> None:
     for step, run in cuts(make_node, seed, steps=8):
         node = run.node
-        node.disk.lose_process()
+        node.disk.kill_process()
         node.open()
         then = node.storage.restored
         node.disk.lose_power(lambda: 0.99)
@@ -229,7 +229,7 @@ def test_every_flipped_bit_is_refused_or_harmless(node: Node, make_node: type[No
     refused = 0
     for offset in [*range(used), *range(used, 4096, 17)]:
         disk = node.disk.copy()
-        disk.flip(path, offset, offset % 8)
+        disk.flip_bit(path, offset, offset % 8)
         survivor = make_node(disk)
         try:
             survivor.open()
@@ -246,7 +246,7 @@ def test_every_flipped_bit_of_a_snapshot_is_refused(node: Node, make_node: type[
     path = node.directory / f"{mark.index:016d}-{mark.term}.snap"
     for offset in range(len(node.disk.read(path))):
         disk = node.disk.copy()
-        disk.flip(path, offset, offset % 8)
+        disk.flip_bit(path, offset, offset % 8)
         survivor = make_node(disk)
 
         def read(survivor: Node = survivor) -> None:

@@ -137,7 +137,7 @@ def test_what_recovery_read_is_made_durable_first(node: Node) -> None:
     with pytest.raises(KeyboardInterrupt):
         node.write(node.run(2, 4))
     kill.undo()
-    node.disk.lose_process()
+    node.disk.kill_process()
     assert len(node.open().restored.entries) == 4
     node.disk.lose_power(lambda: 0.9)  # nothing unsynced survives
     assert len(node.open().restored.entries) == 4
@@ -316,7 +316,7 @@ def test_the_damage_error_names_the_file_the_offset_and_how_to_rejoin(node: Node
     node.write(node.run(2, 3))
     node.write(node.run(4, 5))
     path = node.directory / node.segments()[0]
-    node.disk.flip(path, 400, 3)
+    node.disk.flip_bit(path, 400, 3)
     with pytest.raises(DamagedLog) as refused:
         node.open()
     text = str(refused.value)

@@ -98,7 +98,7 @@ def test_recovery_ignores_an_entry_that_is_only_in_the_page_cache(make_node: typ
         with pytest.raises(DiskFailure):
             node.write(node.run(5, 9), HardState(3, "n2", 1))
         node.disk.on_step = None
-        node.disk.lose_process()
+        node.disk.kill_process()
         believed = node.open().restored
         node.disk.lose_power(lambda: 1.0)
         left = node.open().restored
@@ -115,7 +115,7 @@ def test_recovery_ignores_snapshot_chunks_that_are_only_in_the_page_cache(
     with pytest.raises(DiskFailure):
         node.storage.snapshots.receive(mark, 900, STATE[900:2000])
     node.disk.on_step = None
-    node.disk.lose_process()
+    node.disk.kill_process()
     whole = _receive_all(node.open(), mark)
     node.disk.lose_power(lambda: 1.0)
     assert b"".join(node.open().snapshots.open_chunks(whole)) == STATE

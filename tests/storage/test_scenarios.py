@@ -169,12 +169,12 @@ def test_S54_torn_last_frame_is_cut_off_and_damage_before_a_whole_one_is_refused
     ]
 
     flipped = node.disk.copy()  # even in the last frame: with no sector missing, it may have been acknowledged
-    flipped.flip(path, sector + 3, 2)
+    flipped.flip_bit(path, sector + 3, 2)
     with pytest.raises(DamagedLog, match="checksum mismatch in a fully written frame"):
         make_node(flipped).open()
 
     node.write(node.run(10, 10))  # a later frame proves that the earlier one was acknowledged
-    for damage in (lambda disk: disk.damage(path, sector, bytes(512)), lambda disk: disk.flip(path, sector + 3, 2)):
+    for damage in (lambda disk: disk.damage(path, sector, bytes(512)), lambda disk: disk.flip_bit(path, sector + 3, 2)):
         disk = node.disk.copy()
         damage(disk)
         with pytest.raises(DamagedLog, match=r"00000001.log is damaged at byte .* a manager cannot vote") as refused:

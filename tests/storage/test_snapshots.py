@@ -180,7 +180,7 @@ def test_a_newer_format_is_refused_with_both_numbers(
 def test_damage_is_raised_at_the_end_of_reading(node: Node, files: SnapshotFiles) -> None:
     mark = files.save(7, 2, node.configuration, [STATE])
     path = node.directory / f"{mark.index:016d}-{mark.term}.snap"
-    node.disk.flip(path, 100, 1)
+    node.disk.flip_bit(path, 100, 1)
     with pytest.raises(DamagedSnapshot, match="SHA-256 mismatch"):
         list(files.open_chunks(mark))
     node.disk.create(path, 3)

@@ -50,7 +50,7 @@ async def read_view(swarm: DockerSwarm, *, tasks: bool) -> View:
         _node_status(node, found) for node in sorted(found.nodes, key=lambda node: natural_sort_key(node.name))
     )
     leader = quorum.leader.name if quorum.leader else None
-    status = swarm_status(swarm, Quorum(quorum.total, quorum.needed, quorum.reachable, quorum.held), leader, nodes)
+    status = swarm_status(swarm, Quorum(quorum.total, quorum.majority, quorum.reachable, quorum.is_held), leader, nodes)
     return View(status, found.nodes, found.services, found.tasks)
 
 

@@ -43,7 +43,7 @@ async def scale(context: Context, arguments: Arguments) -> None:
         for word in counts
     }
     if needed := [change for change in changes.values() if change.is_needed]:
-        steps = (f"{one.name} from {one.before(key)} to {new}" for one in needed for key, new in one.values.items())
+        steps = (f"{one.name} from {one.old_value(key)} to {new}" for one in needed for key, new in one.values.items())
         await confirm(
             context,
             arguments,
@@ -166,13 +166,13 @@ async def _begin_change(context: Context, service: Service) -> Change:
 
 def _with_replicas(change: Change, replicas: int) -> Change:
     for field in REPLICA_FIELDS:
-        if change.before(field[:-1]) is not None:
+        if change.old_value(field[:-1]) is not None:
             return change.with_values({field: replicas})
     raise CommandFailed(f"{change.name}: scale can only be used with replicated mode; it runs one task on every node")
 
 
 def _with_forced_update(change: Change) -> Change:
-    return change.with_values({FORCE_UPDATE: (change.before(FORCE_UPDATE) or 0) + 1})
+    return change.with_values({FORCE_UPDATE: (change.old_value(FORCE_UPDATE) or 0) + 1})
 
 
 def _is_paused(change: Change) -> bool:
@@ -185,6 +185,6 @@ def _side_effect_warnings(changes: Sequence[Change]) -> list[str]:
     for change in changes:
         if _is_paused(change):
             lines.append(f"this resumes the paused update of {change.name}, which can then not be rolled back")
-        if any(mode.endswith("Job") for mode in change.before(("Mode",))):
+        if any(mode.endswith("Job") for mode in change.old_value(("Mode",))):
             lines.append(f"this runs the job {change.name} again")
     return lines

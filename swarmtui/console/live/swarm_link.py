@@ -56,7 +56,7 @@ class SwarmLink:
             answer = await self._trio.call(partial(run_captured_on_docker, self.swarm, words, agreed=agreed))
         except TrioStopped as error:
             return Answer(4, error=str(error))
-        self.poller.hurry()
+        self.poller.poll_soon()
         return answer
 
     async def fetch_journals(self) -> Mapping[str, Journal]:

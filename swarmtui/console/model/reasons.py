@@ -11,10 +11,10 @@ from swarmtui.console.model.incident import SHOWN_FOR_S, Incident
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.console.model.situation import Situation
-from swarmtui.explain.elections import describe_lost_terms, describe_win, find_win
+from swarmtui.explain.elections import describe_leaderless_terms, describe_win, find_win
 from swarmtui.explain.entries import describe_truncations, is_truncation
 from swarmtui.explain.facts import Facts, Standing
-from swarmtui.explain.tasks import why_not_moved
+from swarmtui.explain.tasks import why_not_replaced
 from swarmtui.objects.events import Event
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Record
@@ -74,12 +74,12 @@ class Reasons:
 
 
 def _election_reasons(win: Event, facts: Facts) -> list[str]:
-    return list(filter(None, (describe_lost_terms(win.term, facts), describe_win(facts.events, win.term))))
+    return list(filter(None, (describe_leaderless_terms(win.term, facts), describe_win(facts.events, win.term))))
 
 
 def _why_not_replaced(of: Incident | Drain, facts: Facts) -> str:
     """Explain why the first task that has not been replaced is still waiting."""
     name = next((name for name in of.slots if name not in of.moved), "")
     old = facts.tasks.get(of.slots[name]) if name else None
-    why = why_not_moved(old, facts) if old is not None else ""
+    why = why_not_replaced(old, facts) if old is not None else ""
     return f"{name} not replaced yet: {why}" if why else ""

@@ -72,7 +72,7 @@ class SwarmSituation(Situation):
     @cached_property
     def quorum(self) -> Quorum:
         managers = self._managers
-        is_held = self.leader is not None and managers.held
+        is_held = self.leader is not None and managers.is_held
         return Quorum(managers.total, managers.reachable, held=is_held, known=not self._seen.failure)
 
     @cached_property

@@ -58,10 +58,10 @@ class Canvas(LineWidget):
             self.app.simulate_key(KEY_OF_SHOWN[shown])
 
     async def on_mouse_scroll_down(self) -> None:
-        await self.app.run_action("cursor(1)")
+        await self.app.run_action("move_cursor(1)")
 
     async def on_mouse_scroll_up(self) -> None:
-        await self.app.run_action("cursor(-1)")
+        await self.app.run_action("move_cursor(-1)")
 
 
 class Menu(Dialog[str]):
@@ -150,7 +150,7 @@ class LabApp(ShareableApp):
                 canvas.redraw()
 
     @contextmanager
-    def updating_run(self, *, pause: bool = False, is_stepping: bool = True) -> Iterator[Run]:
+    def redraw_after_change(self, *, pause: bool = False, is_stepping: bool = True) -> Iterator[Run]:
         """Redraw after the block. A new violation or an invalid move pauses the run."""
         lab = self.lab
         lab.notice, lab.other_run, lab.is_stepping = "", None, is_stepping
@@ -166,18 +166,18 @@ class LabApp(ShareableApp):
 
     # ---- selecting ----
 
-    def action_cursor(self, rows: int) -> None:
-        with self.updating_run():
+    def action_move_cursor(self, rows: int) -> None:
+        with self.redraw_after_change():
             self.lab.cursor += rows
 
     def action_click_message(self, number: int) -> None:
-        if number == self.lab.message and not self.lab.is_paging:
-            self.action_message("deliver")
+        if number == self.lab.selected_message and not self.lab.is_paging:
+            self.action_apply_to_message("deliver")
         else:
-            self.action_cursor(list(self.lab.run.cluster.in_flight).index(number) - self.lab.cursor)
+            self.action_move_cursor(list(self.lab.run.cluster.in_flight).index(number) - self.lab.cursor)
 
     def action_select_node(self, id: str) -> None:
-        with self.updating_run() as run:
+        with self.redraw_after_change() as run:
             if id in run.cluster.nodes:
                 self.lab.node = id
 
@@ -187,34 +187,34 @@ class LabApp(ShareableApp):
 
     # ---- moves ----
 
-    def action_move(self, move: str) -> None:
-        with self.updating_run() as run:
-            run.make(move)
+    def action_make_move(self, move: str) -> None:
+        with self.redraw_after_change() as run:
+            run.make_move(move)
 
-    def action_message(self, verb: str) -> None:
-        if self.lab.message is None:
+    def action_apply_to_message(self, verb: str) -> None:
+        if self.lab.selected_message is None:
             self.show_notice("No messages are in flight. Press t to expire the selected node's timer.")
         else:
-            self.action_move(f"{verb} {message_name(self.lab.run.cluster, self.lab.message)}")
+            self.action_make_move(f"{verb} {message_name(self.lab.run.cluster, self.lab.selected_message)}")
 
-    def action_node(self, verb: str) -> None:
-        self.action_move(f"{verb} {self.lab.node}")
+    def action_apply_to_node(self, verb: str) -> None:
+        self.action_make_move(f"{verb} {self.lab.node}")
 
-    def action_crash(self) -> None:
-        self.action_node("crash" if self.lab.run.cluster.nodes[self.lab.node].core else "restart")
+    def action_crash_or_restart(self) -> None:
+        self.action_apply_to_node("crash" if self.lab.run.cluster.nodes[self.lab.node].core else "restart")
 
-    def action_disk(self) -> None:
-        self.action_node("sync" if self.lab.run.cluster.nodes[self.lab.node].is_stalled else "stall")
+    def action_toggle_disk_stall(self) -> None:
+        self.action_apply_to_node("sync" if self.lab.run.cluster.nodes[self.lab.node].is_stalled else "stall")
 
     def action_partition(self) -> None:
         cluster = self.lab.run.cluster
         side = sorted(cluster.separated ^ {self.lab.node})
-        self.action_move(f"partition {' '.join(side)}" if 0 < len(side) < len(cluster.nodes) else "heal")
+        self.action_make_move(f"partition {' '.join(side)}" if 0 < len(side) < len(cluster.nodes) else "heal")
 
     # ---- playing ----
 
     def action_toggle_running(self) -> None:
-        with self.updating_run():
+        with self.redraw_after_change():
             self.lab.is_running = not self.lab.is_running
 
     def run_one_move(self) -> None:
@@ -223,49 +223,49 @@ class LabApp(ShareableApp):
         if not self.lab.is_running or len(self.screen_stack) != 1:
             return
         if remaining := len(run.steps) - run.position:
-            with self.updating_run(pause=remaining == 1):
+            with self.redraw_after_change(pause=remaining == 1):
                 run.go_to(run.position + 1)
         elif move := default_next_move(run.cluster):
-            self.action_move(move)
+            self.action_make_move(move)
 
     def action_step(self, moves: int) -> None:
-        with self.updating_run(pause=True) as run:
+        with self.redraw_after_change(pause=True) as run:
             run.go_to(run.position + moves)
 
-    def action_start(self) -> None:
-        with self.updating_run(pause=True, is_stepping=False) as run:
+    def action_go_to_start(self) -> None:
+        with self.redraw_after_change(pause=True, is_stepping=False) as run:
             run.go_to(0)
 
     def action_next_page(self) -> None:
-        with self.updating_run(pause=True, is_stepping=False) as run:
+        with self.redraw_after_change(pause=True, is_stepping=False) as run:
             run.next_page()
-            self.lab.is_stepping = run.scripted_moves < run.position
+            self.lab.is_stepping = run.scripted_move_count < run.position
 
     def action_previous_page(self) -> None:
-        with self.updating_run(pause=True, is_stepping=False) as run:
+        with self.redraw_after_change(pause=True, is_stepping=False) as run:
             run.previous_page()
 
     # ---- rules, scenes and files ----
 
-    def action_rule(self) -> None:
+    def action_toggle_rule(self) -> None:
         script = self.lab.run.script
         if script.challenge:
             self.show_notice(f"This challenge is always played without {script.without}.")
         elif script.without:
-            self._switch_off("")
+            self._switch_rule_off("")
         elif script.rule:
-            self._switch_off(script.rule)
+            self._switch_rule_off(script.rule)
         else:
             choices = {name: rule.summary for name, rule in RULES.items()}
-            self.push_screen(Menu("Switch a rule off", choices), self._switch_off)
+            self.push_screen(Menu("Switch a rule off", choices), self._switch_rule_off)
 
-    def _switch_off(self, rule: str | None) -> None:
+    def _switch_rule_off(self, rule: str | None) -> None:
         if rule is not None:
-            with self.updating_run(pause=True, is_stepping=self.lab.is_stepping) as run:
-                self.lab.other_run = run.switch_off(rule)
+            with self.redraw_after_change(pause=True, is_stepping=self.lab.is_stepping) as run:
+                self.lab.other_run = run.replay_without_rule(rule)
 
     def action_hint(self) -> None:
-        with self.updating_run(is_stepping=self.lab.is_stepping) as run:
+        with self.redraw_after_change(is_stepping=self.lab.is_stepping) as run:
             if run.challenge:
                 self.lab.hint = (self.lab.hint + 1) % (len(run.challenge.hints) + 1)
 
@@ -282,7 +282,7 @@ class LabApp(ShareableApp):
                 self.lab = View(Run(empty.get(name) or find_script(name, Path())))
                 self.redraw()
 
-        if self._may_discard("m"):
+        if self._confirm_discard("m"):
             self.push_screen(Menu("Scenes and challenges", choices), open_choice)
 
     def action_save(self) -> None:
@@ -297,10 +297,11 @@ class LabApp(ShareableApp):
             self.saved[path] = run.text()
             self.show_notice(f"Saved. Open it with: swarmtui lab {path}")
 
-    def _may_discard(self, key: str) -> bool:
+    def _confirm_discard(self, key: str) -> bool:
         """Warn once before an unsaved solution is lost."""
         run, warning = self.lab.run, f"Your answer is not saved. Press s to save it, or {key} again to discard it."
-        if not run.solved_in or self.lab.notice == warning or run.text() in (run.script.text(), *self.saved.values()):
+        saved_texts = (run.script.text(), *self.saved.values())
+        if not run.moves_to_solve or self.lab.notice == warning or run.text() in saved_texts:
             return True
         self.show_notice(warning)
         return False
@@ -312,5 +313,5 @@ class LabApp(ShareableApp):
         self.push_screen(TextPage("The Raft lab", HELP, ascii_only=self.speaks_ascii))
 
     def action_leave(self) -> None:
-        if self._may_discard("q"):
+        if self._confirm_discard("q"):
             self.exit()

@@ -28,20 +28,20 @@ def draw_cards(view: View, changes: Changes, width: int) -> Block:
     sides = partition_sides(cluster)
     card_width, columns = place_cards(list(map(len, sides)), width)
     word_rows = 1 + (bool(cluster.client.requests) and card_width < ONE_ROW_WIDTH_MIN)
-    cards = [[_card(view, cluster.nodes[id], changes[id]) for id in side] for side in sides]
+    cards = [[_node_card(view, cluster.nodes[id], changes[id]) for id in side] for side in sides]
     block = Block(width, cluster_rows(cards, width, word_rows, ("", "cut off")))
     for id, x in zip((id for side in sides for id in side), columns, strict=True):
         block.targets += [(y, range(x, x + card_width), f"select_node('{id}')") for y in range(block.height - 1)]
     return block
 
 
-def _card(view: View, node: Node, change: Change) -> Card:
+def _node_card(view: View, node: Node, change: Change) -> Card:
     cluster, now = view.run.cluster, change.now
-    leaders = (other.running.term for other in cluster.nodes.values() if other.is_leader)
+    leaders = (other.running_core.term for other in cluster.nodes.values() if other.is_leader)
     is_replaced = node.is_leader and now.term < max(leaders)  # the node itself cannot know this yet
     condition = NodeCondition.DOUBTED if is_replaced else now.condition
     look, standing = LOOKS[condition], STANDINGS[condition]
-    votes = _votes(node)
+    votes = _granting_voters(node)
     vote = (f"voted {now.vote}", PLAIN) if now.vote else ("no vote", "quiet")
     source = _followed_node(node, cluster)
     return Card(
@@ -57,7 +57,7 @@ def _card(view: View, node: Node, change: Change) -> Card:
     )
 
 
-def _votes(node: Node) -> tuple[str, ...]:
+def _granting_voters(node: Node) -> tuple[str, ...]:
     """Return the votes that a candidate or a leader has counted."""
     if node.core and isinstance(role := node.core.role, Candidate):
         return tuple(id for id, is_granted in role.votes.items() if is_granted)
@@ -69,7 +69,7 @@ def _followed_node(node: Node, cluster: Cluster) -> Node | None:
     source = cluster.nodes.get(node.core.role.leader or node.core.vote) if node.core else None
     if source is None or source is node or cluster.why_undeliverable(node.id, source.id):
         return None
-    return source if source.running.term == node.running.term and _votes(source) else None
+    return source if source.running_core.term == node.running_core.term and _granting_voters(source) else None
 
 
 def _status_spans(node: Node, change: Change, *, has_value: bool) -> tuple[Span, ...]:

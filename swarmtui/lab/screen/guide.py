@@ -30,10 +30,10 @@ def draw_guide(view: View, width: int, rows_max: int) -> Block:
 def _title(run: Run) -> str:
     if run.challenge:
         return "Challenge"
-    if not run.page_starts or run.scripted_moves < run.position:
+    if not run.page_start_positions or run.scripted_move_count < run.position:
         return "Your moves"
-    page = sum(start < run.position for start in run.page_starts)
-    return f"Page {page}/{len(run.page_starts)}" if page else "Scene"
+    page = sum(start < run.position for start in run.page_start_positions)
+    return f"Page {page}/{len(run.page_start_positions)}" if page else "Scene"
 
 
 def _rule_badge(run: Run) -> list[Span]:
@@ -49,13 +49,13 @@ def _rule_badge(run: Run) -> list[Span]:
 def _next_key_hint(view: View) -> list[Span]:
     """Return the hint for the next key to press, or nothing if Page Down simply turns the page."""
     run = view.run
-    if not run.page_starts:
+    if not run.page_start_positions:
         return []
     if view.other_run is not None:
         key, text = "PgDn", "continues this run"
     elif run.is_at_end:
         key, text = ("o", "goes back to where the rule matters") if run.script.rule else ("m", "opens another scene")
-    elif run.scripted_moves < run.position:
+    elif run.scripted_move_count < run.position:
         key, text = "PgDn", "undoes your moves and continues the scene"
     elif not run.position:
         key, text = "PgDn", "begins"
@@ -69,9 +69,9 @@ def _next_key_hint(view: View) -> list[Span]:
 def _caption(view: View, width: int) -> list[Line]:
     run = view.run
     if run.challenge:
-        return paragraph(_challenge_text(view, run.challenge), width, "good" if run.solved_in else PLAIN)
+        return paragraph(_challenge_text(view, run.challenge), width, "good" if run.moves_to_solve else PLAIN)
     if not run.position:
-        return paragraph(run.script.introduction or ("" if run.page_starts else WELCOME), width)
+        return paragraph(run.script.introduction or ("" if run.page_start_positions else WELCOME), width)
     statement, _, last_line = run.caption.rpartition("\n")
     if statement.endswith(".") and last_line.endswith("?"):
         return [*paragraph(statement, width), *paragraph(last_line, width, "strong")]
@@ -79,7 +79,7 @@ def _caption(view: View, width: int) -> list[Line]:
 
 
 def _challenge_text(view: View, challenge: Challenge) -> str:
-    if solved_in := view.run.solved_in:
+    if solved_in := view.run.moves_to_solve:
         return f"{challenge.grade(solved_in)} Press s to save your answer."
     if view.hint:
         return f"Hint {view.hint}/{len(challenge.hints)}: {challenge.hints[view.hint - 1]}"
@@ -92,7 +92,7 @@ def _latest_result(view: View, width: int) -> list[Line]:
     if view.notice:
         return paragraph(view.notice, width, "warn")
     for violation in run.violations:
-        if run.violating_move(violation) > view.changed_since:
+        if run.violating_move(violation) > view.highlight_start:
             return paragraph(violation.detail, width, "bad")
     return paragraph(run.played[-1].sentence, width, "strong") if run.played and not view.is_paging else []
 

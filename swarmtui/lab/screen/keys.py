@@ -19,28 +19,28 @@ class Key(NamedTuple):
 
 
 KEYS = (
-    Key("up,k", "↑", "cursor(-1)", "Select the previous message"),
-    Key("down,j", "↓", "cursor(1)", "Select the next message"),
-    Key("enter", "enter", "message('deliver')", "Deliver the selected message (or click it)"),
-    Key("d", "d", "message('drop')", "Drop it"),
-    Key("u", "u", "message('duplicate')", "Duplicate it"),
-    Key("a", "a", "move('settle')", "Deliver all messages, and those that they cause"),
-    Key("D", "D", "move('drop all')", "Drop all messages"),
+    Key("up,k", "↑", "move_cursor(-1)", "Select the previous message"),
+    Key("down,j", "↓", "move_cursor(1)", "Select the next message"),
+    Key("enter", "enter", "apply_to_message('deliver')", "Deliver the selected message (or click it)"),
+    Key("d", "d", "apply_to_message('drop')", "Drop it"),
+    Key("u", "u", "apply_to_message('duplicate')", "Duplicate it"),
+    Key("a", "a", "make_move('settle')", "Deliver all messages, and those that they cause"),
+    Key("D", "D", "make_move('drop all')", "Drop all messages"),
     Key("space", "space", "toggle_running", "Run or pause"),
     Key("left", "←", "step(-1)", "Step back; a new move replaces the later ones"),
     Key("right", "→", "step(1)", "Step forward"),
     Key("tab", "tab", "next_node", "Select the next node (or press 1 to 5, or click it)"),
-    Key("t", "t", "node('timeout')", "Expire its election timer, or a leader's heartbeat timer"),
-    Key("w", "w", "node('write')", "Send it a write"),
-    Key("r", "r", "node('read')", "Send it a read"),
-    Key("c", "c", "crash", "Crash or restart it"),
+    Key("t", "t", "apply_to_node('timeout')", "Expire its election timer, or a leader's heartbeat timer"),
+    Key("w", "w", "apply_to_node('write')", "Send it a write"),
+    Key("r", "r", "apply_to_node('read')", "Send it a read"),
+    Key("c", "c", "crash_or_restart", "Crash or restart it"),
     Key("p", "p", "partition", "Move it to the other side of the partition"),
-    Key("h", "h", "move('heal')", "Heal the partition"),
-    Key("f", "f", "disk", "Stall or sync its disk"),
+    Key("h", "h", "make_move('heal')", "Heal the partition"),
+    Key("f", "f", "toggle_disk_stall", "Stall or sync its disk"),
     Key("pagedown,full_stop", "PgDn", "next_page", "Play the scene's next page (also .)"),
     Key("pageup,comma", "PgUp", "previous_page", "Go back one page (also ,)"),
-    Key("home", "Home", "start", "Go back to the start"),
-    Key("o", "o", "rule", "Switch a rule off or on, and go back to where the two runs part"),
+    Key("home", "Home", "go_to_start", "Go back to the start"),
+    Key("o", "o", "toggle_rule", "Switch a rule off or on, and go back to where the two runs part"),
     Key("i", "i", "hint", "Show a challenge's next hint"),
     Key("m", "m", "menu", "Open a scene or challenge"),
     Key("s", "s", "save", "Save the moves so far as a script"),
@@ -79,8 +79,8 @@ def _move_keys(view: View) -> Iterator[KeyHint]:
     if view.is_running:
         yield "space", "pause"
     if run.challenge:
-        yield ("s", "save") if run.solved_in else ("i", "hint")
-    if run.page_starts:
+        yield ("s", "save") if run.moves_to_solve else ("i", "hint")
+    if run.page_start_positions:
         yield "PgDn", "next"
     if run.position < len(run.steps):
         yield "→", "forward"

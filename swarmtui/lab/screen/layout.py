@@ -27,7 +27,9 @@ def draw_header(run: Run, width: int) -> Line:
     names = ", ".join(violation.name for violation in run.violations)
     verdict = (f" ✗ VIOLATION: {names} ", "bad-fill") if names else (" ✓ no violation ", "good-fill")
     name = shorten(one_line(run.script.name), NAME_LETTERS_MAX) or "Raft lab"
-    terms = sorted(((node.running.term, id) for id, node in run.cluster.nodes.items() if node.is_leader), reverse=True)
+    terms = sorted(
+        ((node.running_core.term, id) for id, node in run.cluster.nodes.items() if node.is_leader), reverse=True
+    )
     leaders: list[Clause] = [[[(f"{id} leads", "leader"), (f" term {n}", term_ink(n))]] for n, id in terms]
     clauses = leaders or [[[("no leader", "quiet")]]]
     return header_row([(f" {name} ", "strong"), verdict], clauses, [(" SIMULATED ", "held-fill")], width)
@@ -43,7 +45,7 @@ def draw_body(view: View, width: int, height: int) -> Block:
     client = Block(width, [client_row(requests, width)] if requests else [])
     room = height - cards.height - client.height
     guide = draw_guide(view, width, room - len(changes) - TABLE_EDGES - FRAME_CELLS)
-    return Block(width).above(guide, cards, _panes(view, changes, width, room - guide.height), client)
+    return Block(width).append_below(guide, cards, _panes(view, changes, width, room - guide.height), client)
 
 
 def _panes(view: View, changes: Changes, width: int, height: int) -> Block:
@@ -53,8 +55,8 @@ def _panes(view: View, changes: Changes, width: int, height: int) -> Block:
     left = width - right
     below = Block(left)
     if left >= VARIABLES_WIDTH and height >= 2 * (count + TABLE_EDGES):
-        below.above(draw_variables(changes, shown_leader(cluster, view.selected_node), left))
+        below.append_below(draw_variables(changes, shown_leader(cluster, view.selected_node), left))
         if height - below.height - LEGEND_ROWS >= 2 * (count + TABLE_EDGES):
-            below.above(draw_legend(left))
+            below.append_below(draw_legend(left))
     logs = draw_logs(cluster, changes, left, height - below.height)
-    return logs.above(below).beside(draw_messages(view, right, height))
+    return logs.append_below(below).joined_with(draw_messages(view, right, height))

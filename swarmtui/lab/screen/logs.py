@@ -38,7 +38,7 @@ def draw_logs(cluster: Cluster, changes: Changes, width: int, height: int) -> Bl
     count = (room - LABEL_WIDTH - 2 - max(line_width([note]) for note in notes.values())) // cell
     indexes = range(max(1, last - count + 1), last + 1)
     rows = [
-        _row(id, changes[id], indexes, notes[id], is_behind_wall=bool(at) and id == side[0])
+        _log_row(id, changes[id], indexes, notes[id], is_partitioned=bool(at) and id == side[0])
         for at, side in enumerate(partition_sides(cluster))
         for id in side
     ]
@@ -49,15 +49,15 @@ def draw_logs(cluster: Cluster, changes: Changes, width: int, height: int) -> Bl
     return Block(width, [((" ", PLAIN), *line) for line in lines]).in_frame(height, "Replicated log", detail, footer)
 
 
-def _row(id: str, change: Change, indexes: range, note: Span, *, is_behind_wall: bool) -> BoxRow:
+def _log_row(id: str, change: Change, indexes: range, note: Span, *, is_partitioned: bool) -> BoxRow:
     now = change.now
     look = LOOKS[now.condition]
     label = (f"  {id}", PLAIN) if now.condition is NodeCondition.FOLLOWER else (f"{look.glyph} {id}", look.ink)
-    boxes = tuple(_box(change, index) for index in indexes)
-    return BoxRow((label,), boxes, (note,), now.condition is NodeCondition.DOWN, is_behind_wall)
+    boxes = tuple(_entry_box(change, index) for index in indexes)
+    return BoxRow((label,), boxes, (note,), now.condition is NodeCondition.DOWN, is_partitioned)
 
 
-def _box(change: Change, index: int) -> Box:
+def _entry_box(change: Change, index: int) -> Box:
     (old_entry, old_term), (entry, term) = _entry_state(change.before, index), _entry_state(change.now, index)
     return Box(entry, term, is_changed=term != old_term or (entry is Entry.COMMITTED and old_entry is not entry))
 
@@ -71,7 +71,7 @@ def _entry_state(state: NodeState, index: int) -> tuple[Entry, int]:
 
 def _log_note(node: Node, change: Change) -> Span:
     before, now = change
-    if not node.disk.holds(len(now.terms), now.terms[-1]):
+    if not node.disk.has_entry(len(now.terms), now.terms[-1]):
         return "not on disk", "warn"
     if now.condition is not NodeCondition.FOLLOWER:
         return LOOKS[now.condition].word.lower(), LOOKS[now.condition].ink
@@ -89,7 +89,7 @@ def _describe_entries(cluster: Cluster, changes: Changes, first: int, width: int
     copies = Counter((entry.index, entry.term, entry_text(entry)) for entry in shown)
 
     def has_changed(index: int, term: int) -> bool:
-        return any(box.is_changed and box.term == term for box in (_box(one, index) for one in changes.values()))
+        return any(box.is_changed and box.term == term for box in (_entry_box(one, index) for one in changes.values()))
 
     changed = {entry for entry in copies if has_changed(*entry[:2])}
     indexes = {index for index, _, _ in changed}

@@ -11,7 +11,7 @@ from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import PLAIN, Line, term_ink
 from swarmtui.console.panes.sequence_diagram import Row, sequence_diagram
 from swarmtui.lab.client import Outcome, Request
-from swarmtui.lab.narration import Event, Kind, describe, summary
+from swarmtui.lab.narration import Event, Kind, name_and_fields, summary
 from swarmtui.lab.screen.view import Block, View
 from swarmtui.raft.messages import AnyMessage
 
@@ -30,13 +30,13 @@ FIELD_ROWS_MAX = 3  # rows for the selected message's fields
 def draw_messages(view: View, width: int, height: int) -> Block:
     """Draw past events, oldest first, then as many messages in flight as fit, and the fields of the selected one."""
     run, in_flight, room = view.run, view.run.cluster.in_flight, width - FRAME_CELLS
-    selected = None if view.is_paging else view.message
+    selected = None if view.is_paging else view.selected_message
     fields = [] if selected is None else _field_lines(in_flight[selected], room, height // 3)
     rows_max = height - FRAME_CELLS - 1 - len(fields)
     numbers, count = list(in_flight), max(1, rows_max - 1 - rows_max // 3)
     first = 0 if selected is None else max(0, min(numbers.index(selected) - count // 2, len(numbers) - count))
     numbers = numbers[first : first + count]
-    rows = _past_rows(view, room, rows_max - len(numbers))
+    rows = _past_event_rows(view, room, rows_max - len(numbers))
     actions = [""] * len(rows) + [f"click_message({number})" for number in numbers]
     rows += [_in_flight_row(in_flight[number], room, is_selected=number == selected) for number in numbers]
     rows += [Row("", "", "")] * (rows_max - len(rows))
@@ -48,19 +48,19 @@ def draw_messages(view: View, width: int, height: int) -> Block:
     return block.in_frame(height, "Messages", footer=footer)
 
 
-def _past_rows(view: View, width: int, count: int) -> list[Row]:
+def _past_event_rows(view: View, width: int, count: int) -> list[Row]:
     """Return rows for the newest events. Events of earlier moves are dim, or hidden when paging through a scene."""
-    played, since = view.run.played, view.changed_since
+    played, since = view.run.played, view.highlight_start
     first = since if view.is_paging and view.other_run is None else 0
     newest = (
-        _row(event, width) if at >= since else attrs.evolve(_row(event, width), ink="quiet")
+        _event_row(event, width) if at >= since else attrs.evolve(_event_row(event, width), ink="quiet")
         for at in reversed(range(first, len(played)))
         for event in reversed(played[at].events)
     )
     return list(islice(newest, count))[::-1]
 
 
-def _row(event: Event, width: int) -> Row:
+def _event_row(event: Event, width: int) -> Row:
     message = event.message
     if message is None:
         glyph, ink = EVENT_STYLES[event.kind]
@@ -74,7 +74,7 @@ def _row(event: Event, width: int) -> Row:
 
 def _message_row(message: AnyMessage, width: int) -> Row:
     """Return a message's row, with the names of Figure 2 in a wide pane and a short summary in a narrow one."""
-    name, fields = describe(message) if width >= FIELDS_FROM_WIDTH else (summary(message), "")
+    name, fields = name_and_fields(message) if width >= FIELDS_FROM_WIDTH else (summary(message), "")
     return Row(message.source, message.target, name, " ".join(fields.split()[:DIAGRAM_FIELDS]), term_ink(message.term))
 
 
@@ -84,7 +84,7 @@ def _in_flight_row(message: AnyMessage, width: int, *, is_selected: bool) -> Row
 
 
 def _field_lines(message: AnyMessage, width: int, rows_max: int) -> list[Line]:
-    text = " ".join(describe(message))
+    text = " ".join(name_and_fields(message))
     rows = textwrap.wrap(text, width - 1, max_lines=min(FIELD_ROWS_MAX, rows_max), placeholder=" …")
     return [((f" {row}", PLAIN),) for row in rows]
 

@@ -40,14 +40,14 @@ Changes = Mapping[str, Change]
 
 
 def node_changes(view: View) -> Changes:
-    before = _states(view.run.cluster_at(view.changed_since), view.selected_node)
-    return {id: Change(before[id], now) for id, now in _states(view.run.cluster, view.selected_node).items()}
+    before = _node_states(view.run.cluster_at(view.highlight_start), view.selected_node)
+    return {id: Change(before[id], now) for id, now in _node_states(view.run.cluster, view.selected_node).items()}
 
 
 def shown_leader(cluster: Cluster, selected: str) -> Node | None:
     """Return the leader whose nextIndex and matchIndex are shown: the selected node if it leads, else the newest."""
     leaders = [node for node in cluster.nodes.values() if node.is_leader]
-    return max(leaders, key=lambda node: (node.id == selected, node.running.term), default=None)
+    return max(leaders, key=lambda node: (node.id == selected, node.running_core.term), default=None)
 
 
 def partition_sides(cluster: Cluster) -> list[list[str]]:
@@ -56,14 +56,14 @@ def partition_sides(cluster: Cluster) -> list[list[str]]:
     return sorted(filter(None, sides), key=len, reverse=True)
 
 
-def _states(cluster: Cluster, selected: str) -> dict[str, NodeState]:
+def _node_states(cluster: Cluster, selected: str) -> dict[str, NodeState]:
     leader = shown_leader(cluster, selected)
-    return {id: _state(node, leader) for id, node in cluster.nodes.items()}
+    return {id: _node_state(node, leader) for id, node in cluster.nodes.items()}
 
 
-def _state(node: Node, leader: Node | None) -> NodeState:
+def _node_state(node: Node, leader: Node | None) -> NodeState:
     core, ballot = node.core, node.core or node.disk.hard_state
-    progress = leader.running.progress.get(node.id) if leader else None
+    progress = leader.running_core.progress.get(node.id) if leader else None
     return NodeState(
         condition=CONDITION_OF_RAFT_ROLE[core.role.kind.value] if core else NodeCondition.DOWN,
         term=ballot.term,

@@ -31,24 +31,24 @@ class View:
     @property
     def is_paging(self) -> bool:
         """Whether a scene is being read page by page. Nothing is selected then."""
-        return bool(self.run.page_starts) and not self.is_stepping
+        return bool(self.run.page_start_positions) and not self.is_stepping
 
     @property
     def selected_node(self) -> str:
         return "" if self.is_paging else self.node
 
     @property
-    def changed_since(self) -> int:
+    def highlight_start(self) -> int:
         """The position from which changes are highlighted: the start of the page, or the previous move.
 
         It is never before a `rewind`, because what a rewind undoes should not be highlighted.
         """
         run = self.run
-        start = run.page_start if self.is_paging and self.other_run is None else max(0, run.position - 1)
+        start = run.current_page_start if self.is_paging and self.other_run is None else max(0, run.position - 1)
         return max((at + 1 for at in range(start, run.position) if run.steps[at].move == "rewind"), default=start)
 
     @property
-    def message(self) -> int | None:
+    def selected_message(self) -> int | None:
         """The number of the selected message."""
         numbers = list(self.run.cluster.in_flight)
         return numbers[min(self.cursor, len(numbers) - 1)] if numbers else None
@@ -77,13 +77,13 @@ class Block:
         lines = framed(self.lines, self.width, height, [(f" {title} ", "title")], detail, footer=footer)
         return Block(self.width, lines, [(y + 1, columns, action) for y, columns, action in self.targets])
 
-    def above(self, *others: Block) -> Block:
+    def append_below(self, *others: Block) -> Block:
         for other in others:
             self.targets += [(y + self.height, columns, action) for y, columns, action in other.targets]
             self.lines += other.lines
         return self
 
-    def beside(self, right: Block) -> Block:
+    def joined_with(self, right: Block) -> Block:
         """Join two blocks of the same height."""
         left, width = self.width, self.width + right.width
         lines = [Pen(width).spans(a).to(left).spans(b).line() for a, b in zip(self.lines, right.lines, strict=True)]
