@@ -43,7 +43,7 @@ REGISTRY_ROUTE = "/distribution/"
 RESPONSE_BYTES_MAX = 256 * 1024 * 1024
 REQUEST_CONNECTIONS_MAX = 4  # opened only for concurrent requests
 STREAMS_MAX = 32
-FILTERED_SERVICES_MAX = 50  # the engine looks up each service of a filter separately
+FILTERED_SERVICES_MAX = 50  # most services in one filter, since the engine looks up each separately
 
 # The /swarm route is not allowed, because it returns the join tokens.
 _ROUTE = re.compile(

@@ -47,7 +47,6 @@ def is_credential_pair(name: str, value: str) -> bool:
 
 
 def find_in_pairs(pairs: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the credentials in variables or labels."""
     for name, value in pairs.items():
         yield from [value] if is_credential_pair(name, str(value)) else _credential_values(str(value))
 

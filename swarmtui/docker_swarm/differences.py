@@ -33,7 +33,7 @@ class Differences:
         self.removed = tuple((one.TABLE, id) for id, one in old.items() if id not in new)
 
     def events(self, serials: Iterator[int]) -> Iterator[Event]:
-        """Yield the events, numbered from `numbers`. The first snapshot has none."""
+        """Yield the events, numbered from `serials`. The first snapshot has none."""
         if self._before is None:
             return
         after = self._after

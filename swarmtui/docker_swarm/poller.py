@@ -63,7 +63,7 @@ class PollTiming:
 
 
 class Poller:
-    """Polls the swarm and reports each update. `focus` and `hurry` must be called in the thread of `run`."""
+    """Polls the swarm and reports each update. Call `watch_services` and `poll_soon` in the thread of `run`."""
 
     def __init__(self, swarm: DockerSwarm, timing: PollTiming | None = None) -> None:
         self._swarm, self._timing = swarm, timing or PollTiming()

@@ -45,7 +45,6 @@ class SwarmQuorum:
 
     @property
     def failures_tolerated(self) -> int:
-        """How many more managers can fail without losing the quorum."""
         return max(0, self.reachable - self.majority)
 
     @property

@@ -39,7 +39,7 @@ _QUOTED = re.compile(r'"((?:[^"\\]|\\.)+)"|<([^<>]+)>|(?<=field )(\w+)')
 
 
 def redacted(value: Any, also_hide: Collection[str] = ()) -> Any:
-    """Return a copy of any Engine JSON that is safe to display. `known` are further credentials to hide."""
+    """Return a copy of any Engine JSON that is safe to display. `also_hide` lists further credentials."""
     if isinstance(value, str):
         return without_tokens(value)
     if isinstance(value, list):
@@ -85,7 +85,7 @@ def replaced_credentials(old: Any, new: Any) -> Iterator[str]:
     before, after = _split_into_words(old), _split_into_words(new)
     for _, start, end, new_start, new_end in SequenceMatcher(None, before, after, autojunk=False).get_opcodes():
         for word in (word for word in after[new_start:new_end] if re.search(_TAG, word)):
-            pattern = "([^-].*)".join(map(re.escape, re.split(_TAG, word)))  # an option is not a value
+            pattern = "([^-].*)".join(map(re.escape, re.split(_TAG, word)))  # a word that starts with "-" is an option
             found = [one for text in before[start:end] if (one := re.fullmatch(pattern, text))]
             if not any(re.search(_TAG, one[0]) for one in found):
                 yield from (value for one in found for value in one.groups())
@@ -166,7 +166,7 @@ def _redact_label(key: str, value: Any, also_hide: Collection[str]) -> Any:
 
 
 def _hide_credentials(text: str, also_hide: Collection[str]) -> str:
-    """Hide the credentials that match a known pattern, and any value in `known` that is long enough to search for."""
+    """Hide the credentials that match a known pattern, and any value in `also_hide` long enough to search for."""
     values = [value for value in also_hide if len(value) >= SEARCHED_LENGTH_MIN]
     spellings = {one: value for value in values for one in _escaped_and_raw_forms(value) if one in text}
     if spellings:

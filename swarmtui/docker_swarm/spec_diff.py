@@ -46,7 +46,7 @@ class FieldChange:
 def changed_fields(
     old: Mapping[str, Any], new: Mapping[str, Any], also_hide: Collection[str] = ()
 ) -> list[FieldChange]:
-    """Return the changed fields, redacted. `known` are credentials to hide besides those that the specs reveal."""
+    """Return the changed fields, redacted. `also_hide` lists credentials besides those found in the specs."""
     if old == new:
         return []
     also_hide = {*also_hide, *credentials_in([old, new])}
@@ -75,7 +75,7 @@ def _compare(field: Field, values: tuple[Any, Any], redacted_values: tuple[Any, 
 
 
 def _children_by_key(field: Field, value: Any) -> Mapping[str, Any]:
-    """Return the values inside an object or a list of named items, by key."""
+    """Return an object's values by key, or a list's items by name. Return {} for any other value."""
     if isinstance(value, Mapping):
         return value
     if not isinstance(value, list) or field[-1] not in _ITEM_KEYS:

@@ -29,7 +29,7 @@ def leaf_fields(value: Any, field: Field = ()) -> Iterator[tuple[Field, Any]]:
 
 def field_name(field: Field) -> str:
     if field[:3] == (*IMPLIED, "Labels"):
-        return ".".join(field[1:])  # keeps them distinct from the service's labels
+        return ".".join(field[1:])  # keep the prefix, to tell container labels from service labels
     return ".".join([*(key for key in field[:2] if key not in IMPLIED), *field[2:]]).replace(".[", "[")
 
 

@@ -42,7 +42,7 @@ def docker_invocation(context: str, *words: str) -> tuple[list[str], dict[str, s
 
 
 def docker_environment(kept_names: Collection[str] = ()) -> dict[str, str]:
-    """Return this process's environment without the variables that choose an engine, except those in `kept`."""
+    """Return this process's environment without the variables that choose an engine, except `kept_names`."""
     return {name: value for name, value in os.environ.items() if name in kept_names or name not in OVERRIDING_VARIABLES}
 
 

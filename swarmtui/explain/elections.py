@@ -43,7 +43,7 @@ REASON_TEXTS: Mapping[str, str] = {
 
 
 def describe_reason(event: Event, requester: str = "") -> str:
-    """Return the reason for an event. `other` is the node whose request was answered."""
+    """Return the reason for an event. `requester` is the node whose request was answered."""
     name = str(event.data.get("rule"))
     try:
         operands = dict(event.data["operands"])
@@ -62,7 +62,7 @@ def describe_reason(event: Event, requester: str = "") -> str:
 
 
 def _event_duration_s(event: Event, operand: str) -> float:
-    """Return one of the event's durations in real seconds. Events record milliseconds, not stretched by slow motion."""
+    """Return one of the event's durations in real seconds. Events record milliseconds at normal speed."""
     return float(event.data["operands"][operand] / 1000 * event.data.get("pace", 1))
 
 
@@ -76,7 +76,6 @@ def find_win(events: Sequence[Event], term: int) -> Event | None:
 
 
 def votes_in_term(events: Sequence[Event], term: int) -> dict[str, str]:
-    """Return each node's known vote in `term`."""
     votes: dict[str, str] = {}
     for event in events:
         if event.term != term:
@@ -110,7 +109,7 @@ def _timed_out_first(win: Event, events: Sequence[Event]) -> bool:
 
 
 def describe_leaderless_terms(won_term: int, facts: Facts) -> str:
-    """Describe the terms without a winner just before term `won`, or return "" if there were none."""
+    """Describe the terms without a winner just before `won_term`, or return "" if there were none."""
     first = won_term
     while votes_in_term(facts.events, first - 1) and not _leader_in_term(first - 1, facts):
         first -= 1
@@ -133,7 +132,7 @@ def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.Rule]:
     again = next((one for one in roles if (one.node, one.term, new_role(one)) == (best, term, "pre-candidate")), None)
     if again is None and (state := why_unreachable(best, best, ended, facts.events)):
         return f"the candidate {best} was {state}", rules.ELECTION
-    if again is not None and again.data.get("rule") == "dial-refused":  # only 0.5.0 and earlier do this
+    if again is not None and again.data.get("rule") == "dial-refused":  # only reported by version 0.5.0 and earlier
         return f"{best} started over before its votes arrived", rules.EARLY
     if count < facts.quorum_size:
         return f"too few voted for {best}", rules.MAJORITY

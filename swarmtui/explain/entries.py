@@ -21,7 +21,7 @@ class Copy:
     """One manager's copy of a log entry.
 
     If that manager committed it as leader, `holders` are the nodes that formed the majority. `counted_index` and
-    `counted_term` identify the entry that the majority had reached, which may be a later one.
+    `counted_term` name the entry whose copies it counted: this one, or a later one whose commit included this one.
     """
 
     term: int

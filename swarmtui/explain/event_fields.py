@@ -39,7 +39,6 @@ def partition_sides(partition: Event) -> list[set[str]]:
 
 
 def reason_text(event: Event) -> str:
-    """Return the reason as the event's text states it."""
     return event.text.partition(": ")[2] or event.text
 
 

@@ -11,7 +11,7 @@ from swarmtui.explain.rules import Rule
 from swarmtui.util.screen_text import one_line
 
 ROWS_MAX = 100
-LAST_COLUMN_MIN = 24  # characters
+LAST_COLUMN_MIN = 24  # the least width of a table's last column, in characters
 
 
 @attrs.frozen

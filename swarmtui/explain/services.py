@@ -174,7 +174,6 @@ def _why_refused(usage: NodeUsage, task: Task) -> str:
 
 
 def why_unavailable(node: Node) -> str:
-    """Return why a node cannot receive new tasks, or "" if it can."""
     if node.status.state is not NodeState.READY:
         return f"it is marked {node.status.state}" + (f" ({node.status.message})" if node.status.message else "")
     words = {Availability.DRAIN: "it is drained", Availability.PAUSE: "its availability is pause"}
@@ -189,7 +188,7 @@ def _describe_node_attribute(node: Node, text: str) -> str:
 
 
 def describe_failing_update(service: Service, tasks: Sequence[Task], lacks_tasks: bool) -> list[str]:
-    """Return paragraphs about the last update if it is paused or its tasks fail. `is_short` means tasks are missing."""
+    """Return paragraphs about the last update if it is paused or its tasks fail."""
     before, status = service.previous_spec, service.update_status
     if before is None or service.stopped or service.is_job or service.restarted:
         return []

@@ -53,7 +53,7 @@ def why_not_replaced(old_task: Task, facts: Facts) -> str:
 
 
 def _describe_node_timeout(name: str, facts: Facts) -> str:
-    """Describe the timeout in `manager/dispatcher/node_health.py` that applies to this node."""
+    """Describe when the leader will mark this silent node as down."""
     timeout_s = facts.settings.node_timeout_s * facts.pace
     win = find_win(facts.events, facts.standings[facts.leader].term)
     fault = fault_between(name, facts.leader, facts.now, facts.events)

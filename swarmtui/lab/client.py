@@ -59,13 +59,11 @@ class Client:
         return str(1 + self._writes)
 
     def record_log_entry(self, ticket: int, index: int, term: int) -> None:
-        """Record which entry a leader has appended for a write."""
         write = self.requests[ticket]
         write.index, write.term = index, term
         self._appended.setdefault((write.node, index), []).append(write)
 
     def pop_pending_writes(self, node: str, index: int) -> list[Request]:
-        """Remove and return the pending writes that this node appended at this index."""
         return [write for write in self._appended.pop((node, index), ()) if write.outcome is Outcome.PENDING]
 
     def requests_with_outcome(self, outcome: Outcome) -> list[Request]:

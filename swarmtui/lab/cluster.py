@@ -50,7 +50,6 @@ class Cluster:
         return " ".join([str(len(self.in_flight)), *(node.state_summary() for node in self.nodes.values())])
 
     def why_undeliverable(self, source: str, target: str) -> str:
-        """Return why a message cannot arrive now, or ""."""
         if self.nodes[target].core is None:
             return f"{target} is down"
         return "partitioned" if (source in self.separated) != (target in self.separated) else ""
@@ -129,7 +128,7 @@ class Cluster:
         observer = self.judge.observer
         for entry in entries:
             node.apply(entry)
-            try:  # `Judge.checking` is too slow here, since every restart applies the whole log again
+            try:  # `Judge.recording_violations` is too slow here, since every restart applies the whole log again
                 observer.check_applied_entry(node, entry, node.machine.digest)
             except InvariantViolation as error:
                 self.judge.record(error, node)

@@ -64,7 +64,6 @@ def name_and_fields(message: AnyMessage) -> tuple[str, str]:
 
 
 def summary(message: AnyMessage) -> str:
-    """Describe a message in a few words."""
     match message:
         case VoteReply():
             return "vote granted" if message.granted else "vote refused"

@@ -17,7 +17,7 @@ from swarmtui.sim.machine import StateMachine
 INITIAL_VALUE = "0"
 OPTIONS = RaftOptions(
     heartbeat_s=1.0,
-    election_timeout_s=1e9,  # only a move expires a timer
+    election_timeout_s=1e9,  # never expires by itself; the user expires timers with the `timeout` move
     append_bytes_max=1,  # one entry per message: the paper's Figure 8 needs an entry to arrive without the no-op
 )
 

@@ -24,7 +24,7 @@ NEAR_MOVES = 50
 
 @attrs.frozen
 class Played:
-    """The result of a move. `violations` includes those of earlier moves, and `state` is the cluster's `outline`."""
+    """The result of a move. `violations` includes those of earlier moves. `state` is a `Cluster.state_summary`."""
 
     sentence: str
     events: tuple[Event, ...]
@@ -174,7 +174,7 @@ class Run:
 
     @property
     def is_at_end(self) -> bool:
-        """Whether the script has no further page."""
+        """Whether no page is left to play: the script has ended, or its next move would rewind a violation."""
         upcoming = [step.move for step in self.script.steps[self.scripted_move_count : self.scripted_move_count + 1]]
         return not upcoming or (upcoming == ["rewind"] and bool(self.played[self.scripted_move_count - 1].violations))
 

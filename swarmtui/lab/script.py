@@ -113,7 +113,7 @@ def parse_script(name: str, text: str) -> Script:
 
 
 def find_script(name: str, directory: Path) -> Script:
-    """Return the scene, challenge or file that `word` names."""
+    """Return the scene, challenge or file with this name."""
     if name in SCENES:
         return parse_script(name, (resources.files("swarmtui.lab") / "scenes" / f"{name}.lab").read_text("utf-8"))
     if name in CHALLENGES:

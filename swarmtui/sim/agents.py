@@ -94,20 +94,19 @@ class SimulatedAgent:
         self.node, self.incarnation = node, -1
 
     def running_tasks(self) -> list[Task]:
-        """Return the tasks that are actually running on this node."""
         if self.node.core is None:
             return []
         states = (TaskState.STARTING, TaskState.RUNNING)
         return [one.task for one in self.processes.values() if one.status.state in states]
 
     def update_executions(self) -> None:
-        """Advance the programs to the current time, since they also run between the agent's polls."""
+        """Advance the tasks' simulated programs to the current time, since they also run between the agent's polls."""
         for process in self.processes.values() if self.node.core and self.node.incarnation == self.incarnation else ():
             if process.execution is not None and not process.status.state.is_terminal:
                 process.execution.run_until(self.cluster.now)
 
     def stop_tasks(self) -> None:
-        """Stop all tasks, as `down` does before the node exits."""
+        """Stop all tasks, as `swarmtui down` does before the node exits."""
         for process in (
             self.processes.values() if self.node.is_running and self.node.incarnation == self.incarnation else ()
         ):
@@ -215,7 +214,7 @@ class SimulatedAgent:
         self.unreported[process.task.id] = None
 
     def _draw_optional_next_state(self, process: Process) -> TaskState | None:
-        """Return a task's next state in a run with `Parameters.varied`, or None to advance it as in other runs."""
+        """Draw a state that only runs with `Parameters.varied` use, such as an early failure, or return None."""
         state = process.status.state
         if self.scheduling.in_fault_phase and self.rng.random() < EARLY_END_SHARE:
             has_started = state >= TaskState.STARTING

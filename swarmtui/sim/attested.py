@@ -19,13 +19,13 @@ from swarmtui.raft.quorum import majority
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
-DELAYS_S = (0.0005, 0.0005, 0.02)  # mean one-way delays; the long one spreads the replies out
-TIMEOUT_SHARE = (0.02, 0.3)  # range of the timeout, as a share of the client's timeout
+DELAYS_S = (0.0005, 0.0005, 0.02)  # mean one-way delays; the long one makes replies arrive far apart
+TIMEOUT_SHARE = (0.02, 0.3)  # range of a quorum read's timeout, as a share of the client's overall timeout
 
 
 @attrs.define(eq=False)
 class _QuorumRead:
-    """A quorum read in progress. Exactly one of `found` and `fall_back` is called, once.
+    """A quorum read in progress. Exactly one of `on_result` and `fall_back` is called, once.
 
     `missing` counts the outstanding replies. `floor` is the highest index acknowledged before the read began.
     """

@@ -70,7 +70,7 @@ class Clients:
 
 @attrs.define
 class Session:
-    """A client session. `since` is the highest log index that the client had seen when it chose `number`."""
+    """A client session. `since` is the highest log index that the client had seen when it opened the session."""
 
     number: int
     since: int
@@ -102,7 +102,6 @@ class Client:
         return Session(self.rng.randrange(1, 1 << 62), self.seen_index)
 
     def schedule_next(self) -> None:
-        """Schedule the next operation after a random pause."""
         parameters = self.cluster.parameters
         self.cluster.after(self.rng.expovariate(parameters.client_rate), self.start_random_operation)
 
@@ -111,7 +110,6 @@ class Client:
             self.start_operation(self.rng.choice(KINDS), self.rng.choice(self.clients.keys), self._choose_node())
 
     def start_operation(self, kind: Kind, key: str, node: SimulatedNode) -> None:
-        """Send an operation to `node`, and start its timeout."""
         self.number, self.node = self.number + 1, node
         expected: int | None = None
         if kind is Kind.CAS or (kind is Kind.DELETE and self.rng.random() < 0.5):
@@ -137,7 +135,6 @@ class Client:
         self.cluster.after(patience_s * self.rng.uniform(0.5, 1.5), self._on_timeout, self.number)
 
     def _start_quorum_read(self, node: SimulatedNode, number: int, operation: Operation) -> None:
-        """Start a quorum read that falls back to an ordinary read."""
         self.attested.start_read(
             node, operation.key, partial(self._on_value, number), partial(self._send, node, number, operation, None)
         )

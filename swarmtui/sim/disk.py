@@ -200,7 +200,7 @@ class SimulatedDisk:
         self.partial = {}
         if checksum(have) != mark.checksum:
             return ChunkWritten(mark, 0, ChunkOutcome.DAMAGED)
-        self._keep_snapshot(mark, have)  # from now on a restart finds the snapshot
+        self._keep_snapshot(mark, have)  # the snapshot is complete, so it survives a restart
         return ChunkWritten(mark, len(have), ChunkOutcome.COMPLETE)
 
     def _install_snapshot(self, install: InstallSnapshot) -> Input:

@@ -59,7 +59,6 @@ def shrink_history(operations: Sequence[Operation], steps_max: int = STEPS_MAX) 
 
 
 def _shortest_violating_prefix(operations: Sequence[Operation], steps_max: int) -> list[Operation]:
-    """Return the shortest prefix of the history that is not linearizable."""
     ends = sorted({one.ended for one in operations if one.ended != NEVER})
     low, high = 0, len(ends) - 1
     while low < high:

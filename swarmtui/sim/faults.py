@@ -77,7 +77,6 @@ class Faults:
         node.requests.propose(tuple(node.machine.payload(self.cluster.rng, size) for _ in range(count)))
 
     def _propose_if_active(self) -> None:
-        """Propose random entries, unless the fault phase has ended."""
         if self.is_active:
             self._propose()
 
@@ -98,7 +97,6 @@ class Faults:
     # ---- leadership ----
 
     def _send_false_leader_lost(self) -> None:
-        """Falsely tell a random node that its leader is down."""
         node = self._any_node()
         if node.is_running and node.core is not None:
             node.feed(LeaderLost(node.core.role.leader, node.core.term))

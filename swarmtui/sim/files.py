@@ -74,7 +74,7 @@ class StoredDisk(SimulatedDisk):
         RaftStorage.create(PATH, node_id, first, file_ops=self.files, segment_bytes=segment_bytes)
         self.storage = self._open()
         self.counts_starts = counts_starts
-        self.seen = self.started = Seen(member=node_id)  # the node's progress that is known to be durable
+        self.seen = self.started = Seen(member=node_id)  # the start count, term and commit index known to be durable
         self.copy: tuple[Seen, int, simulated.SimulatedDisk] | None = None
         self.is_older = False
 
@@ -197,13 +197,11 @@ class StoredDisk(SimulatedDisk):
                 del self.snapshots[mark]
 
     def _load_partial_snapshots(self, marks: list[SnapshotMark]) -> None:
-        """Load the partly received snapshots from the files into the model."""
         parts = {f"{mark.index:016d}-{mark.term}-{mark.checksum}.part": mark for mark in marks}
         found = [name for name in self.files.names(PATH) if name in parts]
         self.partial = {parts[name]: self.files.read(PATH / name)[: parts[name].size_bytes] for name in found}
 
     def _store_with_failure(self, batch: list[Operation], kind: CrashKind) -> None:
-        """Store the batch, failing at a random file operation."""
         steps_left = self.rng.randint(0, 12 * len(batch))
         if kind is CrashKind.IO_ERROR:
             steps_left %= STEPS_OF_A_WRITE  # fail early, or most batches would finish before the error
@@ -333,7 +331,6 @@ class StoredDisk(SimulatedDisk):
             self.seen = far
 
     def take_backup(self) -> None:
-        """Take a backup copy of the node's directory."""
         self.copy = (attrs.evolve(self.seen, term=self.hard_state.term), self.last_index, self.files.copy())
 
     def restore_backup(self) -> bool:

@@ -98,7 +98,7 @@ class Healing:
         current = core.members.current
         lost = [member.id for member in current.members if self.cluster.nodes[member.id].lost]
         coming = {promotion.id for promotion in current.promotions}
-        lost.sort(key=lambda id: id not in coming)  # lost learners first, or their promotions would never finish
+        lost.sort(key=lambda id: id not in coming)  # lost learners first: their promotions can never finish
         if not lost or core.members.index > core.log.commit or current.is_joint:
             return bool(lost)
         leaving: tuple[Change, ...] = (Remove(lost[0]),)
@@ -112,7 +112,7 @@ class Healing:
         return True
 
     def _has_recovered(self, leader: SimulatedNode, target_index: int) -> bool:
-        """Whether the membership is settled and all members have applied the same log, at least up to `target`."""
+        """Whether the membership is settled and all members have applied the same log, up to `target_index` or more."""
         assert leader.core is not None
         current = leader.core.members.current
         if leader.core.members.index > leader.core.log.commit or current.is_joint or current.promotions:

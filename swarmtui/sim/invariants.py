@@ -68,7 +68,6 @@ class Observer:
 
     @property
     def last_committed_index(self) -> int:
-        """The last index known to be committed."""
         return self.base + len(self.committed)
 
     # ---- elections ----
@@ -296,7 +295,7 @@ class Observer:
         self.acknowledged = max(self.acknowledged, applied)
 
     def check_read(self, node: ObservedNode, min_index: int, index: int) -> None:
-        """Check that a read sees everything that any client had observed before the read began (`floor`)."""
+        """Check that a read sees everything that any client had observed before the read began (`min_index`)."""
         require(index >= min_index, "a read is not stale", node=node.id, index=index, acknowledged_before=min_index)
         assert node.core is not None
         require(node.core.applied >= index, "a read waits for its index", node=node.id, index=index)

@@ -96,7 +96,7 @@ class Jobs:
 
 
 def why_unfinished(job: Service, eligible_node_count: int) -> str:
-    """Describe what the job has yet to do, or return "". `places` is the number of nodes that accept tasks."""
+    """Describe what the job has yet to do, or return "". A global job must complete once per eligible node."""
     status = job_status_of(job)
     wanted = job.mode.replicas if isinstance(job.mode, ReplicatedJobMode) else eligible_node_count
     is_over = not (job.stopped or job.schedule or status.is_running or is_run_requested(job))

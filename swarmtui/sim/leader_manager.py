@@ -121,7 +121,6 @@ class LeaderManager:
             self.step_soon()
 
     def notify_if_members_changed(self) -> None:
-        """Notify the manager if the Raft membership has changed."""
         if self.memberships is not None and self.memberships.have_changed():
             self.manager.on_members_changed(self.moment)
             self.step_soon()

@@ -92,7 +92,7 @@ def find_misordered_versions(history: Iterable[Operation]) -> tuple[Operation, O
 
 
 def _infer_write_versions(operations: Sequence[Operation]) -> list[Operation]:
-    """Give each open write the version with which its value was read, if no other write had that value."""
+    """Infer the version of each write with an unknown outcome from a read of its value, if that value is unique."""
     writers = Counter(one.value for one in operations if one.may_have_written)
     read = {one.value: one.version for one in operations if one.kind is Kind.GET and one.value is not None}
     return [
@@ -110,8 +110,8 @@ def _infer_write_versions(operations: Sequence[Operation]) -> list[Operation]:
 class _Frame:
     """A state of the search, with the placements that remain to be tried from it.
 
-    The `placed_` fields are bit sets. `low` is the first unplaced closed operation (one with a known outcome). `depth`
-    counts the placed operations.
+    `placed_known` and `placed_unknown` are bit sets of the placed operations with a known and an unknown outcome.
+    `first_unplaced` is an index into the operations with a known outcome. `depth` counts the placed operations.
     """
 
     placed_known: int

@@ -27,7 +27,7 @@ from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
 NODES_MAX = 12  # most nodes created in one run
-SCENARIO_NODES_MAX = 20  # the limit in scenarios that focus on membership
+SCENARIO_NODES_MAX = 20  # replaces NODES_MAX in scenarios that focus on membership
 VOTERS_MAX = 7
 START_LATE_SHARE = 0.3  # chance that a new node is added before it starts
 
@@ -79,7 +79,6 @@ class MemberChanges:
 
     @property
     def _may_add_node(self) -> bool:
-        """Whether the run may create another node."""
         limit = SCENARIO_NODES_MAX if self.cluster.parameters.changes_together else NODES_MAX
         return len(self.cluster.nodes) < limit
 
@@ -108,7 +107,7 @@ class MemberChanges:
         if spare:
             id = self.rng.choice(spare)
         else:
-            node = cluster.add_node(Configuration(current.members))  # like a manifest, this lists no removed members
+            node = cluster.add_node(Configuration(current.members))  # a joining node is not told of removed members
             id = node.id
             late_s = self.rng.expovariate(2.0) if self.rng.random() < START_LATE_SHARE else 0.0
             cluster.after(late_s, self._start_newcomer, node)

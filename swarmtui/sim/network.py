@@ -17,7 +17,7 @@ REPLAYED_AFTER_S = (0.2, 8.0)  # range of the delay after which a message is rep
 
 
 class Packet:
-    """A message in flight. With `through_wire` it also carries its encoded frame."""
+    """A message in flight. If the run encodes its messages (`through_wire`), it also carries the encoded frame."""
 
     def __init__(self, message: AnyMessage, path: Path, connection: int, through_wire: bool) -> None:
         self.message = message

@@ -160,14 +160,13 @@ class SimulatedNode:
         self.requests.reset()
 
     def _retire(self, incarnation: int) -> None:
-        """Stop the node for good after it learned of its removal."""
         if self.incarnation == incarnation and self.core is not None:
             self.crash(CrashKind.KILLED)
             self.retired = True
             self.sim.counts["retired"] += 1
 
     def resume(self) -> None:
-        """Resume a paused node and deliver the inputs held back. After a long pause, usually feed it a `Gap` first."""
+        """Resume a paused node and deliver the inputs held back. A long pause is usually reported first (`Gap`)."""
         slept = self.sim.now - (self.paused_since or 0.0)
         self.paused_since = None
         self.sim.note(self.id, f"resume after {slept:.3f} s", None)
@@ -197,13 +196,11 @@ class SimulatedNode:
         self.run_effects_soon()
 
     def feed_without_drain(self, event: Input) -> None:
-        """Feed an input to the core without draining its effects."""
         assert self.core is not None
         self.sim.note(self.id, "<", event)
         self.core.feed(event, self.clock.time)
 
     def run_when_unpaused(self, action: Callable[[], None]) -> None:
-        """Run `action` now, or on resuming if the node is paused."""
         if self.paused_since is not None:
             self.held_back.append(action)
         else:
@@ -222,7 +219,6 @@ class SimulatedNode:
             self.run_effects()
 
     def run_effects(self) -> None:
-        """Carry out the core's effects until none remain."""
         core = self.core
         assert core is not None
         sim = self.sim

@@ -102,7 +102,6 @@ class NodeFaults:
             node.resume()
 
     def send_early_ticks(self) -> None:
-        """Send a node several timer ticks before its deadline."""
         node = self._any_node()
         for _ in range(self.rng.randint(2, TICKS_OF_A_BURST_MAX)):
             node.feed(Tick())

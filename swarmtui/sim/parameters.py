@@ -2,7 +2,7 @@
 
 Never add, remove or reorder a draw in `draw_parameters`, or change its number of choices. All draws share one random
 stream, so the seeds in tests/sim/seeds.txt would get different runs and no longer test their bugs. Draws happen in the
-order of the lines, and `sometimes` always draws twice. Leave a new parameter at its default here, and draw it in
+order of the lines, and `draw_or_zero` always draws twice. Leave a new parameter at its default here, and draw it in
 `scenarios` from its own stream, for seeds from `SCENARIOS_FROM` on.
 """
 
@@ -16,14 +16,14 @@ from swarmtui.raft.options import RaftOptions
 
 DURATION_MIN_S = 1.0  # length of the fault phase
 DURATION_MAX_S = 8.0
-DURATION_SKEW = 2.0  # favors short runs, so that more seeds are tried; 10 % exceed 6.7 s
+DURATION_SKEW = 2.0  # favors short runs, so that more seeds are tried; 10 % of runs last over 6.7 s
 
 
 @attrs.frozen(kw_only=True)
 class NetworkParameters:
     delay_min_s: float = 0.0005
-    delay_mean_s: float = 0.001  # exponential, on top of the minimum
-    loss: float = 0.0  # share of messages
+    delay_mean_s: float = 0.001  # mean of the exponentially distributed delay that is added to the minimum
+    loss: float = 0.0  # share of messages that are dropped
     duplication: float = 0.0
     keeps_order: bool = True  # as with TCP; otherwise messages can overtake each other
     replayed: float = 0.0  # share of messages that are delivered again seconds later
@@ -83,7 +83,7 @@ class Parameters:
     services: int = 0  # number of services; the real manager schedules them on simulated agents
     varied: bool = False  # also create and remove services of all modes, relabel nodes, and vary task endings
     updates: bool = False  # deploy good and bad versions, and check how each update ends
-    roles_rate: float = 0.0  # promotions and demotions; needs services
+    roles_rate: float = 0.0  # rate of promotions and demotions; only in runs with services
     sessions: float = 0.0  # share of clients that use a session
     wall_speed: float = 1.0  # speeds up the entries' timestamps, so that idle sessions expire within a run
     loses_majority: bool = False  # end with quorum loss and --force-new-cluster; needs the real store and storage

@@ -44,7 +44,7 @@ def apply_operation(register: Register, operation: Operation) -> Register | None
 
 
 def _apply_write(register: Register, operation: Operation) -> Register | None:
-    """Return the register after a successful or open write, or None if the write is impossible in this state."""
+    """Return the register after a write that succeeded or may have, or None if it is impossible in this state."""
     if operation.expected is not None:
         found = _register_at_version(register, operation.expected)
         if found is None:
@@ -71,7 +71,7 @@ def _register_at_version(register: Register, version: int | None) -> Register | 
 
 
 def why_impossible(register: Register, operation: Operation) -> str:
-    """Explain why `step` rejects the operation."""
+    """Explain why `apply_operation` rejects the operation."""
     if operation.kind is Kind.GET:
         return f"the key is at {register}"
     if operation.ending is Ending.ABSENT:

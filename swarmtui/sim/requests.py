@@ -93,7 +93,7 @@ class Requests:
             timeouts[call] = (deadline, timeout_s)
 
     def expire_writes(self) -> None:
-        """End the writes that have timed out. In a real node, each write's task does this."""
+        """End the writes that have timed out. In a real node, the trio task that awaits a write does this."""
         proposals, timeouts = self.proposals, self._timeouts
         for call, (deadline, timeout_s) in list(timeouts.items()):
             if deadline <= self.node.clock.time or not call.undecided:
@@ -101,7 +101,6 @@ class Requests:
                 proposals.expire(call, timeout_s)
 
     def flush(self) -> None:
-        """Pass all queued proposals to the core."""
         if self.proposals.has_unflushed:
             self.proposals.flush()
 

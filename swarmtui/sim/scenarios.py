@@ -22,7 +22,6 @@ LOST_MAJORITY_SHARE = 0.1  # chance that a run without services ends with quorum
 
 
 def parameters_for_seed(seed: int) -> Parameters:
-    """Return the seed's parameters, with its scenario applied."""
     drawn = draw_parameters(seed)
     if seed < SCENARIOS_FROM:
         return drawn
@@ -114,7 +113,6 @@ def _stale_leader_scenario(base: Parameters, rng: random.Random) -> Parameters:
 
 
 def _role_scenario(base: Parameters, rng: random.Random) -> Parameters:
-    """Promote and demote nodes through the manager's role loop."""
     return attrs.evolve(
         with_services(base, 1),
         nodes=rng.choice([3, 3, 4, 5]),

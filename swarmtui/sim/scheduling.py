@@ -208,7 +208,7 @@ def _why_not_reaped(store: Store) -> str:
     lengths: Counter[SlotKey] = Counter()
     for task in store.all(Task):
         if task.node_id and not task.status.state.is_terminal and is_down(store.get(Node, task.node_id)):
-            continue  # such a task is kept for a day, in case its node returns
+            continue  # the reaper keeps this task for a day, in case its node returns
         if store.get(Service, task.service_id) is None or task.desired_state is TaskState.REMOVE:
             return f"{task.id} deleted"
         lengths[slot_key(task)] += 1

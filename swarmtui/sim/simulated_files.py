@@ -55,7 +55,6 @@ def _overwrite_bytes(content: bytearray, offset: int, data: bytes) -> None:
 
 
 def _split_into_sectors(offset: int, data: bytes) -> list[tuple[int, bytes]]:
-    """Split a write at sector boundaries."""
     pieces = []
     start = 0
     while start < len(data):
@@ -121,8 +120,8 @@ class SimulatedFile:
 class SimulatedDisk:
     """An in-memory implementation of `FileOps`.
 
-    `on_step(what, path, length)` is called before every operation, and may raise OSError or any exception that stands
-    for a power cut. After a failed sync the data stays visible, but `draw` decides how much of it is durable.
+    `on_step(operation, path, length)` is called before every operation, and may raise OSError or any exception that
+    stands for a power cut. After a failed sync the data stays visible, but `draw` decides how much of it is durable.
     """
 
     def __init__(self, capacity_bytes: int = CAPACITY_BYTES) -> None:

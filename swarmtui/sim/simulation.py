@@ -74,7 +74,7 @@ class Simulation:
     # ---- the trace ----
 
     def note(self, node_id: str, label: str, event: Input | Effect | None) -> None:
-        """Add a line to the trace. `id` is the node concerned, or ""."""
+        """Add a line to the trace. `node_id` is "" if the line concerns no particular node."""
         self._recent.append((self.now, node_id, label, event))
         if self.trace is not None:
             self.trace(_format_trace_line(self.now, node_id, label, event))

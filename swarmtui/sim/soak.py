@@ -17,7 +17,7 @@ from swarmtui.sim.scenarios import ATTESTED_FROM
 
 REPORT_EVERY_S = 10.0
 POLL_INTERVAL_S = 0.5
-FRESH_SEEDS = 10**9  # a new seed is ATTESTED_FROM plus a random number below this
+FRESH_SEEDS = 10**9  # size of the range, starting at ATTESTED_FROM, from which new seeds are drawn
 
 Log = Callable[[str], None]
 

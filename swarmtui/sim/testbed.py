@@ -66,7 +66,7 @@ class Testbed(Simulation):
 
     @staticmethod
     def deliver_if_alive(target: SimulatedNode, incarnation: int, on_arrival: Callable[[], None]) -> None:
-        """Call `arrive` once the target is not paused, unless it has crashed since `incarnation`."""
+        """Call `on_arrival` once the target is not paused, unless it has crashed since `incarnation`."""
         if target.core is not None and target.incarnation == incarnation:
             target.run_when_unpaused(on_arrival)
 

@@ -18,8 +18,8 @@ from swarmtui.sim.faults import Faults
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.testbed import Testbed
 
-STEPS_UNTIL_STRIKE = (0.0, 0.5, 1.0, 3.0)  # mean delays; one unit is the time of one message plus one sync
-STRIKES_MAX = 2  # faults per trigger
+STEPS_UNTIL_STRIKE = (0.0, 0.5, 1.0, 3.0)  # mean delays before a fault, in units of one message plus one sync
+STRIKES_MAX = 2  # most faults injected for one rare state
 READS_AT_ONCE = 3
 STRIKES_PER_RUN_MAX = 200
 
@@ -100,7 +100,6 @@ class TimedFaults:
             leader.requests.transfer_leadership(target)
 
     def _force_snapshots(self, node: SimulatedNode) -> None:
-        """Make some nodes take a snapshot at their next step."""
         for other in self.cluster.nodes.values():
             if self.rng.random() < 0.6:
                 other.snapshot_due_after = 0

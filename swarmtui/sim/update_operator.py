@@ -36,7 +36,7 @@ from swarmtui.store import Store
 MONITOR_S = 1.5
 REPLICAS_MAX = 3
 DOWN_TAKES_S = 0.2
-FORCED_LABEL = "forced"  # holds the last forced update's counter, to tell a forced update from a restart
+FORCED_LABEL = "forced"  # a label with the `force_update` counter, which tells a forced update from a restart
 MODES: tuple[ServiceMode, ...] = (GlobalMode(), ReplicatedMode(1), ReplicatedMode(REPLICAS_MAX))
 POLICIES = (
     RestartPolicy(RestartCondition.ANY),
@@ -50,7 +50,7 @@ class UpdateOperator:
     def __init__(self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], power: NodeFaults) -> None:
         self.scheduling, self.agents, self.power = scheduling, agents, power
         self.cluster, self.rng = scheduling.cluster, scheduling.rng
-        self._downs: set[int] = set()  # the cluster record's version for each shutdown that was carried out
+        self._downs: set[int] = set()  # shutdowns already carried out, identified by the cluster record's version
 
     def create_services(self) -> list[Create]:
         specs = [
@@ -83,7 +83,7 @@ class UpdateOperator:
         return (Update(order(service), version=service.version),)
 
     def recovery_operations(self, store: Store) -> tuple[Update, ...]:
-        """Return the operations that start every idle service, because an update without tasks never finishes."""
+        """Start or scale up each service that wants no tasks. Its pending update can only finish once tasks run."""
         return tuple(
             Update(self._start_or_rescale(one), version=one.version) for one in store.all(Service) if one.wants_no_tasks
         )

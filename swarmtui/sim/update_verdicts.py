@@ -62,7 +62,6 @@ class UpdateVerdicts:
             self._deployments[service.id] = deployment
 
     def _check_update(self, store: Store, service: Service, status: UpdateStatus, deployment: Deployment) -> Deployment:
-        """Check an update's new state, and return the deployment as it now stands."""
         if status.completed_at:
             self._check_completed(store, service, deployment)
             return attrs.evolve(deployment, has_completed=True)

@@ -38,7 +38,7 @@ def draw_cards(view: View, changes: Changes, width: int) -> Block:
 def _node_card(view: View, node: Node, change: Change) -> Card:
     cluster, now = view.run.cluster, change.now
     leaders = (other.running_core.term for other in cluster.nodes.values() if other.is_leader)
-    is_replaced = node.is_leader and now.term < max(leaders)  # the node itself cannot know this yet
+    is_replaced = node.is_leader and now.term < max(leaders)  # a newer leader exists, unknown to this one
     condition = NodeCondition.DOUBTED if is_replaced else now.condition
     look, standing = LOOKS[condition], STANDINGS[condition]
     votes = _granting_voters(node)
@@ -58,7 +58,6 @@ def _node_card(view: View, node: Node, change: Change) -> Card:
 
 
 def _granting_voters(node: Node) -> tuple[str, ...]:
-    """Return the votes that a candidate or a leader has counted."""
     if node.core and isinstance(role := node.core.role, Candidate):
         return tuple(id for id, is_granted in role.votes.items() if is_granted)
     return node.elected_by if node.is_leader else ()

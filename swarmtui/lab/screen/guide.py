@@ -41,7 +41,7 @@ def _rule_badge(run: Run) -> list[Span]:
     if not (name := script.without or script.rule):
         return []
     state, ink = ((" rule OFF ", "warn-fill"), "quiet") if script.without else ((" rule ON ", "good-fill"), PLAIN)
-    if run.caption.endswith("?"):  # the caption is a question, and the rule's summary would answer it
+    if run.caption.endswith("?"):  # omit the rule's summary, which would give away the answer
         return [state]
     return [state, (" ", PLAIN), (RULES[name].summary, ink), (" ", PLAIN)]
 
@@ -87,7 +87,7 @@ def _challenge_text(view: View, challenge: Challenge) -> str:
 
 
 def _latest_result(view: View, width: int) -> list[Line]:
-    """Describe the notice, or else a new violation, or else the last move unless the user is paging through a scene."""
+    """Show the first that exists of: a notice, a new violation, the last move. Paging hides the last move."""
     run = view.run
     if view.notice:
         return paragraph(view.notice, width, "warn")

@@ -16,7 +16,7 @@ from swarmtui.lab.screen.messages import draw_messages, request_line
 from swarmtui.lab.screen.state import Changes, node_changes, shown_leader
 from swarmtui.lab.screen.view import Block, View
 
-WIDTH_MIN, HEIGHT_MIN = 80, 21  # the body of an 80x24 window, less one row for sharing
+WIDTH_MIN, HEIGHT_MIN = 80, 21  # the body of an 80x24 window, less one row that a shared screen needs
 NAME_LETTERS_MAX = 23
 MESSAGE_TEXT_WIDTH = 24
 REQUESTS_SHOWN_MAX = 10
@@ -36,7 +36,6 @@ def draw_header(run: Run, width: int) -> Line:
 
 
 def draw_body(view: View, width: int, height: int) -> Block:
-    """Draw everything between the header and the keys."""
     if width < WIDTH_MIN or height < HEIGHT_MIN:
         return Block(width).add(Pen(width).write(" The lab needs a window of 80x24.", "warn").line())
     cluster, changes = view.run.cluster, node_changes(view)

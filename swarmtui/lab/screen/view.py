@@ -16,7 +16,7 @@ class View:
     """A run and the user's selections. `cursor` is a position among the messages in flight.
 
     `is_stepping` is true if the user has made a move or a selection since turning a page. After a rule is switched, the
-    screen shows the first move whose result differs, and `other_run` is its old result.
+    screen shows the first move whose result differs. `other_run` holds the result that move had before the switch.
     """
 
     run: Run
@@ -49,7 +49,6 @@ class View:
 
     @property
     def selected_message(self) -> int | None:
-        """The number of the selected message."""
         numbers = list(self.run.cluster.in_flight)
         return numbers[min(self.cursor, len(numbers) - 1)] if numbers else None
 
