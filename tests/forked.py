@@ -156,7 +156,7 @@ def _become_program(channel: int, requests: int, out: int, err: int) -> None:
         os.setsid()
         os.close(requests)
     elif FORKS_HOSTS:
-        start._spawn = Forks(socket.socket(fileno=requests)).spawn_host
+        start._spawn_host = Forks(socket.socket(fileno=requests)).spawn_host
     code = 0
     try:
         runpy.run_module(sys.argv[0], run_name="__main__")

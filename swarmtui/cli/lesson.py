@@ -19,7 +19,7 @@ from swarmtui.commands.framework.follow_ups import OpenLesson
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged_lessons
-from swarmtui.commands.teaching.own_cluster import lesson_cluster, with_check_timings
+from swarmtui.commands.teaching.own_cluster import lesson_cluster, with_fast_timings
 from swarmtui.commands.teaching.player import Player
 from swarmtui.interpreter.captured_run import run_captured
 from swarmtui.interpreter.exit_codes import DONE
@@ -41,7 +41,7 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
         context.out.show(Line(f"{request.word} is a valid lesson with {steps}; {advice}"))
         return DONE
     if request.check:
-        lesson = attrs.evolve(lesson, cluster=with_check_timings(lesson.cluster))
+        lesson = attrs.evolve(lesson, cluster=with_fast_timings(lesson.cluster))
     elif not context.place.has_screen:
         raise CommandFailed(f"a lesson needs a terminal; without one: swarmtui lesson run --check {request.word}")
     code = None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarmtui.commands.query.inspect_json import service_spec_to_engine
+from swarmtui.commands.query.inspect_json import service_spec_json
 from swarmtui.docker_swarm.spec_fields import IMPLIED, Field, field_name, leaf_fields, value_text
 from swarmtui.objects.engine_options import SWARM_NAMES
 from swarmtui.objects.specs import ServiceSpec
@@ -30,9 +30,7 @@ def change_lines(before: ServiceSpec, after: ServiceSpec, *, hides_values: bool)
 
 
 def _fields(spec: ServiceSpec) -> dict[Field, Any]:
-    fields = {
-        field: value for field, value in leaf_fields(service_spec_to_engine(spec)) if not _is_duplicate_option(field)
-    }
+    fields = {field: value for field, value in leaf_fields(service_spec_json(spec)) if not _is_duplicate_option(field)}
     for entry in spec.task_template.container_spec.env:
         if "=" not in entry:  # a read-only console or a recording has only the name
             fields[(*IMPLIED, "Env", entry)] = HIDDEN

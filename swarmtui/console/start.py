@@ -108,7 +108,7 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
         manifest, LazyBackend(make_backend), directory=directory, watch=watch, on_first_frame=finish_startup_gc
     )
     if rest is not None:
-        app.developer_keys.up_arguments = rest.project_words
+        app.developer_keys.up_arguments = rest.selection_arguments
     app.share = share
     send_sighup_on_terminal_loss()
     app.run()

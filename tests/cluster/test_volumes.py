@@ -105,7 +105,7 @@ def test_the_volumes_of_a_0_5_0_container_are_adopted_by_its_slot(project: RealC
     script = "echo -n sss > /store/n; echo -n ccc > /cache/n"
     engine.docker("run", "--name=shop.db.1.old", "--network=none", *labels, *mounts, DATABASE, "sh", "-c", script)
     with patch.object(shutdown, "running_host", return_value=Mock(version="0.5.0")):
-        assert trio.run(shutdown.hold_anonymous_volumes, project.data) == []
+        assert trio.run(shutdown.preserve_anonymous_volumes, project.data) == []
     engine.docker("rm", "--volumes", "shop.db.1.old")  # as a 0.5.0 node would
     project.run("down")
     assert engine.names() == []

@@ -177,7 +177,7 @@ def test_an_invalid_binding_is_reported_and_the_others_are_kept(entry, problem):
 def test_redeploying_uses_the_project_arguments_of_the_first_up():
     first = parse(["up", "--env-file", "test.env", "--profile", "debug", "--reset", "web", "web"])
     options = UpOptions.from_arguments(first.arguments)
-    assert options.project_words == ("--env-file=test.env", "--profile=debug", "web")
+    assert options.selection_arguments == ("--env-file=test.env", "--profile=debug", "web")
 
 
 def test_no_key_or_alias_is_bound_twice():

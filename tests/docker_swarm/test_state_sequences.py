@@ -97,9 +97,11 @@ class Sequence:
         assert row["Replicas"] == f"{running}/{wanted}", self.steps
         ((service, own, standing),) = trio.run(self._standings)
         trouble = diagnose_service(service, own, standing, time.time())
-        assert (standing.serving, standing.wanted, len(standing.failures)) == (running, wanted, wanted - running), (
-            self.steps
-        )
+        assert (standing.serving_count, standing.wanted, len(standing.failures)) == (
+            running,
+            wanted,
+            wanted - running,
+        ), self.steps
         assert bool(standing.failures) <= bool(trouble), self.steps
         if running == wanted:
             assert trouble is None or trouble.kind in self._possible_troubles(), (trouble, self.steps)

@@ -75,7 +75,7 @@ class Machine:
         """Return the running host, starting one if needed."""
         with pytest.MonkeyPatch.context() as patch:
             if self.forks_hosts:
-                patch.setattr("swarmtui.commands.machine.start_host._spawn", forks().spawn_host)
+                patch.setattr("swarmtui.commands.machine.start_host._spawn_host", forks().spawn_host)
             return await ensure_host(self.layout.directory, command=dummy_host_command)
 
     async def up(self) -> HostInfo:

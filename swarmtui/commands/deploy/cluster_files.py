@@ -65,7 +65,7 @@ def project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Map
     """Read the files and the `.env` beside the first one. The shell's variables override `.env`, as in Compose."""
     directory = paths[0].parent
     env_files, is_compose = EnvFiles(choice.env_files, start, shell), is_yaml(paths[0].name)
-    named = env_files.replacement_variables(is_compose=is_compose)
+    named = env_files.variables_replacing_dot_env(is_compose=is_compose)
     read = env_files.paths(is_compose=is_compose)
     read += [directory / ".env"] if named is None and os.path.isfile(directory / ".env") else []
     beside, notes = read_dot_env(directory, shell) if named is None else (named, [])

@@ -26,7 +26,7 @@ async def stop_excluded_services(context: Context, tables: Tables) -> None:
         if not service.stopped:
             await change_service(context.cluster, service, left_out)
             if not was_down:
-                await wait_until_stopped(context, service, see="swarmtui ps")
+                await wait_until_stopped(context, service, hint_command="swarmtui ps")
 
 
 async def remove_orphans(context: Context, file: ClusterFile, options: UpOptions) -> None:
@@ -39,4 +39,4 @@ async def remove_orphans(context: Context, file: ClusterFile, options: UpOptions
         return
     await remove_services(context, orphans)
     for service in orphans:
-        await wait_until_stopped(context, service, see="swarmtui ps")
+        await wait_until_stopped(context, service, hint_command="swarmtui ps")

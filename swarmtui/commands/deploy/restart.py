@@ -11,7 +11,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.query.convergence import compute_convergence, paused_update_advice
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
-from swarmtui.commands.waiting.services import wait_for_services, wait_for_written
+from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
 from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.records import Service
@@ -64,7 +64,7 @@ class Restarts:
     async def wait(self) -> None:
         """Wait for the restarted services and the dependents that restart too. Raises CommandFailed if one fails."""
         if self._written:
-            await wait_for_written(self._context, self._written)
+            await wait_for_changed_services(self._context, self._written)
             services = (await fetch(self._context, "service")).services
             await wait_for_services(self._context, _restarted_dependents(self._written, services))
 

@@ -68,7 +68,7 @@ async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:
 
 async def _wait_and_remove_network(context: Context, stack: str, services: Sequence[Service]) -> None:
     for service in services:
-        await wait_until_stopped(context, service, see=f"swarmtui stack ps {stack}")
+        await wait_until_stopped(context, service, hint_command=f"swarmtui stack ps {stack}")
     if any(service.spec.task_template.is_container for service in services):
         from swarmtui.commands.interactive.attach import NotReached
         from swarmtui.commands.interactive.containers import remove_stack_network

@@ -13,7 +13,7 @@ from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Document, Item
 from swarmtui.commands.logs.lines import parse_tail
 from swarmtui.commands.logs.task_output import show_logs
-from swarmtui.commands.query.inspect_json import engine_time
+from swarmtui.commands.query.inspect_json import format_api_time
 from swarmtui.commands.query.targets import Kind
 
 UNSENT_BYTES_MAX = 64 * 1024 * 1024
@@ -97,7 +97,7 @@ class _LogBuffer:
             await send(data)
 
     def _add_line(self, line: Document) -> None:
-        head = f"{engine_time(line.value['time'])[:-1]}000Z " if self.request.flag("timestamps") else ""
+        head = f"{format_api_time(line.value['time'])[:-1]}000Z " if self.request.flag("timestamps") else ""
         if self.request.flag("details"):
             node = self.context.cluster.manifest.node(line.value["node"])
             ids = {"node": node.id if node else "", "service": self.service_id, "task": line.value["task_id"]}

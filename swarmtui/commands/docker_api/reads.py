@@ -11,7 +11,7 @@ from swarmtui.client.errors import Conflict
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, apply_filters
-from swarmtui.commands.query.inspect_json import to_engine
+from swarmtui.commands.query.inspect_json import to_api_json
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.objects.records import Record
 
@@ -55,7 +55,7 @@ def select(objects: Iterable[N], filters: Sequence[tuple[str, str]], matches: Ma
 
 def versioned_json(record: Record) -> Json:
     """Return the record as JSON, versioned by its spec so that status changes cause no update conflicts."""
-    return {**to_engine(record), "Version": {"Index": record.spec_version}}
+    return {**to_api_json(record), "Version": {"Index": record.spec_version}}
 
 
 def check_version(request: Request, record: Record) -> None:

@@ -8,7 +8,7 @@ from swarmtui.commands.docker_api.fields import known_fields, service_shape, tas
 from swarmtui.commands.docker_api.messages import Json
 from swarmtui.commands.docker_api.networks import task_networks
 from swarmtui.commands.docker_api.reads import versioned_json
-from swarmtui.commands.query.inspect_json import engine_time, service_spec_to_engine, task_spec_to_engine
+from swarmtui.commands.query.inspect_json import format_api_time, service_spec_json, task_spec_json
 from swarmtui.objects.counting import docker_replica_counts
 from swarmtui.objects.jobs import is_run_requested, job_status_of, run_progress
 from swarmtui.objects.manifest import Manifest
@@ -27,7 +27,7 @@ def service_json(service: Service, manifest: Manifest) -> Json:
         # The docker command waits for the first job run it sees, so report a requested run as already started.
         status = job_status_of(service)
         iteration = status.iteration + is_run_requested(service)
-        shown["JobStatus"] = {"JobIteration": {"Index": iteration}, "LastExecution": engine_time(status.started_at)}
+        shown["JobStatus"] = {"JobIteration": {"Index": iteration}, "LastExecution": format_api_time(status.started_at)}
     if reason := idle_reason(service):
         # Report a completed update, or the docker command would wait for tasks that will never start.
         time = shown["UpdatedAt"]
@@ -50,14 +50,14 @@ def counts_json(service: Service, tasks: Sequence[Task], down: Collection[str]) 
 
 
 def spec_json(spec: ServiceSpec, manifest: Manifest) -> Json:
-    shown = {**service_spec_to_engine(spec), "TaskTemplate": template_json(spec.task_template, manifest)}
+    shown = {**service_spec_json(spec), "TaskTemplate": template_json(spec.task_template, manifest)}
     if isinstance(spec.mode, JobMode):
         del shown["UpdateConfig"], shown["RollbackConfig"]
     return known_fields(shown, service_shape(spec.task_template.is_container))[0]
 
 
 def template_json(task: TaskSpec, manifest: Manifest) -> Json:
-    container, shown = task.container_spec, task_spec_to_engine(task)
+    container, shown = task.container_spec, task_spec_json(task)
     attached = zip(task_networks(task, manifest), container.attachments, strict=False)
     shown["Networks"] = [{"Target": network.id, "Aliases": list(one.aliases)} for network, one in attached]
     if container.network_mode in BUILT_IN_NETWORKS:

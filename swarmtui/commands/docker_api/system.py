@@ -10,7 +10,7 @@ from swarmtui.commands.docker_api.messages import API_VERSION, API_VERSION_MIN, 
 from swarmtui.commands.docker_api.nodes import node_ip_address
 from swarmtui.commands.docker_api.reads import read, versioned_json
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.inspect_json import engine_time
+from swarmtui.commands.query.inspect_json import format_api_time
 from swarmtui.commands.query.listings import manager_status
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.states import NodeRole
@@ -55,7 +55,7 @@ async def info(context: Context, request: Request) -> Response:
             "KernelVersion": platform.release(),
             "NCPU": os.cpu_count(),
             "MemTotal": context.machine.memory_bytes(),
-            "SystemTime": engine_time(context.wall()),
+            "SystemTime": format_api_time(context.wall()),
             "DockerRootDir": os.fsencode(context.cluster.directory).decode(errors="replace"),
             "Swarm": await _swarm_info(context),
             "Warnings": ["NOTE: this is swarmtui; details of containers, images and drivers are not reported"],

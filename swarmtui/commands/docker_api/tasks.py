@@ -9,7 +9,7 @@ from swarmtui.commands.docker_api.reads import find, read, select
 from swarmtui.commands.docker_api.service_json import template_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches, task_filters
-from swarmtui.commands.query.inspect_json import to_engine
+from swarmtui.commands.query.inspect_json import to_api_json
 from swarmtui.commands.query.views import Tables
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.matching import matches_spec
@@ -67,7 +67,7 @@ def _desired_state(task: Task) -> str:
 
 
 def _task_json(task: Task, manifest: Manifest) -> Json:
-    shown = {key: value for key, value in to_engine(task).items() if key not in ("Name", "Slot")}
+    shown = {key: value for key, value in to_api_json(task).items() if key not in ("Name", "Slot")}
     shown |= {"Spec": template_json(task.spec, manifest), "DesiredState": _desired_state(task)}
     shown["Status"]["PortStatus"] = {}  # Docker lists only host-mode ports here, and swarmtui has none
     return shown | ({"Slot": slot} if (slot := _docker_slot(task)) else {})

@@ -9,7 +9,7 @@ import attrs
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Inspection
-from swarmtui.commands.query.listing_options import look_up, report_missing
+from swarmtui.commands.query.listing_options import look_up_all, report_missing
 from swarmtui.commands.query.listings import manager_status
 from swarmtui.commands.query.pretty import pretty_node, pretty_service
 from swarmtui.commands.query.targets import find_node, find_service, resolve_node
@@ -22,7 +22,7 @@ from swarmtui.objects.specs import ServiceSpec
 
 async def services(context: Context, arguments: Arguments) -> None:
     tables = await fetch(context, "service")
-    found, missing = look_up(arguments.texts("services"), lambda word: find_service(word, tables.services))
+    found, missing = look_up_all(arguments.texts("services"), lambda word: find_service(word, tables.services))
     objects = [await context.swarm.get(f"/services/{one.id}", {"insertDefaults": "true"}) for one in found]
     shown = (attrs.evolve(one, spec=_shown_spec(raw["Spec"], one)) for one, raw in zip(found, objects, strict=True))
     pretty = (pretty_service(one, on_docker=True) for one in shown)
@@ -49,7 +49,7 @@ async def nodes(context: Context, arguments: Arguments) -> None:
     def find(word: str) -> Node:
         return find_node(context.swarm.node_id if word == "self" else resolve_node(word, view).id, view.nodes)
 
-    found, missing = look_up(arguments.texts("nodes"), find)
+    found, missing = look_up_all(arguments.texts("nodes"), find)
     objects = [await context.swarm.get(f"/nodes/{node.id}") for node in found]
     pretty = (pretty_node(node, manager_status(node, view.status)) for node in found)
     context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.flag("pretty") else ""))

@@ -18,8 +18,8 @@ Steps = Callable[[Context, float, Callable[[], None]], Awaitable[None]]
 class RestOfUp:
     """The remaining steps of `up`. Their output is buffered in `buffer` and printed after the console has closed."""
 
-    def __init__(self, context: Context, project_words: tuple[str, ...], steps: Steps) -> None:
-        self.project_words = project_words  # arguments that make another `up` select the same services
+    def __init__(self, context: Context, selection_arguments: tuple[str, ...], steps: Steps) -> None:
+        self.selection_arguments = selection_arguments  # arguments that make another `up` select the same services
         self.buffer = Recorder()
         self.error: Exception | None = None
         self._context = attrs.evolve(context, out=self.buffer, confirm=None)

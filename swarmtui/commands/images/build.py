@@ -20,7 +20,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext
-from swarmtui.commands.machine.docker_command import docker_for_shell, docker_output, image_id, run_docker
+from swarmtui.commands.machine.docker_command import docker_argv_for_shell, docker_output, image_id, run_docker
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
@@ -123,7 +123,7 @@ async def build_image(context: Context, name: str, build: Build, directory: Path
                 stdin = stack.enter_context((scratch / "context.tar").open("rb"))
         except (OSError, ValueError) as error:
             raise CommandFailed(f"cannot build {name}: {error}; fix this or edit .dockerignore") from None
-        command = (*docker_for_shell(shell), "build", *build.options, *file_flags, *flags, *source)
+        command = (*docker_argv_for_shell(shell), "build", *build.options, *file_flags, *flags, *source)
         done = await run_docker(shell, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
     if done.returncode:
         raise CommandFailed(f"cannot build {name}: {command[0]} build exited with code {done.returncode}")

@@ -10,7 +10,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.build import ERROR_OUTPUT, tagged_image, with_default_tag
-from swarmtui.commands.machine.docker_command import docker_for_shell, image_id, run_docker
+from swarmtui.commands.machine.docker_command import docker_argv_for_shell, image_id, run_docker
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import default_image
 
@@ -49,7 +49,7 @@ async def run_for_images(
 
     async def run(image: str) -> None:
         flags = ["--platform", platforms[image]] if platforms.get(image) else []
-        command = (*docker_for_shell(shell), verb, *flags, "--", image)
+        command = (*docker_argv_for_shell(shell), verb, *flags, "--", image)
         done = await run_docker(shell, command, stdout=subprocess.DEVNULL if quiet else ERROR_OUTPUT)
         if done.returncode:
             text = f"{command[0]} {verb} {image} exited with code {done.returncode}"

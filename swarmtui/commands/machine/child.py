@@ -41,14 +41,14 @@ async def run_program(
     argv: Sequence[str],
     environment: Mapping[str, str],
     grace_s: float,
-    left_s: Callable[[], float] | None = None,
+    time_left_s: Callable[[], float] | None = None,
     directory: str = "",
 ) -> int:
     """Run the program and return its exit code, or 128 + n after signal n. Raises FailedWith if it cannot be started.
 
     On cancellation the program gets SIGTERM, and SIGKILL after `grace_s`. None of its processes outlives this call.
 
-    `left_s` is polled for the time that the program may still run. The supervisor enforces that deadline even if this
+    `time_left_s` is polled for the remaining run time. The supervisor enforces that deadline even if this
     process is suspended or hangs. An empty `directory` means the current one.
     """
     own_group = not os.isatty(STANDARD_INPUT)
@@ -58,8 +58,8 @@ async def run_program(
         program = _start_program(argv, environment, own_group, directory)
         async with trio.open_nursery() as nursery:
             nursery.start_soon(_forward_signals, signals, program, own_group)
-            if left_s is not None:
-                nursery.start_soon(_send_time_left, program, left_s)
+            if time_left_s is not None:
+                nursery.start_soon(_send_time_left, program, time_left_s)
             try:
                 await program.wait_for_exit()
             finally:
@@ -159,7 +159,7 @@ async def _forward_signals(signals: AsyncIterator[int], program: _Program, own_g
             program.send("signal", number)
 
 
-async def _send_time_left(program: _Program, left_s: Callable[[], float]) -> None:
+async def _send_time_left(program: _Program, time_left_s: Callable[[], float]) -> None:
     while True:
-        program.send("left", left_s())
+        program.send("left", time_left_s())
         await trio.sleep(TIME_UPDATE_INTERVAL_S)

@@ -41,22 +41,22 @@ async def run_container(context: Context, service: ServiceSpec, request: Request
         raise FailedWith(str(error), CANNOT_RUN) from None
 
 
-async def attach_container(found: TaskSurroundings, *, is_terminal: bool, keys: bytes | None) -> int:
+async def attach_container(task: TaskSurroundings, *, is_terminal: bool, detach_keys: bytes | None) -> int:
     try:
-        return await containers.attach(found.engine, found.container, is_terminal=is_terminal, keys=keys)
+        return await containers.attach(task.engine, task.container, is_terminal=is_terminal, keys=detach_keys)
     except NotReached as error:
         raise CommandFailed(str(error)) from None
 
 
-async def container_usage(cluster: Cluster, tasks: Sequence[Task], nodes: Mapping[str, str]) -> dict[str, Usage]:
-    """Return the resource usage by task ID, omitting ended and unreachable tasks. `nodes` maps IDs to names."""
+async def container_usage(cluster: Cluster, tasks: Sequence[Task], node_names: Mapping[str, str]) -> dict[str, Usage]:
+    """Return the resource usage by task ID, omitting ended and unreachable tasks. `node_names` maps IDs to names."""
     used: dict[str, Usage] = {}
     limiter = trio.CapacityLimiter(CONCURRENT_REQUESTS_MAX)
 
     async def fetch_usage(task: Task) -> None:
         async with limiter:
             try:
-                found = await cluster.ask(nodes.get(task.node_id, ""), EnterTask(task.id, False))
+                found = await cluster.ask(node_names.get(task.node_id, ""), EnterTask(task.id, False))
             except ExpectedError:
                 return
             if found.container and (usage := await containers.usage_of_container(found.engine, found.container)):

@@ -13,14 +13,14 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.engine.address import PODMAN_SOCKET, NoEngine, find_engine
 
 
-def docker_for_engine(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:
+def docker_argv_for_engine(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:
     address, path = engine.replace("http://", "tcp://"), shell.get("PATH")
     if shutil.which("docker", path=path) is None and shutil.which("podman", path=path):
         return ("podman", "--url", address)
     return ("docker", "--host", address)
 
 
-def docker_for_shell(shell: Mapping[str, str]) -> tuple[str, ...]:
+def docker_argv_for_shell(shell: Mapping[str, str]) -> tuple[str, ...]:
     """Return the start of a docker command line for the container engine that this environment selects.
 
     It omits the address if docker finds the engine itself, because --host would bypass the current context's builder.
@@ -29,7 +29,7 @@ def docker_for_shell(shell: Mapping[str, str]) -> tuple[str, ...]:
         engine = find_engine(shell)
     except NoEngine as error:
         raise CommandFailed(str(error)) from None
-    command = docker_for_engine(engine, shell)
+    command = docker_argv_for_engine(engine, shell)
     return command if command[0] == "podman" or engine.endswith(PODMAN_SOCKET) else command[:1]
 
 
@@ -50,7 +50,7 @@ async def run_docker(
 async def docker_output(shell: Mapping[str, str], *arguments: str) -> str:
     """Run docker with these arguments and return its output, or "" if it fails."""
     done = await run_docker(
-        shell, (*docker_for_shell(shell), *arguments), capture_stdout=True, stderr=subprocess.DEVNULL
+        shell, (*docker_argv_for_shell(shell), *arguments), capture_stdout=True, stderr=subprocess.DEVNULL
     )
     return "" if done.returncode else done.stdout.decode(errors="replace").strip()
 

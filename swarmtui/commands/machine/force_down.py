@@ -42,10 +42,10 @@ def signal_shutdown(info: HostInfo) -> None:
     _signal_host(info, signal.SIGTERM)
 
 
-def _signal_host(info: HostInfo, number: signal.Signals) -> None:
+def _signal_host(info: HostInfo, signal_number: signal.Signals) -> None:
     process = info.process.find()
     if process is not None:
-        processes.send(process, number)
+        processes.send(process, signal_number)
 
 
 async def clean_up_after_host(directory: Path, cluster_id: str) -> list[str]:

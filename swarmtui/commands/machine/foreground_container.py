@@ -24,26 +24,26 @@ INTERRUPTS_TO_KILL = 3  # as with `docker run`
 GRACE_MIN_S = 10.0  # Docker's default
 
 
-async def run_in_foreground(engine: Engine, id: str, *, is_terminal: bool, grace_s: float) -> int:
+async def run_in_foreground(engine: Engine, container: str, *, is_terminal: bool, grace_s: float) -> int:
     """Start the created container and return its exit code. Raises CommandFailed or EngineAway."""
     numbers = [number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN]  # nohup ignores SIGHUP
     with trio.open_signal_receiver(*numbers) as signals, raw_terminal() if is_terminal else contextlib.nullcontext():
-        async with contextlib.aclosing(await engine.attach(id, is_terminal=is_terminal)) as attachment:
+        async with contextlib.aclosing(await engine.attach(container, is_terminal=is_terminal)) as attachment:
             try:
-                await engine.start(id)
+                await engine.start(container)
             except EngineRefused as error:
                 raise CommandFailed(str(error)) from None
             async with open_unwrapping_nursery() as nursery:
-                nursery.start_soon(_forward_signals, signals, engine, id, max(grace_s, GRACE_MIN_S))
+                nursery.start_soon(_forward_signals, signals, engine, container, max(grace_s, GRACE_MIN_S))
                 nursery.start_soon(_forward_input, attachment)
                 if is_terminal:
-                    nursery.start_soon(follow_size, partial(_resize, engine, id))
-                code = await engine.wait(id) if await _forward_output(attachment) else SIGNALED + signal.SIGPIPE
+                    nursery.start_soon(follow_size, partial(_resize, engine, container))
+                code = await engine.wait(container) if await _forward_output(attachment) else SIGNALED + signal.SIGPIPE
                 nursery.cancel_scope.cancel()
     return code
 
 
-async def _forward_signals(signals: AsyncIterator[int], engine: Engine, id: str, grace_s: float) -> None:
+async def _forward_signals(signals: AsyncIterator[int], engine: Engine, container: str, grace_s: float) -> None:
     """Forward signals, then kill the container if it keeps running: PID 1 ignores signals without a handler."""
     interrupts = 0
     with trio.CancelScope() as kill_timer:
@@ -53,18 +53,18 @@ async def _forward_signals(signals: AsyncIterator[int], engine: Engine, id: str,
                 break
             if number in TERMINATING:
                 kill_timer.deadline = min(kill_timer.deadline, trio.current_time() + grace_s)
-            await _send_signal(engine, id, signal.Signals(number))
-    await _send_signal(engine, id, signal.SIGKILL)
+            await _send_signal(engine, container, signal.Signals(number))
+    await _send_signal(engine, container, signal.SIGKILL)
 
 
-async def _send_signal(engine: Engine, id: str, number: signal.Signals) -> None:
+async def _send_signal(engine: Engine, container: str, signal_number: signal.Signals) -> None:
     with contextlib.suppress(EngineRefused):  # the container has just exited
-        await engine.signal(id, number.name)
+        await engine.signal(container, signal_number.name)
 
 
-async def _resize(engine: Engine, id: str, rows: int, columns: int) -> None:
+async def _resize(engine: Engine, container: str, rows: int, columns: int) -> None:
     with contextlib.suppress(EngineRefused):  # the container has just exited
-        await engine.resize(id, rows, columns)
+        await engine.resize(container, rows, columns)
 
 
 async def _forward_input(attachment: Attachment) -> None:

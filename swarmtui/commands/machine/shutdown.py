@@ -47,7 +47,7 @@ async def shut_down(
 
 async def _stop_host(context: Context, directory: Path, name: str, progress: DownProgress | None = None) -> None:
     """Ask the host to shut down, or send it a signal if it does not respond, and wait until it exits."""
-    for warning in await hold_anonymous_volumes(directory):
+    for warning in await preserve_anonymous_volumes(directory):
         context.out.show(Note(warning))
     try:
         async with context.machine.connect(directory) as cluster, open_unwrapping_nursery() as nursery:
@@ -63,7 +63,7 @@ async def _stop_host(context: Context, directory: Path, name: str, progress: Dow
         raise CommandFailed(f"{name} did not stop within {EXIT_TIMEOUT_S:g} s; see {directory / 'host.log'}")
 
 
-async def hold_anonymous_volumes(directory: Path) -> list[str]:
+async def preserve_anonymous_volumes(directory: Path) -> list[str]:
     """Keep a swarmtui 0.5.0 cluster from deleting its anonymous volumes on shutdown (see `engine.adopted_volumes`).
 
     Errors are returned instead of raised, so that a cluster stops even on a full disk.

@@ -50,7 +50,7 @@ async def ensure_host(
                 return info
             if started is None:
                 clear_exited_marker(directory)
-                started = _spawn(layout, command)
+                started = _spawn_host(layout, command)
             elif (status := started.poll()) is not None:
                 if status != LOCKED_STATUS:
                     raise HostFailed(_last_log_line(layout) or f"the host exited with code {status}")
@@ -97,7 +97,7 @@ async def wait_gone(directory: Path, limit_s: float) -> bool:
     return False
 
 
-def _spawn(layout: Layout, command: Callable[[Path], Sequence[str]]) -> subprocess.Popen[bytes]:
+def _spawn_host(layout: Layout, command: Callable[[Path], Sequence[str]]) -> subprocess.Popen[bytes]:
     if not layout.directory.is_dir():
         raise HostFailed(f"there is no cluster in {layout.directory.parent}; `swarmtui up` creates one")
     try:

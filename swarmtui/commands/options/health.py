@@ -45,7 +45,7 @@ _FIELDS = {
 }
 
 
-def with_health(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
+def with_health_options(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
     """Apply the given health check options to `container`, keeping the other settings. Raises WrongUsage."""
     written = {field: value for field, name in _FIELDS.items() if (value := arguments.by_name(name)) is not None}
     if arguments.flag("no_healthcheck"):

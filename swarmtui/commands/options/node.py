@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.commands.framework.command import option
-from swarmtui.commands.options.service import choice, parse_label
+from swarmtui.commands.options.service import enum_parser, parse_label
 from swarmtui.objects.notations import check_address
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.states import Availability, NodeRole, UpdateOrder
@@ -13,12 +13,12 @@ DRAIN_ORDER = option(
     "--order",
     "Whether the old task stops first (the default) or the new one starts first",
     metavar="stop-first|start-first",
-    reader=choice(UpdateOrder),
+    reader=enum_parser(UpdateOrder),
 )
 LABEL_ADD = option("--label-add", "Add or change a label", metavar="KEY=VALUE", repeated=True, reader=parse_label)
-ROLE = option("--role", "Promote or demote the node", metavar="manager|worker", reader=choice(NodeRole))
+ROLE = option("--role", "Promote or demote the node", metavar="manager|worker", reader=enum_parser(NodeRole))
 AVAILABILITY = option(
-    "--availability", "Availability of the node", metavar="active|pause|drain", reader=choice(Availability)
+    "--availability", "Availability of the node", metavar="active|pause|drain", reader=enum_parser(Availability)
 )
 
 

@@ -68,13 +68,13 @@ def _is_current_user(user: str) -> bool:
         return False
 
 
-def with_overrides(service: ServiceSpec, arguments: Arguments, start: Path) -> ServiceSpec:
+def with_overrides(service: ServiceSpec, arguments: Arguments, cwd: Path) -> ServiceSpec:
     spec = service.task_template.container_spec
     spec = attrs.evolve(spec, user=arguments.text("user") or spec.user)
     if service.task_template.is_container:
         mounts = {mount.target: mount for mount in spec.mounts}
         for mount in arguments.repeated(VOLUME):
-            mounts[mount.target] = attrs.evolve(mount, source=os.path.abspath(start / os.path.expanduser(mount.source)))
+            mounts[mount.target] = attrs.evolve(mount, source=os.path.abspath(cwd / os.path.expanduser(mount.source)))
         spec = attrs.evolve(spec, dir=arguments.text("workdir") or spec.dir, mounts=tuple(mounts.values()))
         if (entrypoint := arguments.get(ENTRYPOINT)) is not None:
             spec = attrs.evolve(spec, command=tuple(entrypoint) or ("",), args=())  # [""] clears the image's entrypoint

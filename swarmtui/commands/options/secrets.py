@@ -40,7 +40,7 @@ UPDATE_FILES = tuple(one for kind in KINDS for one in (_add_option(kind, f"--{ki
 
 
 def with_secret_options(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
-    """Add and remove secrets and configs, without their IDs (see `make_binder`). Raises WrongUsage or CommandFailed."""
+    """Add and remove secrets and configs (`make_id_resolver` adds the IDs). Raises WrongUsage or CommandFailed."""
     secrets = _edit_references(container.secrets, SECRET, arguments)
     configs = _edit_references(container.configs, CONFIG, arguments)
     changed = attrs.evolve(container, secrets=secrets, configs=configs)
@@ -49,7 +49,7 @@ def with_secret_options(container: ContainerSpec, arguments: Arguments) -> Conta
     return changed
 
 
-async def make_binder(context: Context, arguments: Arguments) -> Callable[[ServiceSpec], ServiceSpec]:
+async def make_id_resolver(context: Context, arguments: Arguments) -> Callable[[ServiceSpec], ServiceSpec]:
     """Return a function that fills in the IDs of the secrets and configs that these options add to a spec."""
     if not any(_added_references(kind, arguments) for kind in KINDS):
         return lambda spec: spec
@@ -62,10 +62,10 @@ def _added_references(kind: str, arguments: Arguments) -> tuple[FileReference, .
     return tuple(arguments.by_name(kind) or arguments.by_name(f"{kind}_add") or ())
 
 
-def _edit_references(present: tuple[FileReference, ...], kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
+def _edit_references(current: tuple[FileReference, ...], kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
     removed, added = arguments.texts(f"{kind}_rm"), _added_references(kind, arguments)
     for name in removed:
-        if all(one.name != name for one in present):
+        if all(one.name != name for one in current):
             raise CommandFailed(f"the service has no {kind} {name!r} to remove")
-    kept = [one for one in present if one.name not in removed]
+    kept = [one for one in current if one.name not in removed]
     return tuple({(one.name, one.target): one for one in (*kept, *added)}.values())

@@ -15,7 +15,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Arguments, Parameter, flag, option
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.commands.options.health import HEALTH, with_health
+from swarmtui.commands.options.health import HEALTH, with_health_options
 from swarmtui.commands.options.mode import JOB, MODE, new_service_mode, with_job_options
 from swarmtui.commands.options.scale import REPLICAS
 from swarmtui.commands.options.secrets import CREATE_FILES, UPDATE_FILES, with_secret_options
@@ -43,7 +43,7 @@ _ANY_PUBLISHED_PORT = re.compile(r"^0:|^[\w.]+:0?:|\bpublished=0\b")
 PUBLISH_RM = option("--publish-rm", "Stop publishing a port", metavar="PORT", repeated=True, reader=parse_port_number)
 
 
-def choice(choices: type[E]) -> Callable[[str], E]:
+def enum_parser(choices: type[E]) -> Callable[[str], E]:
     return lambda text: as_choice(text, choices)
 
 
@@ -116,7 +116,7 @@ COMMON: tuple[Parameter, ...] = (
         "--restart-condition",
         "When to restart a task that exits",
         metavar="none|on-failure|any",
-        reader=choice(RestartCondition),
+        reader=enum_parser(RestartCondition),
     ),
     option("--restart-delay", "Delay between restart attempts", metavar="DURATION", reader=parse_duration_ns),
     option("--restart-max-attempts", "Maximum restarts, 0 for no limit", metavar="N", reader=parse_attempts),
@@ -306,7 +306,7 @@ def _with_common_options(spec: Spec, arguments: Arguments) -> Spec:
         stop_signal="stop_signal",
         stop_grace_period_ns="stop_grace_period",
     )
-    container = with_secret_options(with_health(container, arguments), arguments)
+    container = with_secret_options(with_health_options(container, arguments), arguments)
     restart = _with_given_options(
         template.restart_policy,
         arguments,
@@ -358,23 +358,23 @@ def _edited_ports(ports: Iterable[PortConfig], arguments: Arguments) -> tuple[Po
     return (*kept, *added)
 
 
-def _edit_list(values: Sequence[str], arguments: Arguments, name: str) -> tuple[str, ...]:
-    removed = arguments.texts(f"{name}_rm")
+def _edit_list(values: Sequence[str], arguments: Arguments, option_name: str) -> tuple[str, ...]:
+    removed = arguments.texts(f"{option_name}_rm")
     for value in removed:
         if value not in values:
-            raise CommandFailed(f"there is no {name.replace('_', ' ')} {value!r} to remove")
+            raise CommandFailed(f"there is no {option_name.replace('_', ' ')} {value!r} to remove")
     kept = [value for value in values if value not in removed]
-    return tuple(dict.fromkeys((*kept, *arguments.texts(f"{name}_add"))))
+    return tuple(dict.fromkeys((*kept, *arguments.texts(f"{option_name}_add"))))
 
 
-def _edit_labels(labels: Mapping[str, str], arguments: Arguments, name: str) -> dict[str, str]:
+def _edit_labels(labels: Mapping[str, str], arguments: Arguments, option_name: str) -> dict[str, str]:
     """Add and remove labels. Removing a missing label is an error, as in `docker node update`."""
-    removed = arguments.texts(f"{name}_rm")
+    removed = arguments.texts(f"{option_name}_rm")
     for key in removed:
         if key not in labels:
             raise CommandFailed(f"there is no label {key!r} to remove")
     kept = {key: value for key, value in labels.items() if key not in removed}
-    return kept | dict(arguments.by_name(f"{name}_add") or ())
+    return kept | dict(arguments.by_name(f"{option_name}_add") or ())
 
 
 def _env_from_arguments(entries: Iterable[str], surroundings: ServiceInputs) -> tuple[str, ...]:

@@ -96,7 +96,7 @@ class UpOptions:
         return self.wait_timeout is None or self.for_run
 
     @property
-    def project_words(self) -> tuple[str, ...]:
+    def selection_arguments(self) -> tuple[str, ...]:
         """The arguments that make another `up` select the same services."""
         return (
             *(f"--file={path}" for path in self.file),

@@ -94,8 +94,8 @@ def with_update_options(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
     return attrs.evolve(spec, update_config=update, rollback_config=rollback)
 
 
-def _with_given_options(config: UpdateConfig, arguments: Arguments, of: str) -> UpdateConfig:
-    written = {field: arguments.by_name(f"{of}_{name}") for field, name in _FIELDS.items()}
+def _with_given_options(config: UpdateConfig, arguments: Arguments, option_prefix: str) -> UpdateConfig:
+    written = {field: arguments.by_name(f"{option_prefix}_{name}") for field, name in _FIELDS.items()}
     return attrs.evolve(config, **{field: value for field, value in written.items() if value is not None})
 
 

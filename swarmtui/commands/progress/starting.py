@@ -57,30 +57,36 @@ def trouble_line(trouble: Trouble) -> ProgressLine:
 
 
 def service_line(
-    service: Service, own: Sequence[Task], standing: Convergence, waits: str, *, must_complete: bool, quiet_pull: bool
+    service: Service,
+    tasks: Sequence[Task],
+    convergence: Convergence,
+    wait_reason: str,
+    *,
+    must_complete: bool,
+    quiet_pull: bool,
 ) -> ProgressLine:
     """Build the progress line of a service without problems.
 
-    `waits` describes what its tasks are waiting for. `must_complete` is true if other services wait for it to exit.
+    `wait_reason` is what its tasks are waiting for. `must_complete` is true if other services wait for it to exit.
     """
-    name, count = service.name, f"{standing.running} of {standing.wanted} tasks" if standing.wanted > 1 else ""
-    if standing.is_over and not standing.running:
+    name, count = service.name, f"{convergence.running} of {convergence.wanted} tasks" if convergence.wanted > 1 else ""
+    if convergence.is_over and not convergence.running:
         return ProgressLine(name, SlotMark.RUNNING, "completed")
-    if not standing.wanted:
+    if not convergence.wanted:
         return ProgressLine(name, SlotMark.RUNNING, "no tasks")
-    if standing.running and standing.is_settled:
+    if convergence.running and convergence.is_settled:
         if must_complete:
             return ProgressLine(name, SlotMark.MOVING, "running", "waiting for it to complete")
         is_checked = enabled_health_check(service.spec.task_template.container_spec) is not None
         return ProgressLine(name, SlotMark.RUNNING, "healthy" if is_checked else "running", count)
-    wanted = [task for task in own if task.desired_state <= TaskState.RUNNING]
+    wanted = [task for task in tasks if task.desired_state <= TaskState.RUNNING]
     if not quiet_pull and (pull := next(filter(_is_pulling, wanted), None)):
         return ProgressLine(name, SlotMark.MOVING, PULLING, pull.status.message.removeprefix(PULLING).strip())
-    waits = "" if waits.startswith(PULLING) or waits in ("preparing", "starting") else waits
-    if waits and all(task.desired_state is TaskState.READY or waits_for_volume(task) for task in wanted):
-        return ProgressLine(name, SlotMark.WAITING, "waiting", waits.removeprefix("waits "))
-    state = "updating" if standing.outdated else "starting"
-    return ProgressLine(name, SlotMark.MOVING, state, "; ".join(filter(None, (count, waits))))
+    wait_reason = "" if wait_reason.startswith(PULLING) or wait_reason in ("preparing", "starting") else wait_reason
+    if wait_reason and all(task.desired_state is TaskState.READY or waits_for_volume(task) for task in wanted):
+        return ProgressLine(name, SlotMark.WAITING, "waiting", wait_reason.removeprefix("waits "))
+    state = "updating" if convergence.outdated else "starting"
+    return ProgressLine(name, SlotMark.MOVING, state, "; ".join(filter(None, (count, wait_reason))))
 
 
 def _is_pulling(task: Task) -> bool:

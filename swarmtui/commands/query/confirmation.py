@@ -58,14 +58,14 @@ async def _fetch_and_predict(context: Context, command: Command, arguments: Argu
     with trio.move_on_after(PREDICTION_TIMEOUT_S):
         try:
             view = await fetch_view(context, "node", "service", "task")
-            view = attrs.evolve(view, cuts=cut_links(await context.cluster.host.report(), context.wall()))
+            view = attrs.evolve(view, cuts=disconnected_node_pairs(await context.cluster.host.report(), context.wall()))
         except ExpectedError:
             return Effect()
         return predict_effect(command, view, arguments)
     return Effect()
 
 
-def cut_links(report: HostReport, now: float) -> frozenset[frozenset[str]]:
+def disconnected_node_pairs(report: HostReport, now: float) -> frozenset[frozenset[str]]:
     """Return the pairs of node names whose link is cut in at least one direction."""
     names = {node.node_id: node.name for node in report.nodes}
     cuts = ((id, fault) for id, faults in report.links.items() for fault in faults if fault.cut_in or fault.cut_out)

@@ -28,7 +28,7 @@ def container_state(task: Task, down_nodes: Collection[str]) -> ContainerState:
     return ContainerState.RESTARTING if task.restarts else ContainerState.CREATED
 
 
-def without_replaced(tasks: Iterable[Task]) -> list[Task]:
+def without_replaced_tasks(tasks: Iterable[Task]) -> list[Task]:
     """Drop the finished tasks that have a successor in their slot, since Compose has one container per replica."""
     tasks = sorted(tasks, key=lambda task: (task.desired_state <= TaskState.RUNNING, task.spec_version))
     newest = {(task.service_id, task.slot or task.node_id): task.id for task in tasks}

@@ -47,12 +47,12 @@ class Convergence:
     is_restart: bool = False  # a rolling restart is under way, so a failed slot blocks the outdated ones
 
     @property
-    def serving(self) -> int:
+    def serving_count(self) -> int:
         """The number of slots with a running task, whether up to date or not."""
         return self.running + self.outdated + self.kept
 
     @property
-    def is_reached(self) -> bool:
+    def is_converged(self) -> bool:
         return self.running == self.wanted and not self.surplus
 
     @property
@@ -68,7 +68,7 @@ class Convergence:
         In the second case, each missing slot is unplaceable, has ended for good, or waits behind an unplaceable slot.
         """
         accounted = self.running + self.unplaceable + self.ended + (self.outdated if self.unplaceable else 0)
-        return self.is_reached or (not self.surplus and accounted + self.queued >= self.wanted)
+        return self.is_converged or (not self.surplus and accounted + self.queued >= self.wanted)
 
     @property
     def failure_summary(self) -> str:
@@ -234,11 +234,11 @@ def _slot_progress(name: str, service: Service, tasks: Sequence[Task], nodes: Ma
     return SlotProgress(name, mark, state.name.lower())
 
 
-def paused_update_advice(service: Service, own: Sequence[Task], standing: Convergence) -> str:
+def paused_update_advice(service: Service, tasks: Sequence[Task], convergence: Convergence) -> str:
     """Suggest how to roll back, resume or retry a paused update."""
     has_new_version = service.previous_spec is not None and not service.restarted
     back = f"roll back with: swarmtui service rollback {service.name}, or " if has_new_version else ""
-    if standing.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
+    if convergence.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
         # Resuming replaces only outdated tasks, so it would not retry the failed ones.
-        return f"{failure_hint(service, own)}; {back}try again with: swarmtui service update --force {service.name}"
+        return f"{failure_hint(service, tasks)}; {back}try again with: swarmtui service update --force {service.name}"
     return f"{back}resume with: swarmtui service update {service.name}"

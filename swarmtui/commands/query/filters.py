@@ -31,10 +31,10 @@ def parse_filter(text: str) -> tuple[str, str]:
     return key.strip().lower(), value.strip()
 
 
-def apply_filters(objects: Iterable[T], wanted: Iterable[tuple[str, str]], matches: Mapping[str, Match[T]]) -> list[T]:
+def apply_filters(objects: Iterable[T], filters: Iterable[tuple[str, str]], matches: Mapping[str, Match[T]]) -> list[T]:
     """Return the objects that match the filters. Raises WrongUsage for an unknown key or an impossible value."""
     alternatives: dict[str, list[str]] = {}
-    for key, value in wanted:
+    for key, value in filters:
         if key not in matches:
             raise WrongUsage(f"invalid filter {key!r}; {suggest(key, sorted(matches))}")
         value = value.lower() if key in VALUES else value
@@ -71,15 +71,15 @@ SERVICE_FILTERS: Mapping[str, Match[Service]] = {
 }
 
 
-def task_filters(names: Mapping[str, str], node_names: Mapping[str, str]) -> Mapping[str, Match[Task]]:
-    """Return the filters for tasks. `names` and `node_names` map task and node IDs to display names."""
+def task_filters(task_names: Mapping[str, str], node_names: Mapping[str, str]) -> Mapping[str, Match[Task]]:
+    """Return the filters for tasks. `task_names` and `node_names` map task and node IDs to display names."""
 
     def on_node(task: Task, value: str) -> bool:
         return value in (task.node_id, node_names.get(task.node_id)) or bool(value and task.node_id.startswith(value))
 
     return {
         "id": lambda task, value: task.id.startswith(value),
-        "name": lambda task, value: names[task.id].startswith(value),
+        "name": lambda task, value: task_names[task.id].startswith(value),
         "node": on_node,
         "desired-state": lambda task, value: task.desired_state.name.lower() == value,
         "label": lambda task, value: label_matches(task.spec.container_spec.labels, value),

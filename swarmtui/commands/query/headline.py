@@ -22,7 +22,7 @@ class Replicas:
     is_job: bool = False  # a job is never reported as incomplete
 
     @property
-    def is_short(self) -> bool:
+    def lacks_tasks(self) -> bool:
         return not self.is_job and self.running + self.completed < self.wanted
 
 
@@ -52,7 +52,7 @@ def headline(quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Rep
         kind = troubles[0].kind
         names = {trouble.service for trouble in troubles if trouble.kind is kind}
         return Headline(Cause.TROUBLE, kind.value.upper(), _name_or_count(names))
-    if quorum.health is QuorumHealth.HEALTHY and (short := [one for one in replicas if one.is_short]):
+    if quorum.health is QuorumHealth.HEALTHY and (short := [one for one in replicas if one.lacks_tasks]):
         word = f"{short[0].running}/{short[0].wanted}" if len(short) == 1 else "INCOMPLETE"
         return Headline(Cause.MISSING_TASKS, word, _name_or_count([one.service for one in short]))
     return Headline(Cause.QUORUM, quorum.word)

@@ -53,13 +53,13 @@ NEVER = "0001-01-01T00:00:00Z"  # Go's zero time
 DURATION_S_MAX = 292 * 365 * 86_400.0  # the longest duration that fits in a signed 64-bit count of nanoseconds
 
 
-def to_engine(record: Record) -> dict[str, Any]:
+def to_api_json(record: Record) -> dict[str, Any]:
     """Convert a record to the Engine API's JSON object, with the keys in the API's order."""
     return {
         "ID": record.id,
         "Version": {"Index": record.version},
-        "CreatedAt": engine_time(record.created_at),
-        "UpdatedAt": engine_time(record.updated_at),
+        "CreatedAt": format_api_time(record.created_at),
+        "UpdatedAt": format_api_time(record.updated_at),
         **_CONVERTERS[type(record)](record),
     }
 
@@ -79,7 +79,7 @@ def _spec_with_defaults(spec: ServiceSpec, cluster: Cluster) -> ServiceSpec:
     return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, restart_policy=policy))
 
 
-def engine_time(seconds: float) -> str:
+def format_api_time(seconds: float) -> str:
     """Format a time as RFC 3339 in UTC. Zero and out-of-range times become Go's zero time."""
     if not seconds:
         return NEVER
@@ -93,23 +93,23 @@ def engine_time(seconds: float) -> str:
 # ------------------------------------------------------------------------------------------------------------- specs
 
 
-def service_spec_to_engine(spec: ServiceSpec) -> dict[str, Any]:
+def service_spec_json(spec: ServiceSpec) -> dict[str, Any]:
     """Convert to the API's ServiceSpec, extended with DependsOn."""
     shown: dict[str, Any] = {
         "Name": spec.name,
         "Labels": dict(spec.labels),
-        "TaskTemplate": task_spec_to_engine(spec.task_template),
+        "TaskTemplate": task_spec_json(spec.task_template),
         "Mode": _mode_json(spec.mode),
-        "UpdateConfig": _update_config(spec.update_config),
-        "RollbackConfig": _update_config(spec.rollback_config),
-        "EndpointSpec": _endpoint_spec(spec.endpoint_spec),
+        "UpdateConfig": _update_config_json(spec.update_config),
+        "RollbackConfig": _update_config_json(spec.rollback_config),
+        "EndpointSpec": _endpoint_spec_json(spec.endpoint_spec),
     }
     if spec.depends_on:
         shown["DependsOn"] = [_dependency_json(dependency) for dependency in spec.depends_on]
     return shown
 
 
-def task_spec_to_engine(spec: TaskSpec) -> dict[str, Any]:
+def task_spec_json(spec: TaskSpec) -> dict[str, Any]:
     """Convert to the API's TaskSpec. A process is shown as if it were a container."""
     restart: dict[str, Any] = {"Condition": spec.restart_policy.condition.value}
     if spec.restart_policy.delay_ns is not None:  # None means the cluster's default (`with_defaults`)
@@ -117,7 +117,7 @@ def task_spec_to_engine(spec: TaskSpec) -> dict[str, Any]:
     restart["MaxAttempts"] = spec.restart_policy.max_attempts
     restart["Window"] = spec.restart_policy.window_ns
     return {
-        "ContainerSpec": _container_spec(spec.container_spec),
+        "ContainerSpec": _container_spec_json(spec.container_spec),
         "Resources": {
             "Limits": _resources_json(spec.resources.limits),
             "Reservations": _resources_json(spec.resources.reservations),
@@ -143,7 +143,7 @@ def _networks_json(spec: ContainerSpec) -> dict[str, Any]:
     return {key: value for key, value in shown.items() if value}
 
 
-def node_spec_to_engine(spec: NodeSpec) -> dict[str, Any]:
+def node_spec_json(spec: NodeSpec) -> dict[str, Any]:
     return {
         "Name": spec.name,
         "Labels": dict(spec.labels),
@@ -152,7 +152,7 @@ def node_spec_to_engine(spec: NodeSpec) -> dict[str, Any]:
     }
 
 
-def _container_spec(spec: ContainerSpec) -> dict[str, Any]:
+def _container_spec_json(spec: ContainerSpec) -> dict[str, Any]:
     shown: dict[str, Any] = {
         "Image": spec.image,
         "Labels": dict(spec.labels),
@@ -223,7 +223,7 @@ def _mode_json(mode: ServiceMode) -> dict[str, Any]:
     return {"GlobalJob": times}
 
 
-def _update_config(config: UpdateConfig) -> dict[str, Any]:
+def _update_config_json(config: UpdateConfig) -> dict[str, Any]:
     return {
         "Parallelism": config.parallelism,
         "Delay": config.delay_ns,
@@ -234,7 +234,7 @@ def _update_config(config: UpdateConfig) -> dict[str, Any]:
     }
 
 
-def _endpoint_spec(spec: EndpointSpec) -> dict[str, Any]:
+def _endpoint_spec_json(spec: EndpointSpec) -> dict[str, Any]:
     return {"Mode": "vip", "Ports": [_port_json(port, port.publish_mode.value or "ingress") for port in spec.ports]}
 
 
@@ -253,7 +253,7 @@ def _port_json(port: PortConfig, publish_mode: str) -> dict[str, Any]:
 
 def _node_json(node: Node) -> dict[str, Any]:
     return {
-        "Spec": node_spec_to_engine(node.spec),
+        "Spec": node_spec_json(node.spec),
         "Description": {
             "Hostname": node.description.hostname or node.spec.name,
             "Platform": {"Architecture": node.description.architecture, "OS": node.description.os},
@@ -276,27 +276,27 @@ def manager_fields(node: Node, status: str) -> dict[str, Any]:
 
 
 def _service_json(service: Service) -> dict[str, Any]:
-    shown: dict[str, Any] = {"Spec": service_spec_to_engine(service.spec)}
+    shown: dict[str, Any] = {"Spec": service_spec_json(service.spec)}
     if service.previous_spec is not None:
-        shown["PreviousSpec"] = service_spec_to_engine(service.previous_spec)
-    endpoint = _endpoint_spec(service.spec.endpoint_spec)
+        shown["PreviousSpec"] = service_spec_json(service.previous_spec)
+    endpoint = _endpoint_spec_json(service.spec.endpoint_spec)
     shown["Endpoint"] = {"Spec": endpoint, "Ports": endpoint["Ports"]}
     if service.update_status is not None:
-        shown["UpdateStatus"] = _update_status(service.update_status)
+        shown["UpdateStatus"] = _update_status_json(service.update_status)
     if service.job_status is not None:
-        shown["JobStatus"] = _job_status(service.job_status)
+        shown["JobStatus"] = _job_status_json(service.job_status)
     return shown
 
 
-def _job_status(status: JobStatus) -> dict[str, Any]:
-    coming = {"NextExecution": engine_time(status.next_at)} if status.next_at else {}
-    return {"JobIteration": {"Index": status.iteration}, "LastExecution": engine_time(status.started_at), **coming}
+def _job_status_json(status: JobStatus) -> dict[str, Any]:
+    coming = {"NextExecution": format_api_time(status.next_at)} if status.next_at else {}
+    return {"JobIteration": {"Index": status.iteration}, "LastExecution": format_api_time(status.started_at), **coming}
 
 
-def _update_status(status: UpdateStatus) -> dict[str, Any]:
-    shown = {"State": status.state.value, "StartedAt": engine_time(status.started_at), "Message": status.message}
+def _update_status_json(status: UpdateStatus) -> dict[str, Any]:
+    shown = {"State": status.state.value, "StartedAt": format_api_time(status.started_at), "Message": status.message}
     if status.completed_at:
-        shown["CompletedAt"] = engine_time(status.completed_at)
+        shown["CompletedAt"] = format_api_time(status.completed_at)
     return shown
 
 
@@ -304,11 +304,11 @@ def _task_json(task: Task) -> dict[str, Any]:
     shown: dict[str, Any] = {
         "Name": task.name,
         "Labels": {},
-        "Spec": task_spec_to_engine(task.spec),
+        "Spec": task_spec_json(task.spec),
         "ServiceID": task.service_id,
         "Slot": task.slot,
         "NodeID": task.node_id,
-        "Status": _task_status(task.status),
+        "Status": _task_status_json(task.status),
         "DesiredState": task.desired_state.name.lower(),
     }
     if not task.slot:
@@ -318,9 +318,9 @@ def _task_json(task: Task) -> dict[str, Any]:
     return shown
 
 
-def _task_status(status: TaskStatus) -> dict[str, Any]:
+def _task_status_json(status: TaskStatus) -> dict[str, Any]:
     shown: dict[str, Any] = {
-        "Timestamp": engine_time(status.timestamp),
+        "Timestamp": format_api_time(status.timestamp),
         "State": status.state.name.lower(),
         "Message": status.message,
     }

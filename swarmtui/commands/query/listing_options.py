@@ -53,7 +53,7 @@ def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: It
     context.out.show(task_listing(wanted, tables.nodes, shown, resolve=resolve, reasons=reasons))
 
 
-def look_up(words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], list[str]]:
+def look_up_all(words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], list[str]]:
     """Call `find` for each argument. Return the objects found and the error messages."""
     found: list[T] = []
     missing: list[str] = []
@@ -66,7 +66,7 @@ def look_up(words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], li
 
 
 def report_missing(context: Context, missing: Sequence[str]) -> None:
-    """Print the errors from `look_up`, and raise SomeFailed if there are any."""
+    """Print the errors from `look_up_all`, and raise SomeFailed if there are any."""
     for text in missing:
         context.out.show(Failure(text))
     if missing:

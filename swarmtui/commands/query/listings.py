@@ -65,21 +65,23 @@ class RowFormat:
     stale: bool = False
     on_docker: bool = False
 
-    def image(self, name: str) -> str:
+    def format_image(self, name: str) -> str:
         """Hide the digest that Docker pins to every tagged image, unless --no-trunc is given."""
         tagged = name.partition("@")[0]
         return tagged if self.on_docker and not self.no_trunc and ":" in tagged.rpartition("/")[2] else name
 
     @property
-    def stale_fields(self) -> Mapping[str, Any]:
+    def stale_marker_fields(self) -> Mapping[str, Any]:
         return STALE if self.stale else {}
 
 
-def node_listing(nodes: Iterable[Node], status: ClusterStatus, shown: RowFormat, answering: str = "") -> Listing:
-    """Build the table of `node ls`. `answering` is the ID of the manager that responded, Docker's "self"."""
+def node_listing(
+    nodes: Iterable[Node], status: ClusterStatus, row_format: RowFormat, responder_id: str = ""
+) -> Listing:
+    """Build the table of `node ls`. `responder_id` is the ID of the manager that responded, Docker's "self"."""
     rows = []
     for node in sorted(nodes, key=lambda node: natural_sort_key(node.name)):
-        is_self = node.id == answering
+        is_self = node.id == responder_id
         values = {
             "ID": node.id,
             "Hostname": node.name,
@@ -88,7 +90,7 @@ def node_listing(nodes: Iterable[Node], status: ClusterStatus, shown: RowFormat,
             "ManagerStatus": manager_status(node, status),
             "Self": is_self,
             "EngineVersion": node.description.engine_version,
-            **shown.stale_fields,
+            **row_format.stale_marker_fields,
         }
         rows.append(Row(values, {"ID": f"{node.id} *" if is_self else node.id}))
     return Listing(NODE_COLUMNS, rows)
@@ -107,34 +109,34 @@ def manager_status(node: Node, status: ClusterStatus) -> str:
 
 
 def service_listing(
-    services: Iterable[Service], tasks: Sequence[Task], nodes: Iterable[Node], shown: RowFormat
+    services: Iterable[Service], tasks: Sequence[Task], nodes: Iterable[Node], row_format: RowFormat
 ) -> Listing:
     down = down_nodes(nodes)
     rows = []
     for service in sorted(services, key=lambda service: natural_sort_key(service.name)):
         own = [task for task in tasks if task.service_id == service.id]
         values = {
-            "ID": short_id(service.id, shown.no_trunc),
+            "ID": short_id(service.id, row_format.no_trunc),
             "Name": service.name,
             "Mode": service.mode.WORD,
             "Replicas": format_replicas(service, own, down),
-            "Image": shown.image(service.spec.task_template.container_spec.image),
-            "Ports": _service_ports(service, shown),
-            **shown.stale_fields,
+            "Image": row_format.format_image(service.spec.task_template.container_spec.image),
+            "Ports": _service_ports(service, row_format),
+            **row_format.stale_marker_fields,
         }
         rows.append(Row(values))
     return Listing(SERVICE_COLUMNS, rows)
 
 
-def format_replicas(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> str:
+def format_replicas(service: Service, tasks: Iterable[Task], down_node_ids: Collection[str] = ()) -> str:
     """Format the REPLICAS column: `3/5`, `3/5 (max 2 per node)`, `0/5 (stopped)` or `0/1 (1/1 completed)`."""
-    own = list(own)
-    running, wanted = docker_replica_counts(service, own, down)
+    tasks = list(tasks)
+    running, wanted = docker_replica_counts(service, tasks, down_node_ids)
     if service.stopped:
         return f"{running}/{replicas_of(service.mode) or 0} (stopped)"
     if service.is_job:
-        return f"{running}/{wanted} ({describe_job(service, run_progress(service, own))})"
-    if completed := completed_count(without_removed_slots(service, own)):
+        return f"{running}/{wanted} ({describe_job(service, run_progress(service, tasks))})"
+    if completed := completed_count(without_removed_slots(service, tasks)):
         return f"{running}/{wanted} ({completed}/{max(wanted, completed)} completed)"
     most = service.spec.task_template.placement.max_replicas
     return f"{running}/{wanted}" + (f" (max {most} per node)" if most else "")
@@ -143,7 +145,7 @@ def format_replicas(service: Service, own: Iterable[Task], down: Collection[str]
 def task_listing(
     tasks: Iterable[Task],
     nodes: Iterable[Node],
-    shown: RowFormat,
+    row_format: RowFormat,
     *,
     resolve: bool = True,
     reasons: Mapping[str, str] = {},
@@ -170,26 +172,26 @@ def task_listing(
     for task in sorted(tasks, key=sort_key):
         name = names[task.id]
         runs = task.status.state is TaskState.RUNNING and task.status.pid > 0 and task.node_id not in down
-        state = f"{task.status.state.word} {ago(task.status.timestamp, shown.now)}".rstrip()
+        state = f"{task.status.state.word} {ago(task.status.timestamp, row_format.now)}".rstrip()
         values = {
-            "ID": short_id(task.id, shown.no_trunc),
-            "Name": f"{name}.{task.id}" if shown.no_trunc else name,
-            "Image": shown.image(task.spec.container_spec.image),
+            "ID": short_id(task.id, row_format.no_trunc),
+            "Name": f"{name}.{task.id}" if row_format.no_trunc else name,
+            "Image": row_format.format_image(task.spec.container_spec.image),
             "Node": node_names.get(task.node_id, task.node_id) if resolve else task.node_id,
             "DesiredState": task.desired_state.word,
             "CurrentState": state,
             "Error": f'"{task.status.error}"' if task.status.error else "",
-            "Ports": _task_ports(task, shown)
+            "Ports": _task_ports(task, row_format)
             if task.status.state is TaskState.RUNNING and task.node_id not in down
             else "",
             "NodeID": task.node_id,
             "PID": task.status.pid if runs else None,
-            "ContainerID": short_id(task.status.container_id, shown.no_trunc),
+            "ContainerID": short_id(task.status.container_id, row_format.no_trunc),
             "Service": task.service_name,
             "State": container_state(task, down).value,
             "Health": "" if task.node_id in down else task.status.health,
             "ExitCode": task.status.exit_code or 0,
-            **shown.stale_fields,
+            **row_format.stale_marker_fields,
         }
         cells = {"Name": f" \\_ {values['Name']}"} if name == previous else {}
         if not task.status.error and task.desired_state <= TaskState.RUNNING and (reason := reasons.get(task.id)):
@@ -204,28 +206,28 @@ def task_display_name(task: Task, node_names: Mapping[str, str]) -> str:
     return task.name_on(node_names.get(task.node_id, ""))
 
 
-def _service_ports(service: Service, shown: RowFormat) -> str:
+def _service_ports(service: Service, row_format: RowFormat) -> str:
     """Format a service's ports, omitting the host-mode ports that Docker assigns to each task separately."""
-    if not shown.on_docker:
+    if not row_format.on_docker:
         return format_local_ports(service.spec)
     return format_ports(EndpointSpec(tuple(port for port in service.spec.endpoint_spec.ports if port.published_port)))
 
 
 def format_local_ports(spec: ServiceSpec) -> str:
     """Format the ports of a service in a local cluster, where the default address is loopback."""
-    assigned = f"{LOOPBACK}:{format_numbers(ports)}/tcp" if (ports := slot_ports(spec)) else ""
+    assigned = f"{LOOPBACK}:{format_number_range(ports)}/tcp" if (ports := slot_ports(spec)) else ""
     return ", ".join(filter(None, (assigned, format_ports(spec.endpoint_spec, LOOPBACK))))
 
 
-def format_numbers(numbers: Sequence[int]) -> str:
+def format_number_range(numbers: Sequence[int]) -> str:
     """Format sorted numbers as `5000`, `5000-5002` or `5001,5011`."""
     if len(numbers) > 1 and numbers[-1] - numbers[0] == len(numbers) - 1:
         return f"{numbers[0]}-{numbers[-1]}"
     return ",".join(map(str, numbers))
 
 
-def _task_ports(task: Task, shown: RowFormat) -> str:
-    if shown.on_docker:
+def _task_ports(task: Task, row_format: RowFormat) -> str:
+    if row_format.on_docker:
         return format_ports(EndpointSpec(task.status.ports))
     if task.spec.is_container:
         return format_ports(EndpointSpec(task.ports), LOOPBACK)

@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.listings import format_numbers
+from swarmtui.commands.query.listings import format_number_range
 from swarmtui.commands.query.service_health import port_trouble_text
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.addresses import slot_ports
@@ -18,7 +18,7 @@ async def show_assigned_ports(context: Context) -> None:
     """Print the `PORT` assigned to each Procfile process, which the user cannot see in any project file."""
     services = (await fetch(context, "service")).services
     assigned = sorted((slot_ports(service.spec), service.name) for service in services if not service.stopped)
-    if words := [f"{name} {format_numbers(ports)}" for ports, name in assigned if ports]:
+    if words := [f"{name} {format_number_range(ports)}" for ports, name in assigned if ports]:
         context.out.show(Note(f"assigned PORT: {', '.join(words)}"))
 
 

@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Iterable, Mapping
 
 from swarmtui.commands.framework.docker_text import format_ports, one_line
-from swarmtui.commands.query.inspect_json import engine_time
+from swarmtui.commands.query.inspect_json import format_api_time
 from swarmtui.commands.query.listings import format_local_ports
 from swarmtui.objects.health import health_timing
 from swarmtui.objects.quantities import format_duration_ns
@@ -84,7 +84,7 @@ def _container_lines(spec: ContainerSpec) -> list[tuple[str, str]]:
 
 def pretty_secret_or_config(value: Secret | Config) -> str:
     lines = [("ID", value.id), ("Name", value.name), *_label_lines(value.labels)]
-    times = [("Created at", engine_time(value.created_at)), ("Updated at", engine_time(value.updated_at))]
+    times = [("Created at", format_api_time(value.created_at)), ("Updated at", format_api_time(value.updated_at))]
     text = _align_columns([*lines, *times])
     return text if isinstance(value, Secret) else f"{text}\nData:\n{value.data.decode(errors='replace').rstrip()}"
 
@@ -95,7 +95,7 @@ def pretty_node(node: Node, manager_status: str) -> str:
         ("ID", node.id),
         *_label_lines(node.spec.labels),
         ("Hostname", node.name),
-        ("Joined at", engine_time(node.created_at)),
+        ("Joined at", format_api_time(node.created_at)),
         ("Status", ""),
         (" State", node.status.state.value.capitalize()),
         (" Availability", node.spec.availability.value.capitalize()),

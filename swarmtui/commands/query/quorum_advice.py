@@ -124,12 +124,12 @@ def _names_with_verb(names: Iterable[str]) -> str:
     return f"{', '.join(others)} and {last} are" if others else f"{last} is"
 
 
-async def with_quorum_advice(context: Context, group: Exception) -> Exception:
+async def with_quorum_advice(context: Context, raised: Exception) -> Exception:
     """Return the error to raise for a failed command, with recovery advice added if it failed for lack of a quorum."""
-    error = leading_error(group)
+    error = leading_error(raised)
     may_lack_quorum = isinstance(error, ExpectedError) and error.exit_code == TryLater.exit_code
     if context.found is None or not may_lack_quorum or not (advice := await quorum_advice(context.found)):
-        return group
+        return raised
     if isinstance(error, SomeFailed):  # the failures were already printed
         context.out.show(Failure(advice))
         return error

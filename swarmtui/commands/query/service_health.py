@@ -72,38 +72,40 @@ class Trouble:
         return f"{self.text}; {self.see}"
 
 
-def diagnose_service(service: Service, own: Sequence[Task], standing: Convergence, now: float) -> Trouble | None:
+def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Convergence, now: float) -> Trouble | None:
     """Return the worst problem that a service's tasks show, if any. `now` is in seconds since the epoch."""
     name = service.name
     if service.stopped:
         return None
     if (update := current_update(service)) is not None and update.state.is_paused and not service.wants_no_tasks:
-        return paused_update_trouble(service, update.message, own, standing)
-    loop = find_crash_loop(service, own, now) if standing.wanted else None
+        return paused_update_trouble(service, update.message, tasks, convergence)
+    loop = find_crash_loop(service, tasks, now) if convergence.wanted else None
     if loop is not None and loop.failed:
         kind = Kind.CRASHING if loop.ran else Kind.NOT_STARTING
-        return Trouble(name, kind, f"{name} is {loop.text(now)}", failure_hint(service, own))
-    if sick := next((task for task in own if task.desired_state <= TaskState.RUNNING and is_unhealthy(task)), None):
+        return Trouble(name, kind, f"{name} is {loop.text(now)}", failure_hint(service, tasks))
+    if sick := next((task for task in tasks if task.desired_state <= TaskState.RUNNING and is_unhealthy(task)), None):
         return Trouble(name, Kind.UNHEALTHY, f"{name} is {sick.status.error}", f"see: swarmtui logs {name}")
-    if standing.stuck:
-        return Trouble(name, Kind.STUCK, f"{name}: {'; '.join(standing.stuck)}", f"see: swarmtui service ps {name}")
-    if standing.failures:
-        has_crashed = any(task.status.state in (TaskState.FAILED, TaskState.REJECTED) for task in own)
-        advice = failure_hint(service, own) if has_crashed else f"its restart policy is no; use: swarmtui start {name}"
-        return Trouble(name, Kind.FAILED, f"{name}: {standing.failure_summary}", advice)
+    if convergence.stuck:
+        return Trouble(name, Kind.STUCK, f"{name}: {'; '.join(convergence.stuck)}", f"see: swarmtui service ps {name}")
+    if convergence.failures:
+        has_crashed = any(task.status.state in (TaskState.FAILED, TaskState.REJECTED) for task in tasks)
+        advice = (
+            failure_hint(service, tasks) if has_crashed else f"its restart policy is no; use: swarmtui start {name}"
+        )
+        return Trouble(name, Kind.FAILED, f"{name}: {convergence.failure_summary}", advice)
     return None
 
 
-def paused_update_trouble(service: Service, message: str, own: Sequence[Task], standing: Convergence) -> Trouble:
-    cause = explain_delay(service, own, standing) if _ENDS_WITH_TASK_ID.search(message) else ""
+def paused_update_trouble(service: Service, message: str, tasks: Sequence[Task], convergence: Convergence) -> Trouble:
+    cause = explain_delay(service, tasks, convergence) if _ENDS_WITH_TASK_ID.search(message) else ""
     text = ": ".join(filter(None, (service.name, message, cause)))
-    return Trouble(service.name, Kind.PAUSED, text, paused_update_advice(service, own, standing))
+    return Trouble(service.name, Kind.PAUSED, text, paused_update_advice(service, tasks, convergence))
 
 
-def find_rollback_since(service: Service, when: float) -> Trouble | None:
-    """Return the problem to report if an automatic rollback began after the Unix time `when`."""
+def find_rollback_since(service: Service, since: float) -> Trouble | None:
+    """Return the problem to report if an automatic rollback began after the Unix time `since`."""
     status = service.update_status
-    if status is None or not is_automatic_rollback(status) or status.started_at < when:
+    if status is None or not is_automatic_rollback(status) or status.started_at < since:
         return None
     name = service.name
     return Trouble(name, Kind.ROLLED_BACK, f"{name}: {status.message}", f"see: swarmtui logs {name}")
@@ -114,13 +116,13 @@ def find_crash_loop(service: Service, tasks: Iterable[Task], now: float) -> Cras
     return crash_loop(list_exits(service, tasks), now)
 
 
-def explain_delay(service: Service, own: Iterable[Task], standing: Convergence) -> str:
+def explain_delay(service: Service, tasks: Iterable[Task], convergence: Convergence) -> str:
     """Explain why some of a service's tasks are not running yet. Return "" if nothing has gone wrong."""
     update = current_update(service)
     since = update.started_at if update is not None else 0.0  # ignore failures from before this update
-    ends = [end for end in list_exits(service, own) if end.failed and end.at >= since]
+    ends = [end for end in list_exits(service, tasks) if end.failed and end.at >= since]
     last = shorten_error(max(ends, key=lambda end: end.at).why) if ends else ""
-    return "; ".join(filter(None, [*standing.stuck, last]))
+    return "; ".join(filter(None, [*convergence.stuck, last]))
 
 
 def port_trouble_text(port: PublishedPort) -> str:
@@ -144,10 +146,10 @@ async def fetch_troubles(context: Context, tables: Tables) -> tuple[Trouble, ...
         host = await context.cluster.host.report()
     except ExpectedError:
         host = None
-    return diagnose_tables(tables, host, context.wall())
+    return find_service_troubles(tables, host, context.wall())
 
 
-def diagnose_tables(tables: Tables, host: HostReport | None, now: float) -> tuple[Trouble, ...]:
+def find_service_troubles(tables: Tables, host: HostReport | None, now: float) -> tuple[Trouble, ...]:
     return diagnose_services(compute_standings(tables.services, tables.tasks, tables.nodes), host, now)
 
 

@@ -60,7 +60,7 @@ class Tables:
 
 async def fetch_for_listing(context: Context, arguments: Arguments, *tables: str) -> Tables:
     """Fetch tables for a listing, with a warning if they are stale. With --consistent, fail at once instead."""
-    return await fetch(context, *tables, quiet=False, consistent=arguments.flag("consistent"), waits=False)
+    return await fetch(context, *tables, quiet=False, consistent=arguments.flag("consistent"), wait_for_leader=False)
 
 
 async def fetch(
@@ -70,12 +70,12 @@ async def fetch(
     node_id: str = "",
     quiet: bool = True,
     consistent: bool = False,
-    waits: bool = True,
+    wait_for_leader: bool = True,
 ) -> Tables:
-    """Fetch these tables, warning of stale ones unless `quiet`. If `consistent` and `waits`, wait out an election."""
+    """Fetch these tables, warning of stale ones unless `quiet`. `wait_for_leader` applies if `consistent`."""
     consistency = Consistency.LINEARIZABLE if consistent else Consistency.VIEW
     read = partial(context.state.records, *tables, service_id=service_id, node_id=node_id)
-    records = await (read_consistent(read) if consistent and waits else read(consistency=consistency))
+    records = await (read_consistent(read) if consistent and wait_for_leader else read(consistency=consistency))
     if records.refused:
         raise TryLater(records.refused)
     if records.stale and not quiet:

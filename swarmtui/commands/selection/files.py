@@ -100,15 +100,15 @@ def project_file_in(base: Path) -> Path | None:
     return _first_existing(base, PROJECT_FILES)
 
 
-def walk_upward(start: Path, below: Path | None = None) -> Iterator[Path]:
-    """Yield `start` and its parents, up to but excluding the directory `below`."""
+def walk_upward(start: Path, stop_before: Path | None = None) -> Iterator[Path]:
+    """Yield `start` and its parents, up to but excluding the directory `stop_before`."""
     for base in (start, *start.parents):
-        if base == below:
+        if base == stop_before:
             return
         yield base
 
 
-def search(directories: Sequence[Path], env_files: EnvFiles) -> FoundFiles | None:
+def find_project_files(directories: Sequence[Path], env_files: EnvFiles) -> FoundFiles | None:
     """Return the default files of the first directory that has any, or the files that COMPOSE_FILE names.
 
     A cluster.toml takes precedence over COMPOSE_FILE. Raises CommandFailed if a named file or env file is missing.
@@ -116,7 +116,7 @@ def search(directories: Sequence[Path], env_files: EnvFiles) -> FoundFiles | Non
     found = next(filter(None, map(project_file_in, directories)), None)
     if found is None or found.name != CLUSTER_FILE_NAME:
         is_compose = found is None or found.name in COMPOSE_FILES
-        named = env_files.replacement_variables(is_compose=is_compose)
+        named = env_files.variables_replacing_dot_env(is_compose=is_compose)
         if listed := _files_from_variable({**(named or {}), **env_files.shell}, env_files.start):
             return listed
         for base in directories if named is None else ():
@@ -156,8 +156,8 @@ def _check_owner(path: Path, start: Path) -> None:
         raise _foreign_file_error(path, f"-f {shlex.quote(str(path))}")
 
 
-def _foreign_file_error(path: Path, words: str) -> CommandFailed:
+def _foreign_file_error(path: Path, up_arguments: str) -> CommandFailed:
     owner = user_name(path.stat().st_uid)
     return CommandFailed(
-        f"{path} belongs to {owner}, and its commands would run as you; to use it anyway: swarmtui up {words}"
+        f"{path} belongs to {owner}, and its commands would run as you; to use it anyway: swarmtui up {up_arguments}"
     )

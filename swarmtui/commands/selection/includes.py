@@ -17,7 +17,7 @@ from swarmtui.project.loader import FileText, ProjectReader, is_yaml
 _MAY_REFER = re.compile("include|extends", re.IGNORECASE)
 
 
-def is_part_of(file: Path, project: Sequence[Path], piped: Mapping[Path, str], env_files: EnvFiles) -> bool:
+def is_included(file: Path, project: Sequence[Path], piped: Mapping[Path, str], env_files: EnvFiles) -> bool:
     """Whether the project's files include or extend `file`. Raises CommandFailed if they cannot be parsed far enough.
 
     A symbolic link to a project file does not count, because Compose treats it as a separate project.
@@ -28,18 +28,18 @@ def is_part_of(file: Path, project: Sequence[Path], piped: Mapping[Path, str], e
         read.append(base / os.path.expanduser(name))
         return decode_text(read_user_file(read[-1]))
 
-    def is_read() -> bool:
+    def was_file_read() -> bool:
         return any(file in (path.resolve(), path.parent.resolve() / path.name) for path in read)
 
     try:
         names = {path: os.path.relpath(path, base) for path in project}
         texts = [FileText(name, piped[path] if path in piped else read_file(name)) for path, name in names.items()]
         if any(_MAY_REFER.search(one.text) for one in texts):
-            named = env_files.replacement_variables(is_compose=is_yaml(project[0].name))
+            named = env_files.variables_replacing_dot_env(is_compose=is_yaml(project[0].name))
             variables = read_dot_env(base, env_files.shell)[0] if named is None else named
             ProjectReader({**variables, **env_files.shell}, read_file, Problems()).read(texts)
     except (OSError, InvalidClusterFile) as error:
-        if not is_read():
+        if not was_file_read():
             problem = f"cannot tell whether the project in {base} includes {file}: {error}"
             raise CommandFailed(f"{problem}; select a project with -f or --cluster") from None
-    return is_read()
+    return was_file_read()

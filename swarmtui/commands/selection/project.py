@@ -88,7 +88,7 @@ class _Selector:
         return self._found_project(found) if found else Selection(self._start / DIRECTORY_NAME)
 
     def project(self) -> Selection:
-        if selector := self._selector_outside_task():
+        if selector := self._selector_unless_task_credentials():
             try:
                 directory = self._explicit_cluster(selector)
             except CopiedCluster as copy:
@@ -142,7 +142,7 @@ class _Selector:
     # ------------------------------------------------------------------------------------------------------- clusters
 
     def cluster(self, scope: Scope, stopped_default: bool) -> Path:
-        selector = self._selector_outside_task()
+        selector = self._selector_unless_task_credentials()
         if selector:
             return self._explicit_cluster(selector)
         task = self._context.place.selector
@@ -157,7 +157,7 @@ class _Selector:
             raise CommandFailed(f"a task may only use the keys and locks of its cluster; {advice}")
         return directory
 
-    def _selector_outside_task(self) -> str | None:
+    def _selector_unless_task_credentials(self) -> str | None:
         """Return the cluster selector, or None if it points at a task's credentials.
 
         Inside a task, SWARMTUI_CLUSTER names a directory of credentials, which suffices for `kv` but is not a project.
@@ -173,7 +173,7 @@ class _Selector:
         if base and Path(self._start, selector).resolve() not in (base, base / DIRECTORY_NAME):
             raise WrongUsage("--cluster selects an existing cluster and cannot be combined with -f")
         directory = self._machine.find(selector, self._start)
-        if self._options.name and not self._has_name(directory):
+        if self._options.name and not self._matches_project_name(directory):
             raise WrongUsage(f"--cluster and -p select different clusters: {selector} and {self._options.name}")
         try:
             discovery.check_trusted(directory)
@@ -202,14 +202,14 @@ class _Selector:
         if self._options.paths:
             directory = self._explicit_project_directory() / DIRECTORY_NAME
             discovery.check_trusted(directory)
-            if not discovery.holds_cluster(directory) or not self._has_name(directory):
+            if not discovery.holds_cluster(directory) or not self._matches_project_name(directory):
                 named = f"named {name} " if name else ""
                 raise ProjectNotStarted(f"no cluster {named}in {directory.parent}; see: swarmtui ls")
             return directory
         nearest = discovery.nearest_cluster(self._start)  # try it first: a copy has the original's name
-        if nearest is not None and self._has_name(nearest):
+        if nearest is not None and self._matches_project_name(nearest):
             return nearest
-        found = [one.directory for one in self._machine.clusters() if self._has_name(one.directory)]
+        found = [one.directory for one in self._machine.clusters() if self._matches_project_name(one.directory)]
         if not found:
             raise ProjectNotStarted(f"no cluster named {name}; see: swarmtui ls")
         if len(found) > 1:
@@ -218,7 +218,7 @@ class _Selector:
         discovery.check_trusted(found[0])
         return found[0]
 
-    def _has_name(self, directory: Path) -> bool:
+    def _matches_project_name(self, directory: Path) -> bool:
         manifest = self._machine.manifest(directory)
         return self._options.name in ("", manifest.name, manifest.compose_project)
 
@@ -234,7 +234,7 @@ class _Selector:
                 return nearer
             raise
         except NoCluster as error:
-            if (found := self._surroundings.search_leniently(self._surroundings.upward_directories())) is None:
+            if (found := self._surroundings.try_find_files(self._surroundings.upward_directories())) is None:
                 raise
             return self._require_cluster(found, _not_started_error(found, str(error)))
         return self._find_nested_cluster(directory, scope) or directory
@@ -245,7 +245,7 @@ class _Selector:
         Raises NoCluster if that project has no cluster and the scope forbids using the one above it.
         """
         is_above = self._start.is_relative_to(directory.parent)  # false for the built-in default cluster
-        found = self._surroundings.search_leniently(self._surroundings.upward_directories(directory))
+        found = self._surroundings.try_find_files(self._surroundings.upward_directories(directory))
         if scope is not Scope.OWN_CLUSTER and not (found and discovery.holds_cluster(found.base / DIRECTORY_NAME)):
             return None  # skip the slow check for includes, which could not change the result
         if (project := self._surroundings.nested_project(directory) if is_above else found) is None:
@@ -253,12 +253,12 @@ class _Selector:
         refusal = no_cluster_yet_message(project.paths[0], directory)
         return self._require_cluster(project, NoCluster(refusal) if is_above else _not_started_error(project, refusal))
 
-    def _require_cluster(self, project: FoundFiles, missing: NoCluster) -> Path:
-        """Return the project's cluster, or raise `missing`. With COMPOSE_FILE, it may be outside the searched path."""
+    def _require_cluster(self, project: FoundFiles, error: NoCluster) -> Path:
+        """Return the project's cluster, or raise `error`. With COMPOSE_FILE, it may be outside the searched path."""
         directory = project.base / DIRECTORY_NAME
         discovery.check_trusted(directory)
         if not discovery.holds_cluster(directory):
-            raise missing
+            raise error
         return self._machine.find(str(directory), self._start)
 
 

@@ -26,7 +26,7 @@ class Surroundings:
         self._env_files = EnvFiles(env_files, self.start, context.place.environment)
 
     def nearest_project(self) -> FoundFiles | None:
-        return files.search(self.upward_directories(), self._env_files)
+        return files.find_project_files(self.upward_directories(), self._env_files)
 
     def cluster_files(self, directory: Path) -> tuple[FoundFiles | None, Mapping[Path, str]]:
         """Return a cluster's project files, and the text of any that came from standard input.
@@ -46,7 +46,7 @@ class Surroundings:
         return (FoundFiles(paths), piped) if exist else (None, {})
 
     def _default_files(self, base: Path) -> FoundFiles | None:
-        found = self.search_leniently([base])
+        found = self.try_find_files([base])
         return found if found and found.base == base else None
 
     def default_paths(self, base: Path) -> tuple[Path, ...]:
@@ -57,7 +57,7 @@ class Surroundings:
 
     def nested_project(self, cluster: Path) -> FoundFiles | None:
         """Return a separate project between the working directory and this cluster, if there is one."""
-        found = self.search_leniently(self.upward_directories(cluster))
+        found = self.try_find_files(self.upward_directories(cluster))
         if found is None and not any(os.path.exists(base / ".git") for base in self.upward_directories(cluster)):
             return None
         try:
@@ -74,22 +74,22 @@ class Surroundings:
             map(files.project_file_in, self.upward_directories(cluster))
         ):
             return None  # COMPOSE_FILE does not apply to a cluster.toml
-        from swarmtui.commands.selection.includes import is_part_of  # loads the parsers, which most commands never need
+        from swarmtui.commands.selection.includes import is_included  # slow: loads the project parsers
 
-        return None if is_part_of(found.paths[0], own.trusted_paths(cluster.parent), piped, self._env_files) else found
+        return None if is_included(found.paths[0], own.trusted_paths(cluster.parent), piped, self._env_files) else found
 
-    def _find_files_in_nested_checkout(self, cluster: Path, own: FoundFiles) -> FoundFiles | None:
+    def _find_files_in_nested_checkout(self, cluster: Path, cluster_files: FoundFiles) -> FoundFiles | None:
         """Find the cluster's project files under the same relative paths in a nested Git worktree or clone."""
         for base in self.upward_directories(cluster):
-            paths = [base / os.path.relpath(path, cluster.parent) for path in own.paths]
+            paths = [base / os.path.relpath(path, cluster.parent) for path in cluster_files.paths]
             if os.path.exists(base / ".git") and os.path.isfile(paths[0]):
                 return FoundFiles(tuple(filter(os.path.isfile, paths)))
         return None
 
-    def search_leniently(self, directories: Sequence[Path]) -> FoundFiles | None:
+    def try_find_files(self, directories: Sequence[Path]) -> FoundFiles | None:
         """Search for project files. A stale COMPOSE_FILE or missing env file is ignored to keep the cluster usable."""
         try:
-            return files.search(directories, self._env_files)
+            return files.find_project_files(directories, self._env_files)
         except CommandFailed:
             found = next(filter(None, map(files.project_file_in, directories)), None)
             return FoundFiles((found,)) if found else None

@@ -28,7 +28,7 @@ class EnvFiles:
     start: Path
     shell: Mapping[str, str]
 
-    def replacement_variables(self, *, is_compose: bool) -> dict[str, str] | None:
+    def variables_replacing_dot_env(self, *, is_compose: bool) -> dict[str, str] | None:
         """Return the variables that replace those of `.env`, or None if `.env` applies. Raises CommandFailed.
 
         The COMPOSE_* variables may be exported for other projects, so they do not affect a cluster.toml or a Procfile.

@@ -30,7 +30,7 @@ class _Quiet:
             raise CommandFailed(item.text)
 
 
-def with_check_timings(file: ClusterFile) -> ClusterFile:
+def with_fast_timings(file: ClusterFile) -> ClusterFile:
     """Apply the shortest timings that do not cause spurious elections on a busy machine."""
     raft = attrs.evolve(file.raft, heartbeat_s=0.1, election_timeout_s=1.0)
     return attrs.evolve(file, raft=raft, agent_heartbeat_s=0.4, node_timeout_s=2.0)

@@ -32,20 +32,20 @@ Reply = Callable[[StartReply], None]
 
 def main() -> None:
     request = decode_json(sys.argv[1], StartRequest)
-    reply = partial(_reply, os.dup(sys.stdout.fileno()))
+    reply = partial(_send_reply, os.dup(sys.stdout.fileno()))
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keeps build output out of the reply pipe
     signal.signal(signal.SIGTERM, lambda *_: None)  # SIGTERM must not interrupt the cleanup
     context = Context(out=Recorder(), place=Place(None, Path.cwd(), os.environ), machine=ThisMachine())
     root = state_directory() / "temporary"
     try:
         with open_reservations(root) as reservations, temporary_directory(context, root) as base:
-            trio.run(_run_until_released, partial(_start_and_keep_cluster, context, request, base, reservations, reply))
+            trio.run(_run_until_stopped, partial(_start_and_keep_cluster, context, request, base, reservations, reply))
     except (CommandFailed, ClientError) as error:
         reply(StartReply(error=str(error)))
         sys.exit(1)
 
 
-def _reply(descriptor: int, reply: StartReply) -> None:
+def _send_reply(descriptor: int, reply: StartReply) -> None:
     with suppress(BrokenPipeError), open(descriptor, "wb", closefd=False) as pipe:  # the caller may have been killed
         pipe.write(json.dumps(attrs.asdict(reply)).encode() + b"\n")
 
@@ -57,7 +57,7 @@ async def _start_and_keep_cluster(
     await trio.sleep_forever()
 
 
-async def _run_until_released(work: Callable[[], Awaitable[None]]) -> None:
+async def _run_until_stopped(work: Callable[[], Awaitable[None]]) -> None:
     async def cancel_after(wait: Callable[[], Awaitable[object]]) -> None:
         await wait()
         nursery.cancel_scope.cancel()

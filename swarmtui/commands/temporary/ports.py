@@ -40,7 +40,7 @@ _PORT_VARIABLE = re.compile(r"(\w+PORT)=(\d{1,5})")  # such as PGPORT; the host 
 _HOST_KEYWORD = re.compile(r"(?<![\w.-])(?:host|hostaddr|server) *= *'?([\w.-]+)", re.IGNORECASE)
 _PORT_KEYWORD = re.compile(r"(?<![\w.-])(port *= *'?)(\d{1,5})(?!\w)", re.IGNORECASE)
 
-Take = Callable[[int], int]
+Reserver = Callable[[int], int]
 """Reserves the given number of consecutive free ports, and returns the first."""
 
 
@@ -60,7 +60,7 @@ class Reservations:
         self._file = file
         self._own: set[int] = set()
 
-    def take(self, count: int) -> int:
+    def reserve_range(self, count: int) -> int:
         """Reserve `count` consecutive free ports and return the first. Raises CommandFailed."""
         try:
             return free_port(
@@ -69,7 +69,7 @@ class Reservations:
         except CreationFailed as error:
             raise CommandFailed(str(error)) from None
 
-    async def wait_for(self, port: int, deadline: float) -> bool:
+    async def reserve_when_free(self, port: int, deadline: float) -> bool:
         """Wait until the port can be reserved. Return False at `deadline`, which is on the monotonic clock."""
         while not self._try_lock_port(port):
             if time.monotonic() >= deadline:
@@ -112,17 +112,19 @@ def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
     return fixed
 
 
-def with_own_ports(file: ClusterFile, take: Take, inherited: Mapping[str, str], *, free_ports: bool) -> ClusterFile:
-    """Replace the project's ports with free ones from `take`, and update the addresses that refer to them.
+def with_own_ports(
+    file: ClusterFile, reserve: Reserver, inherited: Mapping[str, str], *, free_ports: bool
+) -> ClusterFile:
+    """Replace the project's ports with free ones from `reserve`, and update the addresses that refer to them.
 
     `inherited` are the variables that processes get from the shell and `.env`.
     """
     services, moves = {}, list[_PortChange]()
     for name, spec in file.services.items():
-        services[name], moved = _with_new_ports(spec, take, free_ports)
+        services[name], moved = _with_new_ports(spec, reserve, free_ports)
         moves += moved
     readdressed = {name: _with_new_addresses(spec, moves, inherited) for name, spec in services.items()}
-    nodes = tuple(attrs.evolve(node, address=f"{LOOPBACK}:{take(1)}") for node in file.nodes)
+    nodes = tuple(attrs.evolve(node, address=f"{LOOPBACK}:{reserve(1)}") for node in file.nodes)
     return attrs.evolve(file, services=readdressed, nodes=nodes)
 
 
@@ -130,9 +132,9 @@ def _should_replace_port(port: PortConfig, free_ports: bool) -> bool:
     return bool(port.published_range) or (free_ports and fixed_target_port(port) != port.published_port)
 
 
-def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[ServiceSpec, list[_PortChange]]:
+def _with_new_ports(spec: ServiceSpec, reserve: Reserver, free_ports: bool) -> tuple[ServiceSpec, list[_PortChange]]:
     if free_ports and not spec.endpoint_spec.ports and (old := slot_ports(spec)):  # a Procfile service
-        first, container = take(len(old)), spec.task_template.container_spec
+        first, container = reserve(len(old)), spec.task_template.container_spec
         variable = f"PORT={{{{add {first - 1} .Task.Slot}}}}"
         env = tuple(variable if entry.startswith("PORT=") else entry for entry in container.env)
         moves = [_PortChange(spec, port, first + slot) for slot, port in enumerate(old)]
@@ -140,7 +142,7 @@ def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[Se
     ports, moves = [], []
     for port in spec.endpoint_spec.ports:
         if _should_replace_port(port, free_ports):
-            ports.append(attrs.evolve(port, published_port=take(1), published_range=()))
+            ports.append(attrs.evolve(port, published_port=reserve(1), published_range=()))
             # Skip ephemeral ports: no address in the project can refer to one.
             if port.protocol == "tcp" and port.published_range != EPHEMERAL_PORTS:
                 moves.append(_PortChange(spec, port.published_port, ports[-1].published_port))
@@ -149,17 +151,17 @@ def _with_new_ports(spec: ServiceSpec, take: Take, free_ports: bool) -> tuple[Se
     return attrs.evolve(spec, endpoint_spec=EndpointSpec(tuple(ports))), moves
 
 
-def _with_new_addresses(spec: ServiceSpec, moves: list[_PortChange], inherited: Mapping[str, str]) -> ServiceSpec:
+def _with_new_addresses(spec: ServiceSpec, changes: list[_PortChange], inherited: Mapping[str, str]) -> ServiceSpec:
     container = spec.task_template.container_spec
     new_ports = {
-        (host.lower(), move.old): move.new for move in moves for host in _reachable_host_names(move.service, spec)
+        (host.lower(), move.old): move.new for move in changes for host in _reachable_host_names(move.service, spec)
     }
 
     changed = partial(_with_ports_replaced, new_ports)
     variables = () if spec.task_template.is_container else (f"{key}={value}" for key, value in inherited.items())
     if (check := container.healthcheck) is not None:
         check = attrs.evolve(
-            check, test=_health_check_with_new_ports(spec, check.test, moves) or tuple(map(changed, check.test))
+            check, test=_health_check_with_new_ports(spec, check.test, changes) or tuple(map(changed, check.test))
         )
     container = attrs.evolve(
         container,
@@ -180,10 +182,12 @@ def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], text: str) ->
     return _ADDRESS.sub(lambda found: f"{found[1]}:{new_ports.get((found[1].lower(), int(found[2])), found[2])}", text)
 
 
-def _health_check_with_new_ports(spec: ServiceSpec, test: tuple[str, ...], moves: list[_PortChange]) -> tuple[str, ...]:
+def _health_check_with_new_ports(
+    spec: ServiceSpec, test: tuple[str, ...], changes: list[_PortChange]
+) -> tuple[str, ...]:
     """Return a `tcp` or `http` health check with the service's ports replaced, or () for other checks."""
     targets = {port.target_port for port in spec.endpoint_spec.ports}
-    own = {move.old: move.new for move in moves if move.service.name == spec.name and move.old not in targets}
+    own = {move.old: move.new for move in changes if move.service.name == spec.name and move.old not in targets}
     match test:
         case (Kind.TCP, port) if port.isdecimal():
             return Kind.TCP, str(own.get(int(port), port))

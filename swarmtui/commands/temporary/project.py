@@ -74,7 +74,9 @@ async def _plan_isolated_project(
     refuse_port_conflicts(file.services)
     await _reserve_fixed_ports(context, request, file, reservations)
     inherited = _inherited_variables(file, project, place.environment)
-    return UpPlan(base, with_own_ports(file, reservations.take, inherited, free_ports=request.free_ports), paths)
+    return UpPlan(
+        base, with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports), paths
+    )
 
 
 async def _reserve_fixed_ports(
@@ -84,7 +86,7 @@ async def _reserve_fixed_ports(
     deadline = time.monotonic() + (request.timeout_s or PORT_WAIT_S)
     advice = 'stop it, or publish "PORT:auto", listen on $PORT and leave free_ports on'
     for port, service in sorted(fixed_ports(file, free_ports=request.free_ports).items()):
-        if not await reservations.wait_for(port, deadline):
+        if not await reservations.reserve_when_free(port, deadline):
             holder = "another temporary cluster"
         elif bind_error(loopback.IPV4, port) == errno.EADDRINUSE:
             holder = context.machine.describe_port_holder(port) or "another program"

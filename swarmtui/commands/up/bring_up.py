@@ -69,7 +69,7 @@ async def _up_with_console(context: Context, deployment: Deployment) -> OpenCons
     if deployment.was_running:  # upgrade before the console opens, because the prompt needs the terminal
         await _start_or_upgrade_host(context, deployment)
 
-    async def steps(context: Context, health_timeout_s: float, on_applied: Callable[[], None]) -> None:
+    async def start_and_apply(context: Context, health_timeout_s: float, on_applied: Callable[[], None]) -> None:
         if not deployment.was_running:
             await _start_or_upgrade_host(context, deployment)
         from swarmtui.commands.up.apply import apply_and_wait
@@ -77,7 +77,7 @@ async def _up_with_console(context: Context, deployment: Deployment) -> OpenCons
         async with context.machine.connect(directory) as cluster:
             await apply_and_wait(attrs.evolve(context, found=cluster), deployment, health_timeout_s, on_applied)
 
-    return OpenConsole(directory, rest_of_up=RestOfUp(context, deployment.options.project_words, steps))
+    return OpenConsole(directory, rest_of_up=RestOfUp(context, deployment.options.selection_arguments, start_and_apply))
 
 
 async def up_detached(context: Context, deployment: Deployment) -> None:
@@ -114,7 +114,7 @@ async def _start_or_upgrade_host(context: Context, deployment: Deployment) -> No
             raise CommandFailed(problem)
         context.out.show(Note(f"{problem}; otherwise its managers will eventually fail"))
     context.interrupted = STILL_RUNNING if was_running else MAY_START
-    await gather(partial(context.machine.ensure_host, plan.directory, timeout_s), _preload_next_step)
+    await gather(partial(context.machine.ensure_host, plan.directory, timeout_s), _preload_apply_modules)
     context.interrupted = STILL_RUNNING
     if was_running:
         await _upgrade_if_older(context, plan, deployment.manifest.name, timeout_s)
@@ -122,7 +122,7 @@ async def _start_or_upgrade_host(context: Context, deployment: Deployment) -> No
         context.out.show(Note(why_not))
 
 
-async def _preload_next_step() -> None:
+async def _preload_apply_modules() -> None:
     """Import the modules of the next step while the host process and the nodes are starting."""
     await trio.lowlevel.checkpoint()  # let the task that starts the host run first
     for name in ("swarmtui.commands.up.apply", "swarmtui.client.cluster"):

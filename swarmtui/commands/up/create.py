@@ -92,7 +92,7 @@ def _ensure_cluster(context: Context, plan: UpPlan) -> Manifest:
     created = context.machine.create(file, plan.base, plan.paths, backup)
     context.interrupted = "the cluster was created but is not running; start it with: swarmtui up"
     if created is not None:
-        context.out.show(Line(f"created cluster {_describe_cluster(created)}{_describe_origin(plan)}"))
+        context.out.show(Line(f"created cluster {_describe_cluster(created)}{_describe_source_backup(plan)}"))
         # Withhold secret variables now, because restored services start at once.
         withhold_variables(plan.directory, (plan.file or file).sources)
         _warn_of_lost_secrets(context, plan)
@@ -116,7 +116,7 @@ def _describe_cluster(manifest: Manifest) -> str:
     return f"{manifest.name}: {counted(managers, 'manager')}, {counted(len(manifest.nodes) - managers, 'worker')}"
 
 
-def _describe_origin(plan: UpPlan) -> str:
+def _describe_source_backup(plan: UpPlan) -> str:
     """Return the part of the "created cluster" message that names the backup, or "" if there is none."""
     if plan.backup is None:
         return ""

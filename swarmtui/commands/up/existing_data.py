@@ -33,7 +33,7 @@ async def check_existing_data(context: Context, file: ClusterFile, existing: Man
     with trio.move_on_after(CHECK_LIMIT_S), suppress(NoEngine, EngineAway, EngineRefused):
         async with aclosing(Engine(find_engine(context.place.environment))) as engine:
             volumes = [await find_volume(engine, mount, manifest) for mount in named_mounts(file.services.values())]
-            notes = await _compose_notes(engine, manifest, volumes)
+            notes = await _check_compose_volumes(engine, manifest, volumes)
             if existing is None:
                 notes += await _orphan_volume_notes(context, engine, manifest)
                 notes += await _anonymous_volume_notes(engine, manifest)
@@ -61,7 +61,7 @@ def _planned_manifest(file: ClusterFile) -> Manifest:
     )
 
 
-async def _compose_notes(engine: Engine, manifest: Manifest, volumes: Sequence[NamedVolume]) -> list[str]:
+async def _check_compose_volumes(engine: Engine, manifest: Manifest, volumes: Sequence[NamedVolume]) -> list[str]:
     try:
         await refuse_if_in_use(engine, manifest, volumes)
     except EngineRefused as error:

@@ -72,7 +72,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
     quiet = attrs.evolve(fail_safe, out=_QuietOnShutdown(fail_safe.out, stopping))
     exits = ExitWatcher(context.wall(), options)
 
-    async def show_all() -> None:
+    async def start_and_show_output() -> None:
         await _run_until_stopping(stopping, start, quiet)
         if stopping.is_set():
             return
@@ -109,7 +109,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
     outlives_terminal = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN  # as under nohup
     with trio.open_signal_receiver(signal.SIGHUP) as hangups:  # kept open during shutdown: SIGHUP may arrive twice
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(show_all)
+            nursery.start_soon(start_and_show_output)
             with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as interruptions:
                 async with trio.open_nursery() as signals:
                     signals.start_soon(watch_signals, interruptions)
@@ -141,10 +141,10 @@ async def _run_until_stopping(stopping: trio.Event, step: Step, context: Context
     return result
 
 
-async def _run_showing_errors(act: Step, context: Context) -> bool:
-    """Run `act` and return whether it succeeded. Expected errors are only shown, so that the cluster keeps running."""
+async def _run_showing_errors(step: Step, context: Context) -> bool:
+    """Run `step` and return whether it succeeded. Expected errors are only shown, so that the cluster keeps running."""
     try:
-        return not await act(context)
+        return not await step(context)
     except Exception as group:
         error = leading_error(group)
         if not isinstance(error, ExpectedError):

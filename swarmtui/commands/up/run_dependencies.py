@@ -71,7 +71,7 @@ async def running_dependencies(context: Context, options: UpOptions, name: str, 
                 await shut_down(context, directory, context.machine.manifest(directory).name)
 
 
-async def create_for_run(context: Context, options: UpOptions, name: str) -> None:
+async def create_cluster_for_run(context: Context, options: UpOptions, name: str) -> None:
     """Create the cluster without starting it, because the service's volumes must belong to a cluster."""
     context = attrs.evolve(context, out=_StderrOutput(context.out))
     options = attrs.evolve(options, names=(name,), no_deps=True, for_run=True, build=False, pull="")
@@ -95,10 +95,10 @@ async def _run_until_signal(step: Callable[[], Awaitable[None]]) -> None:
     await gather(raise_on_signal, run_step)
 
 
-def _try_lock(path: Path, kind: int, held: ExitStack) -> bool:
+def _try_lock(path: Path, lock_mode: int, exit_stack: ExitStack) -> bool:
     """Try to lock `path` without blocking. Return False if it is missing or another process's lock conflicts."""
     with suppress(OSError):
-        fcntl.flock(held.enter_context(path.open("r+b")), kind | fcntl.LOCK_NB)
+        fcntl.flock(exit_stack.enter_context(path.open("r+b")), lock_mode | fcntl.LOCK_NB)
         return True
     return False
 
@@ -113,7 +113,7 @@ class _Dependencies:
         self._advice = f"run it alone with: swarmtui run --no-deps {name}"
 
     async def are_met(self) -> bool:
-        machine, names = self._context.machine, self._transitive_names(self._direct)
+        machine, names = self._context.machine, self._all_dependency_names(self._direct)
         if not names or not machine.is_running(self._directory):
             return not names
         async with machine.connect(self._directory) as cluster:
@@ -121,12 +121,12 @@ class _Dependencies:
         deployed = [one for one in tables.services if one.name in names and not one.left_out]
         if len(deployed) < len(names) or self._unmet_dependencies(tables) or self._find_trouble(tables, self._direct):
             return False
-        if await self._differ_from_file(deployed):
+        if await self._any_differs_from_file(deployed):
             return False
         report_stopped(self._context, deployed)
         return True
 
-    async def _differ_from_file(self, services: list[Service]) -> bool:
+    async def _any_differs_from_file(self, services: list[Service]) -> bool:
         """Whether `up` would update one of the services, because its settings or its built image have changed."""
         if self._options.build or self._options.pull:
             return True
@@ -158,7 +158,7 @@ class _Dependencies:
                 if last_note != (last_note := f"{self._name} {describe_waiting(missing)}"):
                     context.out.show(Note(last_note))
 
-    def _transitive_names(self, dependencies: tuple[Dependency, ...]) -> set[str]:
+    def _all_dependency_names(self, dependencies: tuple[Dependency, ...]) -> set[str]:
         return set(select_services(self._services, [one.service for one in dependencies]))
 
     def _unmet_dependencies(self, tables: Tables) -> tuple[Dependency, ...]:
@@ -167,7 +167,7 @@ class _Dependencies:
 
     def _find_trouble(self, tables: Tables, dependencies: tuple[Dependency, ...]) -> str:
         """Return why one of the dependencies cannot become ready, or "" if all still can."""
-        names, tasks = self._transitive_names(dependencies), tables.tasks_by_service()
+        names, tasks = self._all_dependency_names(dependencies), tables.tasks_by_service()
         missing = {one.service for one in self._unmet_dependencies(tables)}
         for service in (one for one in tables.services if one.name in names):
             standing = compute_convergence(service, tasks[service.id], tables.nodes)

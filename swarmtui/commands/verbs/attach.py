@@ -41,7 +41,7 @@ async def run_attach(context: Context, arguments: Arguments) -> None:
     if found.container:
         from swarmtui.commands.machine.container_commands import attach_container
 
-        code = await attach_container(found, is_terminal=spec.tty, keys=keys if reads else None)
+        code = await attach_container(found, is_terminal=spec.tty, detach_keys=keys if reads else None)
     else:
         code = await context.machine.attach(found.socket, is_terminal=found.is_terminal, keys=keys)
     if code:

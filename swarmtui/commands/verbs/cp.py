@@ -9,7 +9,7 @@ from pathlib import Path
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
-from swarmtui.commands.machine.docker_command import docker_for_engine
+from swarmtui.commands.machine.docker_command import docker_argv_for_engine
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.query.running_task import locate_task, replica_name, running_tasks
 from swarmtui.commands.query.targets import Kind, has_process, resolve, tasks_of
@@ -83,14 +83,14 @@ async def _task_surroundings(context: Context, directory: Path, task: Task) -> A
 
 
 def _copy_command(
-    context: Context, arguments: Arguments, found: TaskSurroundings, ends: list[tuple[str, str]]
+    context: Context, arguments: Arguments, task: TaskSurroundings, operands: list[tuple[str, str]]
 ) -> list[str]:
     archive, follow = arguments.flag("archive"), arguments.flag("follow_link")
-    if found.container:
+    if task.container:
         flags = [*(["--archive"] if archive else []), *(["--follow-link"] if follow else [])]
-        paths = [f"{found.container}:{path}" if service else path for service, path in ends]
-        return [*docker_for_engine(found.engine, context.place.environment), "cp", *flags, "--", *paths]
-    paths = [os.path.join(os.fsdecode(found.directory), path) if service else path for service, path in ends]
+        paths = [f"{task.container}:{path}" if service else path for service, path in operands]
+        return [*docker_argv_for_engine(task.engine, context.place.environment), "cp", *flags, "--", *paths]
+    paths = [os.path.join(os.fsdecode(task.directory), path) if service else path for service, path in operands]
     if STREAM in paths:
         raise WrongUsage("- applies only to containers; for a process, use: swarmtui exec SERVICE tar")
     return ["cp", "-Rp" if archive else "-R", "-H" if follow else "-P", "--", *paths]

@@ -60,11 +60,11 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
         raise FailedWith("", exit_code)
 
 
-def _docker_exec_command(context: Context, found: TaskSurroundings, arguments: Arguments) -> tuple[str, ...]:
+def _docker_exec_command(context: Context, surroundings: TaskSurroundings, arguments: Arguments) -> tuple[str, ...]:
     """Build the `docker exec` command line. The docker CLI handles the terminal, for Podman too."""
-    from swarmtui.commands.machine.docker_command import docker_for_engine
+    from swarmtui.commands.machine.docker_command import docker_argv_for_engine
 
-    words = [*docker_for_engine(found.engine, context.place.environment), "exec"]
+    words = [*docker_argv_for_engine(surroundings.engine, context.place.environment), "exec"]
     words.append("--detach" if arguments.flag("detach") else "--interactive")
     if wants_terminal(arguments):
         words.append("--tty")
@@ -75,7 +75,7 @@ def _docker_exec_command(context: Context, found: TaskSurroundings, arguments: A
     for name in ("workdir", "user"):
         if value := arguments.text(name):
             words += [f"--{name}", value]
-    return (*words, found.container, *arguments.texts("command"))
+    return (*words, surroundings.container, *arguments.texts("command"))
 
 
 COMMANDS: tuple[Command, ...] = (

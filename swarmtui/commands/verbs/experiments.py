@@ -55,19 +55,19 @@ async def run_ask(context: Context, arguments: Arguments) -> None:
     await _send_request(context, node, read, "not answered")
 
 
-async def _send_request(context: Context, node: str, request: Callable[[], Awaitable[str]], failure: str) -> None:
+async def _send_request(context: Context, node: str, request: Callable[[], Awaitable[str]], failure_text: str) -> None:
     """Send a request and print its result or, after RESPONSE_WAIT_S, that it is pending. A lesson keeps waiting."""
     # The status request also opens the connection, so that connecting does not count against RESPONSE_WAIT_S.
     if not (await context.cluster.ask(node, GetStatus())).raft_role:
         raise CommandFailed(f"{node} is a worker; name a manager")
-    text, finished = f"sent to {node}; {failure} yet", trio.Event()
+    text, finished = f"sent to {node}; {failure_text} yet", trio.Event()
 
     async def wait_for_response() -> None:
         nonlocal text
         try:
             text = await request()
         except ClientError as error:  # an expected result of the experiment, so a lesson must continue
-            text = f"{failure} by {node}: {error}"
+            text = f"{failure_text} by {node}: {error}"
         finished.set()
 
     with trio.move_on_after(RESPONSE_WAIT_S):

@@ -70,9 +70,9 @@ async def _explain(context: Context, words: Sequence[str]) -> Explanation:
     raise WrongUsage("expected one subject, for example: explain web, web.2, n3, 41, term 7, event n4 refused")
 
 
-def _parse_number(word: str, what: str) -> int:
+def _parse_number(word: str, label: str) -> int:
     if not word.isdecimal() or len(word) > DIGITS_MAX or not int(word):
-        raise WrongUsage(f"invalid {what} {word!r}: expected a whole number of at least 1; see swarmtui raft log")
+        raise WrongUsage(f"invalid {label} {word!r}: expected a whole number of at least 1; see swarmtui raft log")
     return int(word)
 
 
@@ -94,14 +94,14 @@ async def _gather_facts(context: Context) -> tuple[Facts, View]:
         except ClientError:  # even without any manager, the nodes' events can explain what happened
             return Tables(0, stale=True)
 
-    async def report(name: str) -> None:
+    async def fetch_report(name: str) -> None:
         if (answer := await cluster.report(name)) is not None:
             reports.append(answer)
 
     async def fetch_reports_and_events() -> list[Event]:
         async with trio.open_nursery() as nursery:
             for node in cluster.manifest.nodes:
-                nursery.start_soon(report, node.name)
+                nursery.start_soon(fetch_report, node.name)
         return [event async for event in cluster.events(since=0.0, follow=False)]
 
     (status, tables), events = await gather(lambda: gather(cluster.status, fetch_tables), fetch_reports_and_events)

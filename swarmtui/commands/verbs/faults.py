@@ -47,7 +47,7 @@ FOR = option(
 )
 
 
-async def _fetch_view_for(context: Context, words: Sequence[str]) -> View:
+async def _fetch_view_for_targets(context: Context, words: Sequence[str]) -> View:
     """Fetch services and tasks only if an argument may name one, so that node faults work without any manager."""
     view = await fetch_view(context)
     words = [word for word in words if word != GROUP_SEPARATOR]
@@ -109,12 +109,12 @@ def _kind_name(end: End) -> str:
 
 async def run_partition(context: Context, arguments: Arguments) -> None:
     words = arguments.texts("nodes")
-    groups = resolve_groups(words, await _fetch_view_for(context, words))
+    groups = resolve_groups(words, await _fetch_view_for_targets(context, words))
     text = await context.cluster.host.partition(
         [[argument_for(end) for end in group] for group in groups], for_s=arguments.get(FOR)
     )
     context.out.show(Line(text or " / ".join(" ".join(map(str, group)) for group in groups), "Text"))
-    await _report_coverage(context, text)
+    await _report_affected_traffic(context, text)
 
 
 def partition_effect(view: View, arguments: Arguments) -> Effect:
@@ -133,31 +133,31 @@ def cut_effect(view: View, arguments: Arguments) -> Effect:
     return predict_cut(view, [(source.name, target.name)]) if source.kind is EndKind.NODE else Effect()
 
 
-async def _set_link(context: Context, arguments: Arguments, amounts: Mapping[str, float], *, cut: bool) -> None:
-    source, target = _resolve_link_ends(arguments, await _fetch_view_for(context, _link_arguments(arguments)))
+async def _set_link(context: Context, arguments: Arguments, link_settings: Mapping[str, float], *, cut: bool) -> None:
+    source, target = _resolve_link_ends(arguments, await _fetch_view_for_targets(context, _link_arguments(arguments)))
     one_way = arguments.value(ONE_WAY)
     text = await context.cluster.host.link(
         argument_for(source),
         argument_for(target),
         one_way=one_way,
         cut=cut,
-        delay_ms=amounts.get("delay_ms", 0.0),
-        jitter_ms=amounts.get("jitter_ms", 0.0),
-        loss=amounts.get("loss", 0.0),
+        delay_ms=link_settings.get("delay_ms", 0.0),
+        jitter_ms=link_settings.get("jitter_ms", 0.0),
+        loss=link_settings.get("loss", 0.0),
         for_s=arguments.get(FOR),
     )
     context.out.show(Line(f"{source} {'->' if one_way else '<->'} {target}", "Text"))
-    await _report_coverage(context, text)
+    await _report_affected_traffic(context, text)
 
 
-async def _report_coverage(context: Context, text: str) -> None:
-    """Report how many connections the fault named `text` blocks, and which traffic it does not affect."""
+async def _report_affected_traffic(context: Context, fault_text: str) -> None:
+    """Report how many connections the fault named `fault_text` blocks, and which traffic it does not affect."""
     try:
         report = await context.cluster.host.report(REPORT_TIMEOUT_S)
     except ClientError as error:
         context.out.show(Note(f"warning: cannot tell what this fault misses: {error}"))
         return
-    fault = next((fault for fault in reversed(report.faults) if fault.text == text), None)
+    fault = next((fault for fault in reversed(report.faults) if fault.text == fault_text), None)
     if fault is None:  # the fault has already expired
         return
     if fault.traffic is None:
@@ -210,7 +210,7 @@ async def run_heal(context: Context, arguments: Arguments) -> None:
     names: list[str] = []
     if words:
         named = ends_named_by(fault.traffic for fault in (await context.cluster.host.report(REPORT_TIMEOUT_S)).faults)
-        view = await _fetch_view_for(context, [word for word in words if word not in named])
+        view = await _fetch_view_for_targets(context, [word for word in words if word not in named])
         names = [argument_for(resolve_heal_target(word, view, named)) for word in words]
     text = await context.cluster.host.heal(names) or "healed"
     healed, _, refused = text.partition("; ")

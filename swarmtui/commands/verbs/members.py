@@ -25,7 +25,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.node import AVAILABILITY, ROLE_TIMEOUT, parse_address
-from swarmtui.commands.options.service import choice, parse_label
+from swarmtui.commands.options.service import enum_parser, parse_label
 from swarmtui.commands.query.target_effects import demote_effect, node_removal_effect
 from swarmtui.commands.query.targets import UnknownTarget, resolve_node
 from swarmtui.commands.query.views import fetch_view
@@ -36,7 +36,9 @@ from swarmtui.util.errors import ExpectedError
 
 NODES = positional("nodes", repeated=True, completes=Completes.NODE, metavar="NODE")
 DETACH = flag("-d --detach", "Return immediately; the change continues in the background")
-JOIN_ROLE = option("--role", "Role of the node (default worker)", metavar="manager|worker", reader=choice(NodeRole))
+JOIN_ROLE = option(
+    "--role", "Role of the node (default worker)", metavar="manager|worker", reader=enum_parser(NodeRole)
+)
 LABEL = option("--label", "Set a node label", metavar="KEY=VALUE", repeated=True, reader=parse_label)
 
 

@@ -15,14 +15,14 @@ from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.options.node import ADDRESS, AVAILABILITY, DRAIN_ORDER, LABEL_ADD, LABEL_RM, ROLE
 from swarmtui.commands.query.drain_losses import drain_warnings
 from swarmtui.commands.query.filters import NODE_FILTERS, apply_filters
-from swarmtui.commands.query.inspect_json import manager_fields, to_engine
+from swarmtui.commands.query.inspect_json import manager_fields, to_api_json
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
     FILTER,
     NO_RESOLVE,
     NO_TRUNC,
     QUIET,
-    look_up,
+    look_up_all,
     report_missing,
     show_tasks,
 )
@@ -32,7 +32,7 @@ from swarmtui.commands.query.target_effects import drain_effect
 from swarmtui.commands.query.targets import find_node, resolve_node
 from swarmtui.commands.query.views import Tables, fetch, fetch_for_listing, fetch_view
 from swarmtui.commands.verbs.members import DETACH, note_printer
-from swarmtui.commands.verbs.rebalance import TABLES, TIMEOUT, await_drain
+from swarmtui.commands.verbs.rebalance import TABLES, TIMEOUT, wait_for_drain
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import NodeSpec, with_availability
 from swarmtui.objects.states import Availability, NodeRole, UpdateOrder
@@ -57,13 +57,13 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
 
     tables, status = await gather(fetch_tables, context.state.status)
     view = View(status, tables.nodes)
-    found, missing = look_up(
+    found, missing = look_up_all(
         arguments.repeated(NODES), lambda word: find_node(_resolve_node_id(word, tables, view), tables.nodes)
     )
     objects, pretties = [], []
     for node in found:
         reachability = manager_status(node, status)
-        objects.append({**to_engine(node), **manager_fields(node, reachability), **(STALE if tables.stale else {})})
+        objects.append({**to_api_json(node), **manager_fields(node, reachability), **(STALE if tables.stale else {})})
         pretties.append(pretty_node(node, reachability))
     context.out.show(Inspection(objects, "\n\n".join(pretties) if arguments.flag("pretty") else ""))
     report_missing(context, missing)
@@ -143,7 +143,7 @@ async def run_drain(context: Context, arguments: Arguments) -> None:
     before = await fetch(context, *TABLES) if arguments.get(DRAIN_ORDER) is UpdateOrder.START_FIRST else None
     node_ids = await _set_availability(context, arguments, Availability.DRAIN)
     if before is not None:
-        await await_drain(context, arguments, before, node_ids)
+        await wait_for_drain(context, arguments, before, node_ids)
 
 
 async def run_activate(context: Context, arguments: Arguments) -> None:

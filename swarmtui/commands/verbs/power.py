@@ -86,7 +86,7 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
 
     order = secrets.token_hex(4) if len(words) > 1 else ""
 
-    async def act(word: str) -> None:
+    async def apply_to_target(word: str) -> None:
         target = NodeTarget(known[word], word) if view is None else resolve(word, view)
         if (timeout_s := arguments.get(TIMEOUT)) is not None and not isinstance(target, ServiceTarget):
             raise WrongUsage(f"--timeout applies only to services; {target.name} is a {target.kind}")
@@ -104,9 +104,9 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
         context.out.show(Line(target.name))
 
     if words:
-        await for_each(context, words, act, before_raising=restarts.wait)
+        await for_each(context, words, apply_to_target, before_raising=restarts.wait)
     else:
-        await for_all_services(context, action, act, before_raising=restarts.wait)
+        await for_all_services(context, action, apply_to_target, before_raising=restarts.wait)
 
 
 async def _fetch_full_view(context: Context) -> View:

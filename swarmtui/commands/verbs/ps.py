@@ -8,7 +8,7 @@ from swarmtui.commands.framework.command import Arguments, Command, Completes, C
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.query.container_state import without_replaced
+from swarmtui.commands.query.container_state import without_replaced_tasks
 from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.commands.query.filters import has_filter
 from swarmtui.commands.query.listing_options import (
@@ -44,7 +44,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     hidden: set[str] = set()
     shows_history = arguments.flag("all") or has_filter(filters, "desired-state")
     if not shows_history and has_filter(filters, "status"):
-        current = {task.id for task in without_replaced(tables.tasks)}
+        current = {task.id for task in without_replaced_tasks(tables.tasks)}
         tasks = [task for task in tasks if task.id in current]
     elif not shows_history:
         shown = [task for task in tasks if task.desired_state <= TaskState.RUNNING or not task.status.state.is_terminal]

@@ -175,12 +175,12 @@ async def run_transfer(context: Context, arguments: Arguments) -> None:
     context.out.show(Line(answer.text or heir or "transferred", "Text"))
 
 
-async def _wait_for_new_leader(context: Context, before: str) -> str:
-    """Wait for a leader other than `before` and return its name, or "" on timeout."""
+async def _wait_for_new_leader(context: Context, old_leader: str) -> str:
+    """Wait for a leader other than `old_leader` and return its name, or "" on timeout."""
     with trio.move_on_after(NEW_LEADER_TIMEOUT_S):
         while True:
             leader = (await context.cluster.status()).leader
-            if leader not in (None, before):
+            if leader not in (None, old_leader):
                 return str(leader)
             await trio.sleep(POLL_INTERVAL_S)
     return ""
@@ -227,20 +227,20 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
     if stale:
         report = await context.cluster.report(saved.head.saved_by, REPORT_TIMEOUT_S)
         last = report.last if report is not None else 0
-        context.out.show(Note(_stale_warning(saved.head.saved_by, saved.head.index, last)))
+        context.out.show(Note(_stale_backup_warning(saved.head.saved_by, saved.head.index, last)))
 
 
-def _stale_warning(manager: str, index: int, last: int) -> str:
-    """Format the warning for a stale backup taken at `index` from a manager whose log ends at `last`.
+def _stale_backup_warning(manager: str, applied_index: int, last_index: int) -> str:
+    """Format the warning for a stale backup taken at `applied_index` from a manager whose log ends at `last_index`.
 
     The entries in between are not in the backup, although the lost leader may have acknowledged them.
     """
-    content = f"this is what {manager} had applied, up to index {index}"
+    content = f"this is what {manager} had applied, up to index {applied_index}"
     line = f"stale: saved without a quorum; {content}, and writes acknowledged later are missing"
-    if last <= index:
+    if last_index <= applied_index:
         return line
     return (
-        f"{line}; the log of {manager} continues to index {last} and may contain acknowledged writes that are "
+        f"{line}; the log of {manager} continues to index {last_index} and may contain acknowledged writes that are "
         f"not in this file; swarm init --force-new-cluster --node {manager} keeps them"
     )
 

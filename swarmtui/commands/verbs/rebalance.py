@@ -67,8 +67,8 @@ async def run_rebalance(context: Context, arguments: Arguments) -> None:
     if dry_run or arguments.get(DETACH):
         return
 
-    def is_over(now: Tables, _slots: Sequence[SlotProgress]) -> bool:
-        return not now.stale and not any(one.id == service.id and one.moves for one in now.services)
+    def is_over(latest: Tables, _slots: Sequence[SlotProgress]) -> bool:
+        return not latest.stale and not any(one.id == service.id and one.moves for one in latest.services)
 
     tasks = {task.id: task for task in tables.tasks}
     timeout_s = arguments.value(TIMEOUT) + service.spec.update_config.delay_ns / SECOND_NS
@@ -93,7 +93,7 @@ def _rows_for_moves(service: Service, moves: Sequence[Move], tables: Tables) -> 
     return rows
 
 
-async def await_drain(context: Context, arguments: Arguments, before: Tables, node_ids: Collection[str]) -> None:
+async def wait_for_drain(context: Context, arguments: Arguments, before: Tables, node_ids: Collection[str]) -> None:
     """Wait until these nodes are empty and their former tasks run elsewhere, unless --detach is given."""
     on_nodes = (task for task in before.tasks if task.node_id in node_ids)
     running = [task for task in on_nodes if task.status.state is task.desired_state is TaskState.RUNNING]
@@ -108,13 +108,13 @@ async def await_drain(context: Context, arguments: Arguments, before: Tables, no
     if arguments.get(DETACH):
         return
 
-    def is_over(now: Tables, slots: Sequence[SlotProgress]) -> bool:
-        for node in now.nodes:
-            if node.id in node_ids and node.spec.availability is not Availability.DRAIN and not now.stale:
+    def is_over(latest: Tables, slots: Sequence[SlotProgress]) -> bool:
+        for node in latest.nodes:
+            if node.id in node_ids and node.spec.availability is not Availability.DRAIN and not latest.stale:
                 raise CommandFailed(f"the drain was cancelled: {node.name} is set to {node.spec.availability}")
-        up = set(node_ids) - down_nodes(now.nodes)
+        up = set(node_ids) - down_nodes(latest.nodes)
         return all(slot.mark is SlotMark.RUNNING for slot in slots) and not any(
-            task.node_id in up and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING for task in now.tasks
+            task.node_id in up and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING for task in latest.tasks
         )
 
     names = " ".join(before.node_names[node_id] for node_id in node_ids)
@@ -157,16 +157,16 @@ async def _follow_moves(
     return slots
 
 
-def _move_progress(old: Task, in_slot: Sequence[Task], tables: Tables, now: float) -> SlotProgress:
-    names, new = tables.node_names, in_slot[-1]
+def _move_progress(old: Task, slot_tasks: Sequence[Task], tables: Tables, now: float) -> SlotProgress:
+    names, new = tables.node_names, slot_tasks[-1]
     source = names.get(old.node_id, "its node")
     if new.spec_version <= old.spec_version:
         return SlotProgress(old.name, SlotMark.WAITING, f"still on {source}")
-    stays = any(task.id == old.id and task.desired_state is TaskState.RUNNING for task in in_slot)
+    stays = any(task.id == old.id and task.desired_state is TaskState.RUNNING for task in slot_tasks)
     text = new.status.state.word.lower() + (f" on {names[new.node_id]}" if new.node_id in names else "")
     if new.status.state is TaskState.RUNNING and not stays and not new.status.error:
         return SlotProgress(old.name, SlotMark.RUNNING, text)
-    errors = [task.status.error for task in in_slot if task.spec_version > old.spec_version and task.status.error]
+    errors = [task.status.error for task in slot_tasks if task.spec_version > old.spec_version and task.status.error]
     why = errors[-1] if errors else why_not_running(new, make_lookup(tables.services, tables.tasks, tables.nodes, now))
     text += (f": {why}" if why else "") + (f"; the old task still runs on {source}" if stays else "")
     return SlotProgress(old.name, SlotMark.FAILED if errors else SlotMark.MOVING, text, trouble=bool(errors))

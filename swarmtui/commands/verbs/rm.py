@@ -32,7 +32,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
     confirm_removal(context, arguments, (service.name for service in services))
     await remove_services(context, services)
     for service in services:
-        await wait_until_stopped(context, service, see="swarmtui ps")
+        await wait_until_stopped(context, service, hint_command="swarmtui ps")
 
 
 def confirm_removal(context: Context, arguments: Arguments, services: Iterable[str]) -> None:

@@ -56,14 +56,14 @@ async def run_run(context: Context, arguments: Arguments) -> None:
         async with running_dependencies(context, options, name, plan):
             await _run_one_off(context, arguments, plan)
         return
-    if name in services and (not plan.cluster_exists or plan.copied) and _has_own_volumes(services[name]):
-        from swarmtui.commands.up.run_dependencies import create_for_run
+    if name in services and (not plan.cluster_exists or plan.copied) and _needs_cluster_volumes(services[name]):
+        from swarmtui.commands.up.run_dependencies import create_cluster_for_run
 
-        await create_for_run(context, options, name)
+        await create_cluster_for_run(context, options, name)
     await _run_one_off(context, arguments, plan)
 
 
-def _has_own_volumes(service: ServiceSpec) -> bool:
+def _needs_cluster_volumes(service: ServiceSpec) -> bool:
     from swarmtui.agent.task.volumes import uses_volumes
 
     container = service.task_template.container_spec
@@ -150,9 +150,9 @@ async def _running_services(context: Context, directory: Path) -> dict[str, Serv
         return {}
 
 
-def _effective_spec(name: str, described: dict[str, ServiceSpec], there: dict[str, Service]) -> ServiceSpec:
+def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dict[str, Service]) -> ServiceSpec:
     """Return the spec that `up` would apply: the file's spec merged with any manual changes."""
-    wanted, stands = described.get(name), there.get(name)
+    wanted, stands = file_specs.get(name), deployed.get(name)
     if wanted is not None and stands is not None:
         from swarmtui.commands.deploy.apply_file import plan_change
 
@@ -162,7 +162,7 @@ def _effective_spec(name: str, described: dict[str, ServiceSpec], there: dict[st
     if found is None:
         from swarmtui.parsing.tables import suggest
 
-        raise CommandFailed(f"no such service: {name}; {suggest(name, sorted({*described, *there}))}")
+        raise CommandFailed(f"no such service: {name}; {suggest(name, sorted({*file_specs, *deployed}))}")
     return found
 
 

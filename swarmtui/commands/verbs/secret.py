@@ -17,8 +17,8 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Column, Inspection, Line, Listing, Note, Row
 from swarmtui.commands.options.service import LABEL
 from swarmtui.commands.query.filters import Match, apply_filters, label_matches
-from swarmtui.commands.query.inspect_json import to_engine
-from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, QUIET, look_up, report_missing
+from swarmtui.commands.query.inspect_json import to_api_json
+from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, QUIET, look_up_all, report_missing
 from swarmtui.commands.query.listings import STALE
 from swarmtui.commands.query.pretty import pretty_secret_or_config
 from swarmtui.commands.query.views import fetch_for_listing
@@ -94,20 +94,20 @@ async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
             context.out.show(Note(f"{one.name} was restored without its key; {again}"))
 
 
-def _listing_row(one: Secret | Config, services: Sequence[Service], now: float) -> dict[str, str]:
+def _listing_row(record: Secret | Config, services: Sequence[Service], now: float) -> dict[str, str]:
     users = {
-        service.name if reference.id == one.id else f"{service.name} (earlier value)"
+        service.name if reference.id == record.id else f"{service.name} (earlier value)"
         for service in services
         for kind, reference in service_references(service.spec)
-        if (kind, reference.name.lower()) == (one.TABLE, one.name.lower())
+        if (kind, reference.name.lower()) == (record.TABLE, record.name.lower())
     }
     return {
-        "ID": one.id,
-        "Name": one.name,
-        **({"Driver": ""} if isinstance(one, Secret) else {}),
-        "CreatedAt": ago(one.created_at, now),
-        "UpdatedAt": ago(one.updated_at, now),
-        "Labels": ",".join(f"{key}={value}" for key, value in one.labels.items()),
+        "ID": record.id,
+        "Name": record.name,
+        **({"Driver": ""} if isinstance(record, Secret) else {}),
+        "CreatedAt": ago(record.created_at, now),
+        "UpdatedAt": ago(record.updated_at, now),
+        "Labels": ",".join(f"{key}={value}" for key, value in record.labels.items()),
         "Services": ", ".join(sorted(users)),
     }
 
@@ -124,8 +124,8 @@ async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None
         except Refused as error:
             raise CommandFailed(str(error)) from None
 
-    found, missing = look_up(arguments.texts("names"), find)
-    objects = [{**to_engine(one), **(STALE if tables.stale else {})} for one in found]
+    found, missing = look_up_all(arguments.texts("names"), find)
+    objects = [{**to_api_json(one), **(STALE if tables.stale else {})} for one in found]
     context.out.show(
         Inspection(objects, "\n\n".join(map(pretty_secret_or_config, found)) if arguments.flag("pretty") else "")
     )

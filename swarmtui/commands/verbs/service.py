@@ -21,13 +21,13 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 from swarmtui.commands.options.scale import SCALES
-from swarmtui.commands.options.secrets import make_binder
+from swarmtui.commands.options.secrets import make_id_resolver
 from swarmtui.commands.options.service import CREATE, FOREIGN, UPDATE, build_spec, scaled_spec, updated_spec
 from swarmtui.commands.options.update import refuse_changes_with_rollback
-from swarmtui.commands.query.inspect_json import to_engine, with_defaults
+from swarmtui.commands.query.inspect_json import to_api_json, with_defaults
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
-    look_up,
+    look_up_all,
     report_missing,
 )
 from swarmtui.commands.query.listings import STALE
@@ -36,7 +36,7 @@ from swarmtui.commands.query.target_effects import removal_effect, rollback_effe
 from swarmtui.commands.query.targets import Kind, find_service
 from swarmtui.commands.query.views import fetch, fetch_for_listing
 from swarmtui.commands.verbs.service_listings import SERVICES
-from swarmtui.commands.waiting.services import wait_for_services, wait_for_written
+from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
 from swarmtui.engine.recreate import request_recreate
 from swarmtui.objects.compose_containers import follows_compose
 from swarmtui.objects.identifiers import new_id, random_service_name
@@ -56,10 +56,10 @@ SERVICE = positional("service", completes=Completes.SERVICE)
 
 async def run_inspect(context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, "service", Cluster.TABLE)
-    found, missing = look_up(arguments.repeated(SERVICES), lambda word: find_service(word, tables.services))
+    found, missing = look_up_all(arguments.repeated(SERVICES), lambda word: find_service(word, tables.services))
     for settings in tables.clusters:
         found = [with_defaults(service, settings) for service in found]
-    objects = [{**to_engine(service), **(STALE if tables.stale else {})} for service in found]
+    objects = [{**to_api_json(service), **(STALE if tables.stale else {})} for service in found]
     pretty = "\n\n".join(pretty_service(service) for service in found) if arguments.flag("pretty") else ""
     context.out.show(Inspection(objects, pretty))
     report_missing(context, missing)
@@ -71,8 +71,8 @@ async def run_logs(context: Context, arguments: Arguments) -> None:
 
 async def run_create(context: Context, arguments: Arguments) -> None:
     name = arguments.text("name") or random_service_name()
-    spec = build_spec(arguments, name, _surroundings(context), lambda text: context.out.show(Note(text)))
-    bind = await make_binder(context, arguments)
+    spec = build_spec(arguments, name, _service_inputs(context), lambda text: context.out.show(Note(text)))
+    bind = await make_id_resolver(context, arguments)
     service = Service(id=new_id(), spec=bind(spec))
     await context.cluster.transact(Transaction((Create(service),)))
     context.out.show(Line(service.id, "ID"))
@@ -80,7 +80,7 @@ async def run_create(context: Context, arguments: Arguments) -> None:
         await wait_for_services(context, [service.id], quiet=arguments.flag("quiet"))
 
 
-def _surroundings(context: Context) -> ServiceInputs:
+def _service_inputs(context: Context) -> ServiceInputs:
     def read_file(name: str) -> str:
         return decode_text(read_user_file(context.place.start / name))
 
@@ -96,10 +96,10 @@ async def run_update(context: Context, arguments: Arguments) -> None:
         await run_rollback(context, arguments)
         return
     word = arguments.value(SERVICE)
-    bind = await make_binder(context, arguments)
+    bind = await make_id_resolver(context, arguments)
 
     def change(spec: ServiceSpec) -> ServiceSpec:
-        return bind(updated_spec(spec, arguments, _surroundings(context)))
+        return bind(updated_spec(spec, arguments, _service_inputs(context)))
 
     if arguments.flag("force") or arguments.text("image"):
         service = await _update_with_image(context, word, change)
@@ -121,7 +121,7 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
     if is_forced and follows_compose(found.spec.task_template):
         request_recreate(context.cluster.directory, found.name)
 
-    def updated(service: Service) -> Service:
+    def updated_service(service: Service) -> Service:
         spec = change(service.spec)
         if newer and uses_same_image(service.spec, spec):
             return with_newer_image(service, newer, spec)
@@ -129,7 +129,7 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
             return apply_force(service, spec)
         return service if spec == service.spec else with_spec(service, spec)
 
-    return await change_service(context.cluster, found, updated)
+    return await change_service(context.cluster, found, updated_service)
 
 
 async def run_rollback(context: Context, arguments: Arguments) -> None:
@@ -147,7 +147,7 @@ async def run_rollback(context: Context, arguments: Arguments) -> None:
 
 async def _wait_for_update(context: Context, arguments: Arguments, service: Service) -> None:
     if not arguments.flag("detach"):
-        await wait_for_written(context, [service], quiet=arguments.flag("quiet"))
+        await wait_for_changed_services(context, [service], quiet=arguments.flag("quiet"))
 
 
 async def run_scale(context: Context, arguments: Arguments) -> None:
@@ -166,7 +166,7 @@ async def run_scale(context: Context, arguments: Arguments) -> None:
 
 async def _wait_unless_detached(context: Context, arguments: Arguments, services: list[Service]) -> None:
     if not arguments.get(DETACH):
-        await wait_for_written(context, services)
+        await wait_for_changed_services(context, services)
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:

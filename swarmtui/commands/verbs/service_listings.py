@@ -19,7 +19,7 @@ from swarmtui.commands.query.listing_options import (
     NO_RESOLVE,
     NO_TRUNC,
     QUIET,
-    look_up,
+    look_up_all,
     report_missing,
     show_tasks,
 )
@@ -50,7 +50,7 @@ async def show_services(context: Context, arguments: Arguments, tables: Tables, 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, "service", "task", "node")
-    services, missing = look_up(arguments.repeated(SERVICES), lambda word: find_service(word, tables.services))
+    services, missing = look_up_all(arguments.repeated(SERVICES), lambda word: find_service(word, tables.services))
     ids = {service.id for service in services}
     if services:
         show_tasks(context, arguments, tables, [task for task in tables.tasks if task.service_id in ids])

@@ -52,7 +52,7 @@ def _parse_resolve_image(text: str) -> str:
 async def run_ls(context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, "service")
     counts = Counter(filter(None, (stack_of(service.spec.labels) for service in tables.services)))
-    marks = tables.row_format(context, arguments).stale_fields
+    marks = tables.row_format(context, arguments).stale_marker_fields
     rows = [
         Row({"Name": name, "Services": str(counts[name]), **marks}) for name in sorted(counts, key=natural_sort_key)
     ]

@@ -101,22 +101,22 @@ class _Samples:
     machine_bytes: int
 
 
-def _task_row(task: Task, nodes: Mapping[str, str], figures: _Samples, no_trunc: bool) -> Row:
+def _task_row(task: Task, node_names: Mapping[str, str], samples: _Samples, no_trunc: bool) -> Row:
     """Build a row with the fields of `docker stats`, plus Node and Restarts."""
-    used = figures.now
-    limit = task.spec.resources.limits.memory_bytes or figures.machine_bytes
+    used = samples.now
+    limit = task.spec.resources.limits.memory_bytes or samples.machine_bytes
     return Row(
         {
             "BlockIO": f"{human_bytes(used.read_bytes, 1000)} / {human_bytes(used.written_bytes, 1000)}",
-            "CPUPerc": f"{used.cpu_percent(figures.before):.2f}%",
+            "CPUPerc": f"{used.cpu_percent(samples.before):.2f}%",
             "Container": short_id(task.id, no_trunc),
             "ID": short_id(task.id, no_trunc),
             "MemPerc": f"{100 * used.memory_bytes / limit:.2f}%",
             "MemUsage": f"{human_bytes(used.memory_bytes)} / {human_bytes(limit)}",
-            "Name": task_display_name(task, nodes),
+            "Name": task_display_name(task, node_names),
             "NetIO": " / ".join(human_bytes(count, 1000) for count in used.network_bytes or ()) or "-- / --",
             "PIDs": str(used.processes),
-            "Node": nodes.get(task.node_id, task.node_id),
+            "Node": node_names.get(task.node_id, task.node_id),
             "Restarts": task.restarts,
         }
     )

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.quorum_advice import quorum_advice
-from swarmtui.commands.query.service_health import diagnose_tables
+from swarmtui.commands.query.service_health import find_service_troubles
 from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.commands.query.views import Tables, tables_from_records
 from swarmtui.objects.dependencies import make_lookup, why_not_running
@@ -21,8 +21,8 @@ async def run_status(context: Context, arguments: Arguments) -> None:
     status, records, host = await context.cluster.status_with_sources()
     advice = await quorum_advice(context.cluster, status)
     tables = tables_from_records(records) if records is not None else Tables(0, False)
-    troubles = diagnose_tables(tables, host, context.wall())
-    waiting = _describe_waiting(tables, context.wall()) if status.quorum.held else ()
+    troubles = find_service_troubles(tables, host, context.wall())
+    waiting = _describe_waiting_services(tables, context.wall()) if status.quorum.held else ()
     text = format_status(status, advice, troubles, waiting) + _upgrade_note(host)
     context.out.show(Document(status_json(status, troubles), text))
 
@@ -34,7 +34,7 @@ def _upgrade_note(host: HostReport | None) -> str:
     return f"\nNOTE: the cluster runs an older swarmtui ({running}); upgrade it to {__version__} with: swarmtui up"
 
 
-def _describe_waiting(tables: Tables, now: float) -> tuple[str, ...]:
+def _describe_waiting_services(tables: Tables, now: float) -> tuple[str, ...]:
     """Describe what each service's tasks are waiting for, as in `api waits for db to be healthy`."""
     known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
     found = ((task.service_name, why_not_running(task, known)) for task in tables.tasks)

@@ -49,10 +49,10 @@ class RecoveryPlan:
     better: Survey | None = None
 
 
-def plan_recovery(surveys: Sequence[Survey], requested: str, *, give_up: bool) -> RecoveryPlan:
-    """Choose the manager to recover from: `requested`, or else the most up-to-date. Raises CommandFailed.
+def plan_recovery(surveys: Sequence[Survey], node_name: str, *, force: bool) -> RecoveryPlan:
+    """Choose the manager to recover from: `node_name`, or else the most up-to-date. Raises CommandFailed.
 
-    With `give_up`, proceed even if a quorum could be restored.
+    With `force`, proceed even if a quorum could be restored.
     """
     usable = [one for one in surveys if one.condition in (Condition.INTACT, Condition.RUNNING)]
     older = [one for one in surveys if one.condition is Condition.OLDER]  # restored from a copy; a last resort
@@ -60,26 +60,26 @@ def plan_recovery(surveys: Sequence[Survey], requested: str, *, give_up: bool) -
         what = "; ".join(f"{one.name}: {one.text or one.condition}" for one in surveys)
         raise CommandFailed(f"no manager is left to recover from ({what}); restore a backup: {RESTORE}")
     best = max(usable or older, key=lambda one: (one.rank, one.condition is Condition.RUNNING))
-    chosen = next((one for one in surveys if one.name == requested), None) if requested else best
+    chosen = next((one for one in surveys if one.name == node_name), None) if node_name else best
     if chosen is None:
-        raise CommandFailed(f"no such manager: {requested}; the managers are {' '.join(one.name for one in surveys)}")
+        raise CommandFailed(f"no such manager: {node_name}; the managers are {' '.join(one.name for one in surveys)}")
     if chosen not in (*usable, *older):
         raise CommandFailed(f"cannot recover the cluster from {chosen.name}: {chosen.text or chosen.condition}")
-    if usable and not give_up:
+    if usable and not force:
         _refuse_if_quorum_recoverable(best, usable)
     others = tuple(one for one in surveys if one is not chosen)
     return RecoveryPlan(chosen, others, best if best.rank > chosen.rank else None)
 
 
-def _refuse_if_quorum_recoverable(best: Survey, usable: Sequence[Survey]) -> None:
+def _refuse_if_quorum_recoverable(most_up_to_date: Survey, usable: Sequence[Survey]) -> None:
     """Raise if the usable managers form a quorum in the most up-to-date configuration, which may be a joint one."""
     here = {one.id for one in usable}
-    halves = [half for half in (best.voters, best.outgoing) if half]
-    if halves == [(best.id,)]:
-        raise CommandFailed(f"{best.name} is the only voter of its cluster; start it with: swarmtui up")
+    halves = [half for half in (most_up_to_date.voters, most_up_to_date.outgoing) if half]
+    if halves == [(most_up_to_date.id,)]:
+        raise CommandFailed(f"{most_up_to_date.name} is the only voter of its cluster; start it with: swarmtui up")
     if all(len(here & set(half)) >= majority(len(half)) for half in halves):
-        voters, needed = len(best.voters), majority(len(best.voters))
-        names = ", ".join(f"{one.name} {_describe_state(one)}" for one in usable)
+        voters, needed = len(most_up_to_date.voters), majority(len(most_up_to_date.voters))
+        names = ", ".join(f"{one.name} {_describe_manager_state(one)}" for one in usable)
         # Suggest `heal` if a manager is running: it also ends pauses and network cuts, but needs the host process.
         back = "heal" if any(one.condition is Condition.RUNNING for one in usable) else "up"
         raise CommandFailed(
@@ -88,18 +88,18 @@ def _refuse_if_quorum_recoverable(best: Survey, usable: Sequence[Survey]) -> Non
         )
 
 
-def _describe_state(one: Survey) -> str:
-    return "is running" if one.condition is Condition.RUNNING else "can be started"
+def _describe_manager_state(survey: Survey) -> str:
+    return "is running" if survey.condition is Condition.RUNNING else "can be started"
 
 
-def describe_recovery(plan: RecoveryPlan, cluster: str, holds: str) -> list[str]:
+def describe_recovery(plan: RecoveryPlan, cluster: str, contents: str) -> list[str]:
     """Describe what will be kept, what may be lost and which managers will be excluded."""
     one = plan.survivor
     uncertain = one.last_index - one.commit
     tail = f", including {uncertain} not known to be committed" if uncertain else ""
     lines = [
         f"{one.name} will become the only manager of {cluster}:",
-        f"  kept: its log up to index {one.last_index}, term {one.term}{tail}{f': {holds}' if holds else ''}",
+        f"  kept: its log up to index {one.last_index}, term {one.term}{tail}{f': {contents}' if contents else ''}",
         f"  may be lost: any writes that a majority without {one.name} acknowledged after index {one.last_index}",
     ]
     if one.condition is Condition.OLDER:
@@ -111,14 +111,14 @@ def describe_recovery(plan: RecoveryPlan, cluster: str, holds: str) -> list[str]
     return lines
 
 
-def _describe_exclusion(other: Survey) -> str:
-    if other.condition is Condition.RUNNING:
+def _describe_exclusion(excluded: Survey) -> str:
+    if excluded.condition is Condition.RUNNING:
         return "which is running and will be stopped with its tasks"
-    if other.condition is Condition.INTACT:
+    if excluded.condition is Condition.INTACT:
         return "which is intact but will not be started again"
-    if other.condition is Condition.OUT:
+    if excluded.condition is Condition.OUT:
         return "as before"
-    return f"{other.condition}: {other.text}"
+    return f"{excluded.condition}: {excluded.text}"
 
 
 async def run_init(context: Context, arguments: Arguments) -> None:
@@ -164,7 +164,7 @@ async def _plan_and_confirm(context: Context, arguments: Arguments, directory: P
             for one in surveys
         ]
     force = arguments.flag("force")
-    plan = plan_recovery(surveys, arguments.text("node"), give_up=force)
+    plan = plan_recovery(surveys, arguments.text("node"), force=force)
     name = context.machine.manifest(directory).name
     for line in describe_recovery(plan, name, await _count_objects(context, plan.survivor)):
         context.out.show(Note(line))
@@ -176,18 +176,18 @@ async def _plan_and_confirm(context: Context, arguments: Arguments, directory: P
     return plan
 
 
-async def _survey_running_manager(cluster: Cluster, one: Survey, members: Mapping[str, str]) -> Survey:
+async def _survey_running_manager(cluster: Cluster, survey: Survey, members: Mapping[str, str]) -> Survey:
     """Add a running manager's own report to its `Survey`, or leave that unchanged if the manager does not respond.
 
     The report lists node IDs, which `members` maps to Raft member IDs.
     """
     try:
-        report: NodeReport = await cluster.ask(one.name, GetStatus())
-        lines: LogLines = await cluster.ask(one.name, LogRange(report.last, report.last))
+        report: NodeReport = await cluster.ask(survey.name, GetStatus())
+        lines: LogLines = await cluster.ask(survey.name, LogRange(report.last, report.last))
     except ExpectedError:
-        return one
+        return survey
     return attrs.evolve(
-        one,
+        survey,
         last_index=report.last,
         last_term=lines.lines[-1].term if lines.lines else report.term,
         commit=report.commit,
@@ -229,11 +229,11 @@ async def _wait_until_leader(cluster: Cluster, name: str) -> None:
     raise TryLater(f"{problem}; see: swarmtui status")
 
 
-def _report_recovery(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, then: str) -> None:
+def _report_recovery(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, ending: str) -> None:
     from swarmtui.host.provision.create import replacement_commands
 
     value = {"survivor": epoch.survivor, "index": epoch.index, "term": epoch.term, "out": list(epoch.out)}
-    text = f"{epoch.survivor} is now the only manager, starting at index {epoch.index} and term {epoch.term}; {then}"
+    text = f"{epoch.survivor} is now the only manager, starting at index {epoch.index} and term {epoch.term}; {ending}"
     context.out.show(Document(value, text))
     names = [one.name for one in plan.others if one.condition is not Condition.OUT]
     if names:

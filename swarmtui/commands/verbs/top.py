@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Column, Listing, Row
-from swarmtui.commands.machine.docker_command import docker_for_engine, run_docker
+from swarmtui.commands.machine.docker_command import docker_argv_for_engine, run_docker
 from swarmtui.commands.options.compose import SERVICES
 from swarmtui.commands.query.running_task import locate_task, running_tasks
 from swarmtui.wire.task_calls import TaskSurroundings
@@ -32,10 +32,10 @@ async def run_top(context: Context, arguments: Arguments) -> None:
     context.out.show(Listing(COLUMNS, rows, quiet="PID"))
 
 
-async def _container_processes(context: Context, found: TaskSurroundings) -> list[Process]:
+async def _container_processes(context: Context, surroundings: TaskSurroundings) -> list[Process]:
     """List a container's processes. Docker and Podman both print the user and PID first, and the command last."""
     shell = context.place.environment
-    command = (*docker_for_engine(found.engine, shell), "top", found.container)
+    command = (*docker_argv_for_engine(surroundings.engine, shell), "top", surroundings.container)
     done = await run_docker(shell, command, capture_stdout=True, capture_stderr=True)
     if done.returncode:
         raise CommandFailed(f"cannot list the processes: {done.stderr.decode(errors='replace').strip()}")

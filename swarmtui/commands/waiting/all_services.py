@@ -17,18 +17,18 @@ from swarmtui.util.errors import ExpectedError
 async def for_all_services(
     context: Context,
     action: str,
-    act: Callable[[str], Awaitable[None]],
+    handler: Callable[[str], Awaitable[None]],
     *,
     before_raising: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
-    """Call `act` with each service's ID. Skip services that `up` left out, and never run a scheduled job early."""
+    """Call `handler` with each service's ID. Skip services that `up` left out, and never run a scheduled job early."""
     included = (one for one in (await fetch(context, "service")).services if not one.left_out)
     services = {one.name: one for one in included if action == "stop" or one.stopped or not one.schedule}
     exit_codes = []
 
     async def attempt(name: str) -> None:
         try:
-            await act(services[name].id)
+            await handler(services[name].id)
         except ExpectedError as error:
             exit_codes.append(error.exit_code)
             context.out.show(Failure(str(error) or f"cannot {action} {name}"))

@@ -37,12 +37,12 @@ from swarmtui.commands.query.service_health import (
     worst_first,
 )
 from swarmtui.commands.query.views import Tables, fetch
-from swarmtui.commands.waiting.dependencies import is_any_running, unfinished_one_shots
+from swarmtui.commands.waiting.dependencies import is_any_service_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import STEADY_S
-from swarmtui.commands.waiting.startup import OFF, explain_lost_node, is_temporary, try_status
+from swarmtui.commands.waiting.startup import OFF, explain_lost_node, is_retryable, try_fetch_status
 from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
 from swarmtui.objects.health import enabled_health_check
@@ -84,7 +84,7 @@ class _ServiceState:
     must_complete: bool = False  # other services are waiting for this one to complete
 
     @property
-    def is_behind(self) -> bool:
+    def is_still_converging(self) -> bool:
         if self.must_complete and not (self.convergence.is_over and not self.convergence.running):
             return not self.convergence.stuck
         return not self.convergence.is_settled and self.convergence.running < self.convergence.wanted
@@ -95,15 +95,15 @@ class _ServiceState:
         if self.must_complete and one.running:
             return f"{one.service} has not completed yet"
         if one.updating:
-            serving = f"{one.service}: {one.running} of {one.wanted} tasks updated, {one.serving} serving"
+            serving = f"{one.service}: {one.running} of {one.wanted} tasks updated, {one.serving_count} serving"
             return f"{serving}: {why}" if why else serving
         return f"{one.service} has {one.running} of {one.wanted} tasks running{f': {why}' if why else ''}"
 
 
 def _service_state(
-    service: Service, tasks: Sequence[Task], tables: Tables, known: RecordLookup, one_shots: Collection[str]
+    service: Service, tasks: Sequence[Task], tables: Tables, lookup: RecordLookup, one_shots: Collection[str]
 ) -> _ServiceState:
-    waits_for = next(filter(None, (why_not_running(task, known) for task in tasks)), "")
+    waits_for = next(filter(None, (why_not_running(task, lookup) for task in tasks)), "")
     return _ServiceState(
         service, tasks, compute_convergence(service, tasks, tables.nodes), waits_for, service.name in one_shots
     )
@@ -143,7 +143,7 @@ class HealthWait:
             try:
                 outcome = await self._poll()
             except ExpectedError as error:
-                if not is_temporary(self._context, error):
+                if not is_retryable(self._context, error):
                     raise
                 self.reasons, outcome = [str(error)], None
             if outcome is not None:
@@ -160,7 +160,7 @@ class HealthWait:
     async def _poll(self) -> HealthOutcome | None:
         """Poll once. Return the outcome, or None to keep waiting."""
         context = self._context
-        status = await try_status(context)
+        status = await try_fetch_status(context)
         if status is None or status.leader is None or not status.quorum.held:
             self.reasons, self._healthy_since = ["no leader"], None
             self._progress.show_cluster_starting("no leader")
@@ -178,7 +178,7 @@ class HealthWait:
         states = [one for one in every if self._is_awaited(one.service)]
         all_tasks = [task for one in states for task in one.tasks]
         self._poller.observe(
-            all_tasks, status.leader, frozenset(unready), one_shot_runs=is_any_running(one_shots, known)
+            all_tasks, status.leader, frozenset(unready), one_shot_runs=is_any_service_running(one_shots, known)
         )
         self._on_progress(self._poller.progress_at)
         away = {node.name: explain_lost_node(node, report, now) for node in report.nodes if node.name in unready}
@@ -191,12 +191,12 @@ class HealthWait:
         waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not away.get(name)])
         recoverable = [one for one in troubles if one.kind in (Kind.CRASHING, Kind.NOT_STARTING)]
         crashed = [one for one in recoverable if one.kind is Kind.CRASHING]
-        unproven = (one.service for one in crashed if not self._has_recovered(one.service))
+        unproven = (one.service for one in crashed if not self._has_stopped_crashing(one.service))
         waiting += [f"{name} crashed recently and is being monitored" for name in unproven]
         if waiting:
             self._healthy_since = None
         stable = not waiting and self._is_stable(states)
-        if stable and (waiting := await self._check_listening(states)):
+        if stable and (waiting := await self._reasons_to_wait_for_ports(states)):
             stable = False
         self.reasons = [*waiting, *lost_nodes] if waiting else [] if stable else ["tasks are not stable yet"]
         lasting = tuple(one for one in troubles if one not in recoverable)
@@ -210,7 +210,7 @@ class HealthWait:
         for task in (task for one in states for task in one.tasks):
             if task.status.state is TaskState.COMPLETE and task.status.error and task.status.timestamp >= self._began:
                 context.out.show(Note(f"{task.name} exited: {task.status.error}"))
-        self._show_other_notes([one for one in every if not self._is_awaited(one.service)], report)
+        self._show_nonfatal_notes([one for one in every if not self._is_awaited(one.service)], report)
         for one in crashed:
             context.out.show(Note(f"{one.service} crashed recently but is running now"))
         return HealthOutcome(lost_nodes, lasting)
@@ -245,7 +245,7 @@ class HealthWait:
             return not self._exits[trouble.service].keys() <= earlier.keys()
         return trouble.kind in (Kind.PAUSED, Kind.UNREACHABLE, Kind.UNHEALTHY)
 
-    def _has_recovered(self, name: str) -> bool:
+    def _has_stopped_crashing(self, name: str) -> bool:
         return self._context.wall() - max(self._exits[name].values()) >= RECOVERED_AFTER_S
 
     def _lasting_port_troubles(self, troubles: Sequence[Trouble]) -> list[Trouble]:
@@ -264,13 +264,13 @@ class HealthWait:
         unready = (node for node in status.nodes if node.name in nodes)
         waiting = [f"{node.name} is {_why_not_ready(node, powers.get(node.name))}" for node in unready]
         # While nodes are missing, a task that fits no node may still be placed, so keep waiting for it.
-        waiting += [str(one) for one in states if one.is_behind or (waiting and one.convergence.stuck)]
+        waiting += [str(one) for one in states if one.is_still_converging or (waiting and one.convergence.stuck)]
         if waiting:  # also mention full disks, which block all writes
             waiting += [node.disk for node in status.nodes if node.disk]
         waiting += [f"port {port} is not listening yet" for port in pending_ports(report)]
         return [*waiting, *self._taken_since]
 
-    async def _check_listening(self, states: Sequence[_ServiceState]) -> list[str]:
+    async def _reasons_to_wait_for_ports(self, states: Sequence[_ServiceState]) -> list[str]:
         """Return a reason to wait for each task that is not listening on its published port yet.
 
         After LISTEN_TIMEOUT_S, show a note and stop waiting, because a program need not use its port.
@@ -305,18 +305,18 @@ class HealthWait:
         lines |= {one.service: trouble_line(one) for one in reversed(troubles)}  # reversed, so the worst trouble wins
         self._progress.update(nodes, lines.values())
 
-    def _progress_line(self, one: _ServiceState) -> ProgressLine:
-        name, quiet = one.service.name, self._options.quiet_pull
+    def _progress_line(self, state: _ServiceState) -> ProgressLine:
+        name, quiet = state.service.name, self._options.quiet_pull
         if name in self._silent_ports:
             return ProgressLine(
                 name, SlotMark.MOVING, "waiting", f"for it to listen on port {self._silent_ports[name]}"
             )
-        why = one.waits_for or explain_delay(one.service, one.tasks, one.convergence)
+        why = state.waits_for or explain_delay(state.service, state.tasks, state.convergence)
         return service_line(
-            one.service, one.tasks, one.convergence, why, must_complete=one.must_complete, quiet_pull=quiet
+            state.service, state.tasks, state.convergence, why, must_complete=state.must_complete, quiet_pull=quiet
         )
 
-    def _show_other_notes(self, others: Sequence[_ServiceState], report: HostReport) -> None:
+    def _show_nonfatal_notes(self, others: Sequence[_ServiceState], report: HostReport) -> None:
         """Show notes that do not fail `up`: other services' troubles, scheduled runs and waiting connections."""
         now = self._context.wall()
         troubles = [diagnose_service(one.service, one.tasks, one.convergence, now) for one in others]
@@ -338,15 +338,15 @@ def _why_not_ready(node: NodeStatus, power: NodePower | None) -> str:
     return f"not ready ({node.status})"
 
 
-async def final_status_line(context: Context, outcome: HealthOutcome, refused: int) -> str:
-    """Return the last line of `up`, such as "shop is up: …". `refused` is the number of changes that were rejected."""
+async def final_status_line(context: Context, outcome: HealthOutcome, rejected_count: int) -> str:
+    """Return the last line of `up`, such as "shop is up: …". `rejected_count` counts the rejected changes."""
     status = await context.cluster.status()
     ready = sum(_is_ready(node) for node in status.nodes)
     running = counted(status.tasks.get("running", 0), "task")
     names = ", ".join(sorted({trouble.service for trouble in outcome.troubles}))
     if names:
         verdict = f"{status.name} is running, but there are problems with {names}"
-    elif refused:
+    elif rejected_count:
         verdict = f"{status.name} is running, but some changes were not applied"
     else:
         verdict = f"{status.name} is running, but not on all nodes" if outcome.lost_nodes else f"{status.name} is up"

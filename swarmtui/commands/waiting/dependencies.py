@@ -33,58 +33,58 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
         _raise_if_failed(one_shots, tables, known)
         if not quiet:
             context.out.show(Progress(first, (), 0, 1, text=f"waiting for {first} to complete", word="completed"))
-        runs = not tables.stale and is_any_running(names, known)
+        runs = not tables.stale and is_any_service_running(names, known)
         poller.observe(_tasks_outside_crash_loops(one_shots, known), one_shot_runs=runs)
         if poller.has_stalled(STALL_TIMEOUT_S):
             raise CommandFailed(f"{first} has not completed; see: swarmtui service ps {first}")
 
 
-def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, known: RecordLookup) -> None:
+def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, lookup: RecordLookup) -> None:
     """Record a poll of a service, with the progress of its unmet dependencies. Raises CommandFailed if one fails."""
-    needed = _unmet_dependencies(service, known)
-    _raise_if_failed(needed, tables, known)
-    one_shots = unfinished_one_shots([service, *needed], known) if needed and not tables.stale else set()
-    tasks = [*known.tasks(service.id), *_tasks_outside_crash_loops(needed, known)]
-    poller.observe(tasks, tables.stale, service.spec_version, one_shot_runs=is_any_running(one_shots, known))
+    needed = _unmet_dependencies(service, lookup)
+    _raise_if_failed(needed, tables, lookup)
+    one_shots = unfinished_one_shots([service, *needed], lookup) if needed and not tables.stale else set()
+    tasks = [*lookup.tasks(service.id), *_tasks_outside_crash_loops(needed, lookup)]
+    poller.observe(tasks, tables.stale, service.spec_version, one_shot_runs=is_any_service_running(one_shots, lookup))
 
 
-def unfinished_one_shots(dependents: Iterable[Service], known: RecordLookup) -> set[str]:
+def unfinished_one_shots(dependents: Iterable[Service], lookup: RecordLookup) -> set[str]:
     """Return the names of the unfinished one-shot services that `dependents` depend on.
 
     Running dependents are not skipped, because Compose's `up` also waits for a migration that runs again.
     """
     dependencies = (one for service in dependents if not service.wants_no_tasks for one in service.spec.depends_on)
     on_completion = (one for one in dependencies if one.condition is Condition.COMPLETED)
-    return {one.service for one in on_completion if seconds_until_met(one, known) > 0}
+    return {one.service for one in on_completion if seconds_until_met(one, lookup) > 0}
 
 
-def is_any_running(names: Iterable[str], known: RecordLookup) -> bool:
-    services = filter(None, map(known.service, names))
-    tasks = (task for service in services for task in known.tasks(service.id))
+def is_any_service_running(names: Iterable[str], lookup: RecordLookup) -> bool:
+    services = filter(None, map(lookup.service, names))
+    tasks = (task for service in services for task in lookup.tasks(service.id))
     return any(task.status.state is TaskState.RUNNING and task.desired_state is TaskState.RUNNING for task in tasks)
 
 
-def _unmet_dependencies(service: Service, known: RecordLookup) -> list[Service]:
+def _unmet_dependencies(service: Service, lookup: RecordLookup) -> list[Service]:
     """Return the service's unmet dependencies, direct and indirect, or [] if none of its tasks is held back."""
-    if not any(task.desired_state is TaskState.READY for task in known.tasks(service.id)):
+    if not any(task.desired_state is TaskState.READY for task in lookup.tasks(service.id)):
         return []
     found = [service]
     for dependent in found:  # the list grows during the loop
-        for dependency in unmet_dependencies(dependent.spec.depends_on, known):
-            if (other := known.service(dependency.service)) is not None and other not in found:
+        for dependency in unmet_dependencies(dependent.spec.depends_on, lookup):
+            if (other := lookup.service(dependency.service)) is not None and other not in found:
                 found.append(other)
     return found[1:]
 
 
-def _raise_if_failed(services: Iterable[Service], tables: Tables, known: RecordLookup) -> None:
+def _raise_if_failed(services: Iterable[Service], tables: Tables, lookup: RecordLookup) -> None:
     for service in services:
-        own = list(known.tasks(service.id))
-        trouble = diagnose_service(service, own, compute_convergence(service, own, tables.nodes), known.wall)
+        own = list(lookup.tasks(service.id))
+        trouble = diagnose_service(service, own, compute_convergence(service, own, tables.nodes), lookup.wall)
         if trouble is not None and trouble.kind in _FATAL:
             raise CommandFailed(str(trouble))
 
 
-def _tasks_outside_crash_loops(services: Iterable[Service], known: RecordLookup) -> list[Task]:
+def _tasks_outside_crash_loops(services: Iterable[Service], lookup: RecordLookup) -> list[Task]:
     """Return the services' live tasks. Tasks in a restart loop are skipped, because restarts are not progress."""
-    tasks = (task for service in services for task in known.tasks(service.id))
+    tasks = (task for service in services for task in lookup.tasks(service.id))
     return [task for task in tasks if not task.status.state.is_terminal and task.restarts < EXITS_MIN]

@@ -52,7 +52,7 @@ def outdated_env_notes(
     return lines
 
 
-def _changed_variables(text: str, named: Collection[str], pid: int) -> set[str]:
+def _changed_variables(env_text: str, defined_names: Collection[str], pid: int) -> set[str]:
     """Return the env file's variables that are missing or different in the process, as far as it can be inspected."""
     try:
         given = psutil.Process(pid).environ()
@@ -60,7 +60,7 @@ def _changed_variables(text: str, named: Collection[str], pid: int) -> set[str]:
         return set()
     if "SWARMTUI_SERVICE" not in given:  # the process has overwritten its environment, or the PID was reused
         return set()
-    shell = {name: value for name, value in given.items() if name not in named}
-    wanted = read_env_file(text, shell).variables
+    shell = {name: value for name, value in given.items() if name not in defined_names}
+    wanted = read_env_file(env_text, shell).variables
     changed = (name for name, value in wanted.items() if given.get(name) != value)
     return {name for name in changed if not name.startswith("SWARMTUI_") and name not in _SET_BY_AGENT}

@@ -60,7 +60,7 @@ class Poller:
         starting = [task for task in tasks if task.status.state is TaskState.STARTING]
         self._starting_since = {task.id: self._starting_since.get(task.id, now) for task in starting}
         is_slow = one_shot_runs or any(
-            now - self._starting_since[task.id] < _start_allowance_s(task) for task in starting
+            now - self._starting_since[task.id] < _max_start_time_s(task) for task in starting
         )
         if seen != self._seen or (is_slow and self._allows_slow_starts):
             self._seen, self.progress_at = seen, now
@@ -71,19 +71,19 @@ def _pull_progress(task: Task) -> str:
     return task.status.message if task.status.state is TaskState.PREPARING else ""
 
 
-def _start_allowance_s(task: Task) -> float:
+def _max_start_time_s(task: Task) -> float:
     """Return how long the task may take to become healthy."""
     container = task.spec.container_spec
     if is_unhealthy(task) or task.desired_state is not TaskState.RUNNING:
         return 0.0
     if (check := enabled_health_check(container)) is not None:
-        return _unhealthy_after_s(health_timing(check))
+        return _max_time_to_unhealthy_s(health_timing(check))
     own = container.healthcheck
     if not task.spec.is_container or (own is not None and own.test):  # the task has no health check
         return 0.0
-    return IMAGE_CHECK_S if own is None else max(IMAGE_CHECK_S, _unhealthy_after_s(health_timing(own)))
+    return IMAGE_CHECK_S if own is None else max(IMAGE_CHECK_S, _max_time_to_unhealthy_s(health_timing(own)))
 
 
-def _unhealthy_after_s(pace: HealthTiming) -> float:
+def _max_time_to_unhealthy_s(timing: HealthTiming) -> float:
     """Return the longest time that `agent.health` can take to declare a starting task unhealthy."""
-    return pace.start_period_s + pace.retries * pace.interval_s + pace.start_interval_s + pace.timeout_s
+    return timing.start_period_s + timing.retries * timing.interval_s + timing.start_interval_s + timing.timeout_s

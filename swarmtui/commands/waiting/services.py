@@ -50,7 +50,7 @@ async def wait_for_services(
         await wait_for_one_shots(context, service_ids, quiet=quiet)
 
 
-async def wait_for_written(context: Context, written: Sequence[Service], *, quiet: bool = False) -> None:
+async def wait_for_changed_services(context: Context, written: Sequence[Service], *, quiet: bool = False) -> None:
     """Wait for services that this command has just written, until their updates are over. See `wait_for_services`."""
     for service in written:
         await wait_for_service(context, service.id, UpdateOutcome(service.version), quiet=quiet, until_updated=True)
@@ -83,7 +83,7 @@ async def wait_for_service(
         done = wait.is_done(service, standing, tables.stale)
         known = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
         waits = next(filter(None, (why_not_running(task, known) for task in own)), "")
-        progress = _build_progress(service, standing, done, wait.is_reached, tables.stale, waits)
+        progress = _build_progress(service, standing, done, wait.has_converged, tables.stale, waits)
         if not quiet:
             context.out.show(progress)
         if done:
@@ -106,12 +106,12 @@ class UpdateOutcome:
         self.rolled_back = ""
         self._written_version = written_version
 
-    def observe(self, service: Service, own: Sequence[Task], standing: Convergence) -> None:
+    def observe(self, service: Service, tasks: Sequence[Task], convergence: Convergence) -> None:
         """Record a poll of the service. Raises CommandFailed if the update is paused."""
         self._written_version = min(self._written_version, service.version)
         update = None if service.wants_no_tasks else current_update(service)  # an update without tasks has no result
         if update is not None and update.state.is_paused:
-            raise CommandFailed(str(paused_update_trouble(service, update.message, own, standing)))
+            raise CommandFailed(str(paused_update_trouble(service, update.message, tasks, convergence)))
         self.is_open = update is not None
         status = service.update_status
         if (
@@ -133,57 +133,61 @@ class _ServiceWait:
         self._ended_before: set[str] | None = None
 
     @property
-    def is_reached(self) -> bool:
+    def has_converged(self) -> bool:
         return self._steady_since is not None
 
     @property
     def _awaits_update(self) -> bool:
         return self._until_updated and self._outcome.is_open
 
-    def fail_if_tasks_failed(self, service: Service, own: Sequence[Task], standing: Convergence, wall: float) -> None:
+    def fail_if_tasks_failed(
+        self, service: Service, tasks: Sequence[Task], convergence: Convergence, now: float
+    ) -> None:
         """Raise CommandFailed if the tasks cannot recover. Failures from before the wait are ignored."""
-        ends = list_exits(service, own)
+        ends = list_exits(service, tasks)
         ended = {end.task_id for end in ends}
         self._ended_before = ended if self._ended_before is None else self._ended_before
         if self._outcome.is_open:
             return
-        wanted = (task for task in own if task.desired_state is TaskState.RUNNING and matches_spec(task, service))
+        wanted = (task for task in tasks if task.desired_state is TaskState.RUNNING and matches_spec(task, service))
         if unhealthy := next(filter(fails_health_check, wanted), None):  # an unhealthy task that is not being replaced
             raise CommandFailed(f"{service.name} is {unhealthy.status.error}; see: swarmtui logs {service.name}")
         if not ended <= self._ended_before:
-            if (loop := crash_loop(ends, wall)) is not None and loop.failed:
-                raise CommandFailed(f"{service.name} is {loop.text(wall)}; {failure_hint(service, own)}")
-            if standing.failures:
-                raise CommandFailed(f"{service.name}: {standing.failure_summary}; {failure_hint(service, own)}")
+            if (loop := crash_loop(ends, now)) is not None and loop.failed:
+                raise CommandFailed(f"{service.name} is {loop.text(now)}; {failure_hint(service, tasks)}")
+            if convergence.failures:
+                raise CommandFailed(f"{service.name}: {convergence.failure_summary}; {failure_hint(service, tasks)}")
 
-    def is_done(self, service: Service, standing: Convergence, is_stale: bool) -> bool:
+    def is_done(self, service: Service, convergence: Convergence, is_stale: bool) -> bool:
         now = trio.current_time()
-        is_empty_global = not (service.stopped or standing.wanted or isinstance(service.mode, ReplicatedMode))
+        is_empty_global = not (service.stopped or convergence.wanted or isinstance(service.mode, ReplicatedMode))
         has_begun = not is_empty_global or now - self._began > EMPTY_GLOBAL_S
-        if not (standing.is_reached or standing.is_over) or not has_begun or is_stale:
+        if not (convergence.is_converged or convergence.is_over) or not has_begun or is_stale:
             self._steady_since = None
             return False
         self._steady_since = self._steady_since or now
         # Tasks that have passed a health check are stable at once.
         is_checked = enabled_health_check(service.spec.task_template.container_spec) is not None
-        steady_s = 0.0 if is_checked or not standing.wanted else STEADY_S
+        steady_s = 0.0 if is_checked or not convergence.wanted else STEADY_S
         return now - self._steady_since >= steady_s and not self._awaits_update
 
-    def fail_if_stalled(self, service: Service, standing: Convergence, text: str) -> None:
+    def fail_if_stalled(self, service: Service, convergence: Convergence, wait_reason: str) -> None:
         now, name = trio.current_time(), service.name
-        if self.is_reached and self._awaits_update and not standing.wanted and self.poller.has_stalled(STUCK_S):
+        if self.has_converged and self._awaits_update and not convergence.wanted and self.poller.has_stalled(STUCK_S):
             raise CommandFailed(f"{name}: the update is waiting for an available node; see: swarmtui node ls")
-        if not (standing.stuck and standing.is_settled):
+        if not (convergence.stuck and convergence.is_settled):
             self._placeable_at = now
         has_stalled = now - self._placeable_at >= STUCK_S or self.poller.has_stalled(
             self._stall_timeout_s + _expected_pause_s(service)
         )
-        if has_stalled and not self.is_reached:
-            why = "; ".join(standing.stuck) or text or "no progress"
-            count = f"{standing.running} of {standing.wanted} tasks running"
-            if standing.serving > standing.running:
-                verb = _replacement_verb(service)
-                count = f"{standing.running} of {standing.wanted} tasks {verb}, {standing.serving} serving"
+        if has_stalled and not self.has_converged:
+            why = "; ".join(convergence.stuck) or wait_reason or "no progress"
+            count = f"{convergence.running} of {convergence.wanted} tasks running"
+            if convergence.serving_count > convergence.running:
+                verb = _restarted_or_updated(service)
+                count = (
+                    f"{convergence.running} of {convergence.wanted} tasks {verb}, {convergence.serving_count} serving"
+                )
             raise CommandFailed(f"{name}: {count}: {why}; see: swarmtui service ps {name}")
 
 
@@ -194,35 +198,39 @@ def _expected_pause_s(service: Service) -> float:
     ) / SECOND_NS
 
 
-def _replacement_verb(service: Service) -> str:
+def _restarted_or_updated(service: Service) -> str:
     return "restarted" if is_only_restarted(service) else "updated"
 
 
-def _raise_if_failed(service: Service, standing: Convergence, outcome: UpdateOutcome) -> None:
-    if why := outcome.rolled_back or standing.failure_summary:
+def _raise_if_failed(service: Service, convergence: Convergence, outcome: UpdateOutcome) -> None:
+    if why := outcome.rolled_back or convergence.failure_summary:
         raise CommandFailed(f"{service.name}: {why}; see: swarmtui service ps {service.name}")
 
 
 def _build_progress(
-    service: Service, standing: Convergence, done: bool, reached: bool, stale: bool, waits: str
+    service: Service, convergence: Convergence, done: bool, reached: bool, stale: bool, wait_reason: str
 ) -> Progress:
-    if done and standing.ended and not standing.running and not standing.failures:
-        return Progress(standing.service, standing.slots, standing.ended, standing.wanted, done, word="completed")
+    if done and convergence.ended and not convergence.running and not convergence.failures:
+        return Progress(
+            convergence.service, convergence.slots, convergence.ended, convergence.wanted, done, word="completed"
+        )
     if service.stopped:
-        text = f"Service {standing.service} is stopped; start it with: swarmtui start {standing.service}"
-    elif done and standing.ended:
-        text = f"{standing.ended} of {standing.wanted} tasks exited and will not be restarted"
+        text = f"Service {convergence.service} is stopped; start it with: swarmtui start {convergence.service}"
+    elif done and convergence.ended:
+        text = f"{convergence.ended} of {convergence.wanted} tasks exited and will not be restarted"
     elif done:
-        text = f"Service {standing.service} converged"
+        text = f"Service {convergence.service} converged"
     elif stale:
         text = "no quorum: nothing changes until more managers come back"
     elif reached:
         text = "Waiting for tasks to be stable"
-    elif standing.updating:
-        text = f"{standing.serving} serving"
-    elif standing.surplus:
-        text = f"{standing.surplus} to stop"
+    elif convergence.updating:
+        text = f"{convergence.serving_count} serving"
+    elif convergence.surplus:
+        text = f"{convergence.surplus} to stop"
     else:
-        text = waits
-    word = _replacement_verb(service) if standing.updating else "ready"
-    return Progress(standing.service, standing.slots, standing.running, standing.wanted, done, text, word=word)
+        text = wait_reason
+    word = _restarted_or_updated(service) if convergence.updating else "ready"
+    return Progress(
+        convergence.service, convergence.slots, convergence.running, convergence.wanted, done, text, word=word
+    )

@@ -41,7 +41,7 @@ class StartupWait:
             try:
                 return await request()
             except ExpectedError as error:
-                if not is_temporary(self._context, error):
+                if not is_retryable(self._context, error):
                     raise
                 self.reasons = [str(error)]
             await trio.sleep(POLL_S)
@@ -57,7 +57,7 @@ class StartupWait:
     async def wait_for_leader(self) -> None:
         """Wait until there is a leader with a quorum. Raises CommandFailed if no quorum can form."""
         async for _ in Poller(FIRST_POLL_S):
-            status = await try_status(self._context)
+            status = await try_fetch_status(self._context)
             if status is not None:
                 quorum = status.quorum
                 if status.leader is not None and quorum.held:
@@ -92,7 +92,7 @@ class StartupWait:
             await fetch(self._context, "node", consistent=True)  # ensures that later reads include the registrations
 
 
-def is_temporary(context: Context, error: ExpectedError) -> bool:
+def is_retryable(context: Context, error: ExpectedError) -> bool:
     """Whether a failed request is worth retrying. On a busy machine, a start can take longer than one timeout."""
     return error.exit_code == TryLater.exit_code and context.machine.is_running(context.cluster.directory)
 
@@ -112,7 +112,7 @@ async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) ->
         raise CommandFailed(way or "; ".join(off))
 
 
-async def try_status(context: Context) -> ClusterStatus | None:
+async def try_fetch_status(context: Context) -> ClusterStatus | None:
     """Return the cluster's status, or None if no node responds yet."""
     try:
         return await context.cluster.status()

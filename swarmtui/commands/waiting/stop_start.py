@@ -18,7 +18,7 @@ from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.commands.waiting.services import wait_for_written
+from swarmtui.commands.waiting.services import wait_for_changed_services
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.matching import with_slots_revived
@@ -37,7 +37,7 @@ REPORT_TIMEOUT_S = 5.0
 async def stop_service(context: Context, service: Service) -> None:
     """Stop the service and wait until none of its tasks runs."""
     await _change_service(context, service, apply_stop)
-    await wait_until_stopped(context, service, see=f"swarmtui service ps {service.name}")
+    await wait_until_stopped(context, service, hint_command=f"swarmtui service ps {service.name}")
 
 
 async def warn_of_tasks_left(context: Context, service: Service) -> None:
@@ -55,14 +55,14 @@ async def warn_of_tasks_left(context: Context, service: Service) -> None:
             context.out.show(Note(f"warning: {runs}; to end it: swarmtui kill {node}"))
 
 
-async def wait_until_stopped(context: Context, service: Service, see: str) -> None:
+async def wait_until_stopped(context: Context, service: Service, hint_command: str) -> None:
     """Wait until no task of the service runs. Raises CommandFailed shortly after the stop grace period."""
     grace_s = service.spec.task_template.container_spec.stop_grace_period_ns / SECOND_NS
     with trio.move_on_after(grace_s + STOP_MARGIN_S):
         async for _ in Poller():
             if not await _has_live_tasks(context, service.id):
                 return
-    raise CommandFailed(f"timed out waiting for {service.name} to stop; see: {see}")
+    raise CommandFailed(f"timed out waiting for {service.name} to stop; see: {hint_command}")
 
 
 async def start_service(context: Context, service: Service, spec: ServiceSpec) -> None:
@@ -79,7 +79,7 @@ async def start_service(context: Context, service: Service, spec: ServiceSpec) -
         context, service, lambda now: apply_start(now, spec if now.spec == service.spec else None)
     )
     if not (service.stopped and service.schedule):  # a stopped scheduled job only resumes its schedule
-        await wait_for_written(context, [written])
+        await wait_for_changed_services(context, [written])
 
 
 async def start_exited_replicas(context: Context, service: Service) -> bool:
@@ -88,7 +88,7 @@ async def start_exited_replicas(context: Context, service: Service) -> bool:
     if service.is_job or not compute_convergence(service, tables.tasks, tables.nodes).ended:
         return False
     revived = await _change_service(context, service, lambda now: with_slots_revived(now, tables.tasks))
-    await wait_for_written(context, [revived])
+    await wait_for_changed_services(context, [revived])
     return True
 
 
@@ -107,7 +107,7 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
         raise CommandFailed(f"timed out waiting for {task.name} to stop; see: swarmtui service ps {task.service_name}")
     for service in tables.services:
         if service.id == task.service_id and not service.is_job and not await start_exited_replicas(context, service):
-            await wait_for_written(context, [service])
+            await wait_for_changed_services(context, [service])
 
 
 async def start_or_report_stopped(context: Context, names: Collection[str], by_name: bool) -> None:

@@ -51,7 +51,7 @@ class ExitWatcher:
             return 0 if status.state is TaskState.COMPLETE else exit_code
         service = self._options.exit_code_from
         aborts = self._options.abort_on_container_exit or self._options.abort_on_container_failure
-        if self.cannot_start and (not self._awaited_service_runs(tables) if service else aborts):
+        if self.cannot_start and (not self._is_awaited_service_running(tables) if service else aborts):
             context.out.show(Note(f"{service or 'the project'} cannot start"))
             return 1
         return None
@@ -68,7 +68,7 @@ class ExitWatcher:
         status = task.status
         return status.state in _EXITED_STATES and status.timestamp >= self._since and status.error != NODE_WAS_RESTARTED
 
-    def _awaited_service_runs(self, tables: Tables) -> bool:
+    def _is_awaited_service_running(self, tables: Tables) -> bool:
         running = (task for task in tables.tasks if task.status.state is TaskState.RUNNING)
         return any(task.service_name == self._options.exit_code_from for task in running)
 

@@ -19,7 +19,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.images.build import build_image
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.watch.container_sync import container_paths, existing_files, record_synced, sync
+from swarmtui.commands.watch.container_sync import container_paths, existing_files, record_synced_files, sync_containers
 from swarmtui.commands.watch.file_changes import follow_changes
 from swarmtui.commands.watch.watched_directories import DirectoryFilter
 from swarmtui.commands.watch.watched_files import WatchedFiles
@@ -76,7 +76,7 @@ async def watch_files(
                     await _sync_files(context, name, found[rule], rule, base)
             if files := sorted({path for rule in due for path in found[rule]}):
                 await _rebuild_and_restart(context, name, files, base, build, copies)
-                for path in loops.record(name, files, trio.current_time()):
+                for path in loops.record_restart(name, files, trio.current_time()):
                     context.out.show(Note(_loop_warning(name, _describe_files([path], base))))
 
     async def initial_sync_all() -> None:
@@ -98,11 +98,11 @@ async def _watch_rule_paths(
     def read_rules() -> list[WatchedFiles]:
         return [WatchedFiles(rule, base, builds.get(name)) for name, own in rules.items() for rule in own]
 
-    def read_filter() -> DirectoryFilter:
+    def load_filter() -> DirectoryFilter:
         current = read_rules()
-        return lambda directory: any(files.enters(directory) for files in current)
+        return lambda directory: any(files.may_match_below(directory) for files in current)
 
-    await follow_changes(sorted({path for files in read_rules() for path in files.paths}), on_changes, read_filter)
+    await follow_changes(sorted({path for files in read_rules() for path in files.paths}), on_changes, load_filter)
 
 
 def _loop_warning(name: str, file: str) -> str:
@@ -120,7 +120,7 @@ class LoopDetector:
     # The number of restarts and the time of the last one.
     _streaks: dict[tuple[str, Path], tuple[int, float]] = attrs.field(factory=dict)
 
-    def record(self, name: str, files: Iterable[Path], now: float) -> list[Path]:
+    def record_restart(self, name: str, files: Iterable[Path], now: float) -> list[Path]:
         """Record that the service was restarted for `files`, and return the files newly suspected of causing a loop."""
         new = []
         for path in files:
@@ -143,11 +143,11 @@ async def _rebuild_and_restart(
     with _show_errors_and_continue(context, name):
         is_built = False
         if build is not None:
-            synced = await record_synced(context, name, {}) if copied else {}
+            synced = await record_synced_files(context, name, {}) if copied else {}
             kept = existing_files(synced)
             if is_built := not copied or kept != synced:
                 await build_image(context, name, build, base)
-                await record_synced(context, name, kept, replace=True)
+                await record_synced_files(context, name, kept, replace=True)
         service = await restart_service(context, name, has_new_image=is_built)
         outcome = f"{name} stays stopped" if service.stopped else f"restarted {name}"
         context.out.show(Line(f"{outcome}: {_describe_files(files, base)} changed"))
@@ -157,7 +157,7 @@ async def _sync_files(context: Context, name: str, files: Sequence[Path], rule: 
     """Copy the files into the service's containers. Directories are skipped, to preserve their owners and links."""
     if rule.target and files:
         with _show_errors_and_continue(context, name):
-            count = await sync(context, name, container_paths(files, rule, base), rule)
+            count = await sync_containers(context, name, container_paths(files, rule, base), rule)
             if not rule.restarts:
                 later = "" if count else f", for its next container; start one with: swarmtui start {name}"
                 context.out.show(Line(f"synced {name}: {_describe_files(files, base)}{later}"))

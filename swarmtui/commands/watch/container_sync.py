@@ -14,7 +14,7 @@ from typing import IO
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.machine.docker_command import docker_for_engine, image_id, run_docker
+from swarmtui.commands.machine.docker_command import docker_argv_for_engine, image_id, run_docker
 from swarmtui.commands.query.targets import find_service, node_names
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.objects.states import TaskState
@@ -33,11 +33,11 @@ def container_paths(files: Iterable[Path], rule: WatchRule, base: Path) -> Synce
     return {str(PurePosixPath("/", rule.target, relative_path(path))): str(path) for path in files}
 
 
-def existing_files(places: SyncedFiles) -> SyncedFiles:
-    return {place: path for place, path in places.items() if os.path.lexists(path)}
+def existing_files(files: SyncedFiles) -> SyncedFiles:
+    return {place: path for place, path in files.items() if os.path.lexists(path)}
 
 
-async def record_synced(context: Context, name: str, places: SyncedFiles, *, replace: bool = False) -> SyncedFiles:
+async def record_synced_files(context: Context, name: str, files: SyncedFiles, *, replace: bool = False) -> SyncedFiles:
     """Record the synced files for future containers of the current image, and return the previous list.
 
     With `replace`, earlier entries are dropped. Raises CommandFailed.
@@ -46,15 +46,15 @@ async def record_synced(context: Context, name: str, places: SyncedFiles, *, rep
     image = await image_id(context.place.environment, service.spec.task_template.container_spec.image)
     before = read_synced(context.cluster.directory, name, image)
     try:
-        write_synced(context.cluster.directory, name, image, places if replace else {**before, **places})
+        write_synced(context.cluster.directory, name, image, files if replace else {**before, **files})
     except OSError as error:
         raise CommandFailed(f"cannot write the list of synced files: {error}") from None
     return before
 
 
-async def sync(context: Context, name: str, places: SyncedFiles, rule: WatchRule) -> int:
+async def sync_containers(context: Context, name: str, files: SyncedFiles, rule: WatchRule) -> int:
     """Copy the files into each running container, run the rule's command there, and return the number of containers."""
-    before = await record_synced(context, name, places)
+    before = await record_synced_files(context, name, files)
     view = await fetch_view(context, "node", "service", "task")
     live = (TaskState.STARTING, TaskState.RUNNING)
     tasks = [task for task in view.tasks if task.service_name == name and task.status.state in live]
@@ -62,15 +62,15 @@ async def sync(context: Context, name: str, places: SyncedFiles, rule: WatchRule
         found = await context.cluster.ask(node_names(view).get(task.node_id, ""), EnterTask(task.id, False))
         if not found.container:
             continue  # the task has just ended
-        docker = docker_for_engine(found.engine, context.place.environment)
+        docker = docker_argv_for_engine(found.engine, context.place.environment)
         try:
             gone = await _copy_files(
-                context, docker, found.container, files_outside_binds(places, task.spec.container_spec.mounts)
+                context, docker, found.container, files_outside_binds(files, task.spec.container_spec.mounts)
             )
         except CommandFailed:
             # Forget the files, or the next container would reject them too and never start.
             if await _is_running(context, docker, found.container):
-                await record_synced(context, name, before, replace=True)
+                await record_synced_files(context, name, before, replace=True)
             raise
         if gone:  # delete after copying, so that the copy happens even if the image has no `rm`
             await _run_command(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *gone))
@@ -79,11 +79,11 @@ async def sync(context: Context, name: str, places: SyncedFiles, rule: WatchRule
     return len(tasks)
 
 
-async def _copy_files(context: Context, docker: tuple[str, ...], container: str, places: SyncedFiles) -> list[str]:
+async def _copy_files(context: Context, docker: tuple[str, ...], container: str, files: SyncedFiles) -> list[str]:
     """Copy the existing files into the container, and return the container paths of the deleted ones."""
     try:
         with tempfile.TemporaryFile() as archive:
-            gone = pack(places, archive)
+            gone = pack(files, archive)
             await _run_command(context, (*docker, "cp", "-", f"{container}:/"), archive)
     except OSError as error:
         raise CommandFailed(f"cannot copy {error.filename or 'files'}: {error.strerror or error}") from None

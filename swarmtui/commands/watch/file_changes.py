@@ -31,15 +31,15 @@ _IGNORE_FILES = (gitignore.IGNORE_FILE, build_context.IGNORE_FILE)
 async def follow_changes(
     paths: Sequence[Path],
     on_changes: Callable[[list[Path]], Awaitable[None]],
-    read_filter: Callable[[], DirectoryFilter] = lambda: lambda _: True,
+    load_filter: Callable[[], DirectoryFilter] = lambda: lambda _: True,
 ) -> None:
     """Call `on_changes` with each batch of changed paths, until cancelled. Raises CommandFailed.
 
-    `read_filter` is called before each scan, because the ignore files may have changed.
+    `load_filter` is called before each scan, because the ignore files may have changed.
     """
 
     async def scan() -> WatchedDirectories:
-        return await run_in_thread(lambda: WatchedDirectories.scan(paths, read_filter()))
+        return await run_in_thread(lambda: WatchedDirectories.scan(paths, load_filter()))
 
     _check_readable(paths)
     async with aclosing(_change_batches(scan)) as batches:

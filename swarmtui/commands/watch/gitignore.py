@@ -79,13 +79,13 @@ def _token_to_regex(token: re.Match[str]) -> str:
         case "literal":
             return re.escape(token["literal"])
         case "set":
-            return f"(?!/)[{'^' if token['not'] else ''}{_SET_MEMBER.sub(_translate_member, token['set'])}]"
+            return f"(?!/)[{'^' if token['not'] else ''}{_SET_MEMBER.sub(_class_member_to_regex, token['set'])}]"
         case str(wildcard) if wildcard in _WILDCARDS:
             return _WILDCARDS[wildcard]
     raise ValueError(f"unmatched {token[0]}")
 
 
-def _translate_member(member: re.Match[str]) -> str:
+def _class_member_to_regex(member: re.Match[str]) -> str:
     name, first, last = member.groups("")
     if not name:
         return re.escape(first) + (f"-{re.escape(last)}" if last > first else "")
@@ -94,7 +94,7 @@ def _translate_member(member: re.Match[str]) -> str:
     return _CLASSES[name]
 
 
-def possible_kinds(path: Path) -> tuple[bool, ...]:
+def is_directory_values(path: Path) -> tuple[bool, ...]:
     """Return the possible values of `is_directory`: a deleted path may have been a file or a directory."""
     return (os.path.isdir(path),) if os.path.exists(path) else (False, True)
 
@@ -108,7 +108,7 @@ class GitIgnore:
         self._verdicts: dict[tuple[Path, bool], bool] = {}
 
     def ignores(self, path: Path) -> bool:
-        return any(self._ignores(path, is_directory) for is_directory in possible_kinds(path))
+        return any(self._ignores(path, is_directory) for is_directory in is_directory_values(path))
 
     def _ignores(self, path: Path, is_directory: bool) -> bool:
         """Whether the path or a parent is ignored. No pattern can re-include a file in an ignored directory."""
@@ -121,14 +121,14 @@ class GitIgnore:
 
     def _matches(self, path: Path, is_directory: bool) -> bool:
         """Whether the path itself is ignored. The last matching pattern of the nearest file decides."""
-        for file in self.files_for(path):
+        for file in self.ignore_files(path):
             name = path.relative_to(file.parent)
             for pattern in reversed(self._read_patterns(file)):
                 if pattern.matches(name, is_directory):
                     return not pattern.negated
         return False
 
-    def files_for(self, path: Path) -> Iterator[Path]:
+    def ignore_files(self, path: Path) -> Iterator[Path]:
         """Yield the ignore files that could apply to the path, nearest first. They may not exist."""
         while path != self._base and path.is_relative_to(self._base) and path.name != "..":
             path = path.parent

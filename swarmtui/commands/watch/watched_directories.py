@@ -39,11 +39,11 @@ class WatchedDirectories:
     names: Mapping[Path, set[Path]]  # real directory -> the watched paths that lead to it
 
     @classmethod
-    def scan(cls, paths: Sequence[Path], enters: DirectoryFilter) -> WatchedDirectories:
+    def scan(cls, paths: Sequence[Path], should_enter: DirectoryFilter) -> WatchedDirectories:
         roots = resolve_roots(paths)
         names: dict[Path, set[Path]] = {}
         for path, root in roots.items():
-            for name, real in _walk(path, root.real, enters):
+            for name, real in _walk_directories(path, root.real, should_enter):
                 names.setdefault(real, set()).add(name)
         return cls(roots, names)
 
@@ -51,10 +51,10 @@ class WatchedDirectories:
     def directories(self) -> set[Path]:
         return {*self.names, *(root.directory for root in self.roots.values() if root.directory)}
 
-    def watched_paths(self, real: Path) -> set[Path]:
+    def watched_paths(self, real_path: Path) -> set[Path]:
         """Return the watched paths that lead to the real path."""
-        inside = {directory / real.name for directory in self.names.get(real.parent, ())}
-        return inside | {path for path, root in self.roots.items() if root.real == real}
+        inside = {directory / real_path.name for directory in self.names.get(real_path.parent, ())}
+        return inside | {path for path, root in self.roots.items() if root.real == real_path}
 
     def changed_since(self, before: WatchedDirectories) -> set[Path]:
         """Return the new directories, whose files may have been missed, and the roots whose link target changed."""
@@ -62,7 +62,7 @@ class WatchedDirectories:
         return new | {path for path, root in self.roots.items() if root != before.roots[path]}
 
 
-def _walk(top: Path, real_top: Path, enters: DirectoryFilter) -> Iterator[tuple[Path, Path]]:
+def _walk_directories(top: Path, real_top: Path, should_enter: DirectoryFilter) -> Iterator[tuple[Path, Path]]:
     """Yield each directory with its real path. Each link is followed once, and cycles are skipped."""
     pending = [(top, real_top)]
     followed: set[str] = set()
@@ -74,7 +74,7 @@ def _walk(top: Path, real_top: Path, enters: DirectoryFilter) -> Iterator[tuple[
         except OSError:  # a file, unreadable, or just deleted
             continue
         yield name, real
-        for child in (child for child in children if enters(name / child.name)):
+        for child in (child for child in children if should_enter(name / child.name)):
             target = Path(child)
             if child.is_symlink():
                 target = _real_path(target)

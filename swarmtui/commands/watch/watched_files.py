@@ -17,7 +17,7 @@ from watchfiles import Change, DefaultFilter
 
 from swarmtui.commands.images.build_context import IGNORE_FILE, BuildContext
 from swarmtui.commands.images.dockerignore import DockerIgnore
-from swarmtui.commands.watch.gitignore import GitIgnore, Pattern, parse_patterns, possible_kinds
+from swarmtui.commands.watch.gitignore import GitIgnore, Pattern, is_directory_values, parse_patterns
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule
@@ -32,7 +32,7 @@ class WatchedFiles:
         self._root = base / rule.path
         self._ignore, self._include = _parse_rule_patterns(rule.ignore), _parse_rule_patterns(rule.include)
         self._git = GitIgnore(self._root if GitIgnore(base).ignores(self._root) else base)
-        self.paths = [self._root, *self._git.files_for(self._root)]  # the paths to watch; ignore files may be missing
+        self.paths = [self._root, *self._git.ignore_files(self._root)]  # the paths to watch, which may not exist
         self._docker, self._in_context = DockerIgnore(()), Path()
         if build is not None:
             with suppress(OSError, ValueError):  # the path is outside the context, or the build reports a bad file
@@ -42,16 +42,16 @@ class WatchedFiles:
                     self._docker, self._in_context = ignore, inside
                     self.paths.append(files.top / IGNORE_FILE)
 
-    def enters(self, directory: Path) -> bool:
+    def may_match_below(self, directory: Path) -> bool:
         """Whether the rule may match a file below the directory."""
-        return directory.is_relative_to(self._root) and not self._skips(directory)
+        return directory.is_relative_to(self._root) and not self._is_excluded(directory)
 
     def matching_files(self, paths: Iterable[Path]) -> Iterator[Path]:
         """Yield the matching files among `paths`, expanding directories: a move reports only the directory."""
         left = sorted((path for path in paths if path.is_relative_to(self._root)), reverse=True)
         seen: set[Path] = set()
         while left:
-            if (path := left.pop()) in seen or self._skips(path):
+            if (path := left.pop()) in seen or self._is_excluded(path):
                 continue
             seen.add(path)
             if os.path.isdir(path) and (path == self._root or not path.is_symlink()):
@@ -60,7 +60,7 @@ class WatchedFiles:
             elif not self._include or self._matches(self._include, path):
                 yield path
 
-    def _skips(self, path: Path) -> bool:
+    def _is_excluded(self, path: Path) -> bool:
         if path == self._root:
             return False
         below = path.relative_to(self._root)
@@ -81,7 +81,7 @@ class WatchedFiles:
         match.
         """
         name = Path(path.name) if path == self._root else path.relative_to(self._root)
-        candidates = [(name, kind) for kind in possible_kinds(path)] + [(parent, True) for parent in name.parents[:-1]]
+        candidates = [(name, kind) for kind in is_directory_values(path)] + [(one, True) for one in name.parents[:-1]]
         for pattern in reversed(patterns):
             if any(pattern.matches(*candidate) for candidate in candidates):
                 return not pattern.negated

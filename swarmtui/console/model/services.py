@@ -84,7 +84,7 @@ class ServiceRow:
 
     @property
     def is_short(self) -> bool:
-        return self.running < self.wanted and self.replicas.is_short
+        return self.running < self.wanted and self.replicas.lacks_tasks
 
 
 @attrs.frozen

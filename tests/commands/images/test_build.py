@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.images.build_context import BuildContext
-from swarmtui.commands.machine.docker_command import docker_for_shell
+from swarmtui.commands.machine.docker_command import docker_argv_for_shell
 from swarmtui.project.compose.build import Build
 
 FILES = {"a.log", "b.py", "src/a.log", "src/b.py", "src/deep/c.py"}
@@ -54,4 +54,4 @@ def test_podman_stands_in_for_a_missing_docker_command(tmp_path: Path) -> None:
     address = f"unix://{tmp_path}/podman/podman.sock"
     for program, option in (("podman", "--url"), ("docker", "--host")):
         (tmp_path / program).touch(0o755)
-        assert docker_for_shell({"PATH": str(tmp_path), "DOCKER_HOST": address}) == (program, option, address)
+        assert docker_argv_for_shell({"PATH": str(tmp_path), "DOCKER_HOST": address}) == (program, option, address)

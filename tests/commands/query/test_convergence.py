@@ -47,7 +47,7 @@ def task(slot: int, state: TaskState, *, node: str = "id1", desired: TaskState =
 
 def test_a_service_has_converged_when_all_slots_run():
     standing = compute_convergence(WEB, [task(1, TaskState.RUNNING), task(2, TaskState.RUNNING)], NODES)
-    assert standing.is_reached
+    assert standing.is_converged
     assert (standing.running, standing.wanted) == (2, 2)
 
 
@@ -58,7 +58,7 @@ def test_a_task_on_a_down_node_is_not_counted():
         task(1, TaskState.RUNNING, node="id2"),
         task(2, TaskState.RUNNING, node="id2"),
     ]
-    assert compute_convergence(WEB, tasks, down).is_reached
+    assert compute_convergence(WEB, tasks, down).is_converged
     assert compute_convergence(WEB, tasks, NODES).surplus == 1
     assert replica_counts(WEB, tasks[:1], {"id1"}) == (0, 2)
 
@@ -83,7 +83,7 @@ def test_a_change_of_constraints_alone_leaves_tasks_current():
     loose = attrs.evolve(TEMPLATE, placement=Placement(("node.role == worker",)))
     assert compute_convergence(
         WEB, [task(1, TaskState.RUNNING, spec=loose), task(2, TaskState.RUNNING)], NODES
-    ).is_reached
+    ).is_converged
 
 
 def test_a_task_that_violates_the_new_constraints_is_outdated():
@@ -92,7 +92,7 @@ def test_a_task_that_violates_the_new_constraints_is_outdated():
     service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, task_template=template))
     before = [task(1, TaskState.RUNNING, node="id1"), task(2, TaskState.RUNNING, node="id2")]
     standing = compute_convergence(service, before, NODES)
-    assert (standing.running, standing.outdated, standing.is_reached) == (1, 1, False)
+    assert (standing.running, standing.outdated, standing.is_converged) == (1, 1, False)
     assert [slot.mark for slot in standing.slots] == [SlotMark.MOVING, SlotMark.RUNNING]
     ended = [ended_task(1, TaskState.COMPLETE, node="id1"), ended_task(2, TaskState.COMPLETE, node="id2")]
     assert [compute_convergence(service, [each], NODES).ended for each in ended] == [0, 1]
@@ -101,7 +101,7 @@ def test_a_task_that_violates_the_new_constraints_is_outdated():
 def test_an_unplaceable_slot_settles_the_service_with_a_reason():
     pending = task(2, TaskState.PENDING, node="", status=TaskStatus(TaskState.PENDING, error="no suitable node (x)"))
     standing = compute_convergence(WEB, [task(1, TaskState.RUNNING), pending], NODES)
-    assert not standing.is_reached
+    assert not standing.is_converged
     assert standing.is_settled
     assert standing.stuck == ("no suitable node (x)",)
     assert standing.slots[1].mark is SlotMark.FAILED
@@ -137,7 +137,7 @@ def test_a_global_service_has_one_slot_per_node():
 
 def test_zero_replicas_converge_at_once():
     service = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=ReplicatedMode(0)))
-    assert compute_convergence(service, [], NODES).is_reached
+    assert compute_convergence(service, [], NODES).is_converged
 
 
 ONCE = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=ReplicatedMode(2)))
@@ -150,7 +150,7 @@ def ended_task(slot: int, state: TaskState, error: str = "", **changes) -> Task:
 
 def test_a_completed_task_that_is_not_restarted_settles_the_service():
     standing = compute_convergence(ONCE, [ended_task(1, TaskState.COMPLETE), task(2, TaskState.RUNNING)], NODES)
-    assert not standing.is_reached
+    assert not standing.is_converged
     assert standing.is_settled
     assert standing.is_over
     assert standing.failure_summary == ""
@@ -204,7 +204,7 @@ def test_update_progress_shows_how_many_tasks_are_serving():
     """ "0 of 2 ready" would look like an outage."""
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     standing = compute_convergence(WEB, [task(slot, TaskState.RUNNING, spec=old) for slot in (1, 2)], NODES)
-    progress = _build_progress(WEB, standing, done=False, reached=False, stale=False, waits="")
+    progress = _build_progress(WEB, standing, done=False, reached=False, stale=False, wait_reason="")
     assert (progress.running, progress.wanted, progress.word, progress.text) == (0, 2, "updated", "2 serving")
 
 
@@ -212,7 +212,7 @@ def test_an_old_task_serves_while_its_successor_finds_no_node():
     old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
     new = task(1, TaskState.PENDING, node="", status=TaskStatus(TaskState.PENDING, error="no suitable node"))
     standing = compute_convergence(WEB, [new, *(task(slot, TaskState.RUNNING, spec=old) for slot in (1, 2))], NODES)
-    assert (standing.serving, standing.is_settled) == (2, True)
+    assert (standing.serving_count, standing.is_settled) == (2, True)
 
 
 def test_a_task_that_is_never_restarted_has_failed_with_its_node():
@@ -252,7 +252,7 @@ def test_a_global_service_has_not_failed_on_a_node_where_it_is_not_to_run():
     }
     for case, other in others.items():
         standing = compute_convergence(service, tasks, [NODES[0], *other])
-        assert (standing.is_reached, standing.wanted, standing.failure_summary) == (True, 1, ""), case
+        assert (standing.is_converged, standing.wanted, standing.failure_summary) == (True, 1, ""), case
 
 
 def test_a_global_task_that_waits_for_its_own_node_is_not_stuck():
@@ -270,7 +270,7 @@ def test_a_task_that_is_still_starting_must_stop_before_a_scale_down_is_over():
         task(2, TaskState.RUNNING),
         task(3, TaskState.STARTING, desired=TaskState.REMOVE),
     ]
-    assert not compute_convergence(WEB, tasks, NODES).is_reached
+    assert not compute_convergence(WEB, tasks, NODES).is_converged
 
 
 def crashed(slot: int, **changes) -> Task:
@@ -281,7 +281,11 @@ def crashed(slot: int, **changes) -> Task:
 def test_failed_tasks_of_removed_slots_are_no_trouble():
     tasks = [task(1, TaskState.RUNNING), task(2, TaskState.RUNNING), crashed(3), crashed(4), crashed(5)]
     standing = compute_convergence(WEB, tasks, NODES)
-    assert (standing.is_reached, len(standing.slots), diagnose_service(WEB, tasks, standing, 101.0)) == (True, 2, None)
+    assert (standing.is_converged, len(standing.slots), diagnose_service(WEB, tasks, standing, 101.0)) == (
+        True,
+        2,
+        None,
+    )
 
 
 def test_a_removed_slot_has_not_failed_before_a_scale_up_fills_it():

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 
 from swarmtui.commands.query import inspect_json as engine
-from swarmtui.commands.query.inspect_json import NEVER, engine_time, to_engine
+from swarmtui.commands.query.inspect_json import NEVER, format_api_time, to_api_json
 from swarmtui.objects.records import (
     TABLES,
     AnyRecord,
@@ -41,12 +41,12 @@ from tests.objects.strategies import stored
 
 @pytest.mark.parametrize(("ttl_s", "shown"), [(1.5, 1_500_000_000), (1e300, 9_208_512_000_000_000_000), (-1.0, 0)])
 def test_durations_are_clamped_to_the_range_of_the_api(ttl_s: float, shown: int) -> None:
-    assert to_engine(Lease(id="l", ttl_s=ttl_s))["Spec"]["TTL"] == shown
+    assert to_api_json(Lease(id="l", ttl_s=ttl_s))["Spec"]["TTL"] == shown
 
 
 @given(stored(AnyRecord))
 def test_every_object_is_shown_as_json_with_its_id_and_version(record: AnyRecord) -> None:
-    shown = json.loads(json.dumps(to_engine(record)))
+    shown = json.loads(json.dumps(to_api_json(record)))
     assert (shown["ID"], shown["Version"]["Index"]) == (record.id, record.version)
     assert {"CreatedAt", "UpdatedAt", "Spec"} <= set(shown)
 
@@ -67,7 +67,7 @@ def test_a_service_is_shown_as_docker_shows_it() -> None:
         mode=ReplicatedMode(3),
         endpoint_spec=EndpointSpec((PortConfig(8080, 80),)),
     )
-    shown = to_engine(Service(id="s1", version=12, created_at=1.5, updated_at=0.0, spec=spec))
+    shown = to_api_json(Service(id="s1", version=12, created_at=1.5, updated_at=0.0, spec=spec))
     assert shown["Version"] == {"Index": 12}
     assert (shown["CreatedAt"], shown["UpdatedAt"]) == ("1970-01-01T00:00:01.500000Z", NEVER)
     assert shown["Spec"]["Name"] == "web"
@@ -86,14 +86,14 @@ def test_a_service_is_shown_as_docker_shows_it() -> None:
 
 def test_the_update_state_uses_dockers_name() -> None:
     status = UpdateStatus(UpdateState.ROLLBACK_PAUSED, 1.5, message="stuck")
-    shown = to_engine(Service(id="s1", spec=ServiceSpec("web"), update_status=status))["UpdateStatus"]
+    shown = to_api_json(Service(id="s1", spec=ServiceSpec("web"), update_status=status))["UpdateStatus"]
     assert shown == {"State": "rollback_paused", "StartedAt": "1970-01-01T00:00:01.500000Z", "Message": "stuck"}
     assert type(shown["State"]) is str
 
 
 def test_a_running_task_shows_its_state_pid_and_port() -> None:
     status = TaskStatus(TaskState.RUNNING, timestamp=2.0, message="started", pid=4711, port=20_001)
-    shown = to_engine(Task(id="t1", service_id="s1", service_name="web", slot=2, node_id="n1", status=status))
+    shown = to_api_json(Task(id="t1", service_id="s1", service_name="web", slot=2, node_id="n1", status=status))
     assert (shown["Slot"], shown["NodeID"], shown["DesiredState"]) == (2, "n1", "running")
     assert shown["Status"]["State"] == "running"
     assert shown["Status"]["ContainerStatus"] == {"ContainerID": "", "PID": 4711, "ExitCode": 0}
@@ -102,7 +102,7 @@ def test_a_running_task_shows_its_state_pid_and_port() -> None:
 
 
 def test_a_task_of_a_global_service_has_no_slot() -> None:
-    assert "Slot" not in to_engine(Task(id="t1", service_id="s1", service_name="agent", node_id="n1"))
+    assert "Slot" not in to_api_json(Task(id="t1", service_id="s1", service_name="agent", node_id="n1"))
 
 
 def test_a_node_shows_its_status_and_description() -> None:
@@ -112,7 +112,7 @@ def test_a_node_shows_its_status_and_description() -> None:
         description=NodeDescription(os="linux", architecture="x86_64"),
         status=NodeStatus(NodeState.READY, address="127.0.0.1:7101"),
     )
-    shown = to_engine(node)
+    shown = to_api_json(node)
     assert shown["Status"] == {"State": "ready", "Message": "", "Addr": "127.0.0.1:7101"}
     assert shown["Description"]["Hostname"] == "n1"
     assert shown["Spec"]["Availability"] == "active"
@@ -120,16 +120,16 @@ def test_a_node_shows_its_status_and_description() -> None:
 
 
 def test_a_secret_never_shows_its_data() -> None:
-    shown = to_engine(Secret(id="x", name="password", data=b"hunter2"))
+    shown = to_api_json(Secret(id="x", name="password", data=b"hunter2"))
     assert "hunter2" not in str(shown)
     assert "Data" not in shown["Spec"]
 
 
 @pytest.mark.parametrize("record", [Config(id="c", name="c", data=b"green"), KeyValue("color", 0, 0.0, 0.0, b"green")])
 def test_values_are_base64(record: Config | KeyValue) -> None:
-    assert to_engine(record)["Spec"]["Data"] == "Z3JlZW4="
+    assert to_api_json(record)["Spec"]["Data"] == "Z3JlZW4="
 
 
 @pytest.mark.parametrize("seconds", [0, -1e30, 1e30, float("nan"), float("inf")])
 def test_zero_and_out_of_range_times_become_gos_zero_time(seconds: float) -> None:
-    assert engine_time(seconds) == NEVER
+    assert format_api_time(seconds) == NEVER

@@ -8,14 +8,14 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.selection.files import search, walk_upward, with_override
+from swarmtui.commands.selection.files import find_project_files, walk_upward, with_override
 from swarmtui.commands.selection.variables import EnvFiles
 
 STRANGER = 54_321
 
 
 def nearest_file(start: Path) -> Path:
-    return search(list(walk_upward(start)), EnvFiles((), start, {})).trusted_paths(start)[0]
+    return find_project_files(list(walk_upward(start)), EnvFiles((), start, {})).trusted_paths(start)[0]
 
 
 @pytest.fixture

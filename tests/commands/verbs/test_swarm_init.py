@@ -34,18 +34,18 @@ def lost(*numbers: int) -> list[Survey]:
 
 def test_the_most_up_to_date_manager_is_chosen() -> None:
     surveys = [one(1, last=12, term=3), one(2, last=11, term=4), *lost(3, 4, 5)]
-    plan = plan_recovery(surveys, "", give_up=False)
+    plan = plan_recovery(surveys, "", force=False)
     assert plan.survivor.name == "n2"  # a later term counts more than a longer log
     assert plan.better is None
     assert [other.name for other in plan.others] == ["n1", "n3", "n4", "n5"]
 
 
 def test_a_running_manager_wins_a_tie() -> None:
-    assert plan_recovery([one(1), one(2, Condition.RUNNING), *lost(3, 4, 5)], "", give_up=False).survivor.name == "n2"
+    assert plan_recovery([one(1), one(2, Condition.RUNNING), *lost(3, 4, 5)], "", force=False).survivor.name == "n2"
 
 
 def test_naming_another_manager_previews_the_lost_entries() -> None:
-    plan = plan_recovery([one(1, last=9, commit=7), one(2, last=11), *lost(3, 4, 5)], "n1", give_up=False)
+    plan = plan_recovery([one(1, last=9, commit=7), one(2, last=11), *lost(3, 4, 5)], "n1", force=False)
     assert plan == RecoveryPlan(plan.survivor, plan.others, plan.better)
     lines = describe_recovery(plan, "dev", "3 services")
     assert lines[0] == "n1 will become the only manager of dev:"
@@ -58,19 +58,19 @@ def test_naming_another_manager_previews_the_lost_entries() -> None:
 def test_recovery_is_refused_while_a_quorum_can_be_restored() -> None:
     surveys = [one(1, Condition.RUNNING), one(2), one(3), *lost(4, 5)]
     with pytest.raises(CommandFailed) as refused:
-        plan_recovery(surveys, "", give_up=False)
+        plan_recovery(surveys, "", force=False)
     assert str(refused.value) == (
         "3 of 5 managers are recoverable (n1 is running, n2 can be started, n3 can be started) and a quorum needs 3; "
         "bring them back with: swarmtui heal; to abandon them instead, use --force"
     )
-    assert plan_recovery(surveys, "", give_up=True).survivor.name == "n1"
+    assert plan_recovery(surveys, "", force=True).survivor.name == "n1"
 
 
 def test_a_joint_configuration_needs_a_quorum_in_both_halves() -> None:
     halves = {"voters": FIVE[:3], "outgoing": FIVE}
     with pytest.raises(CommandFailed, match="quorum"):
-        plan_recovery([one(1, **halves), one(2, **halves), one(3, **halves), *lost(4, 5)], "", give_up=False)
-    plan = plan_recovery([one(1, **halves), one(2, **halves), *lost(3, 4, 5)], "", give_up=False)
+        plan_recovery([one(1, **halves), one(2, **halves), one(3, **halves), *lost(4, 5)], "", force=False)
+    plan = plan_recovery([one(1, **halves), one(2, **halves), *lost(3, 4, 5)], "", force=False)
     assert plan.survivor.name == "n1"
 
 
@@ -85,7 +85,7 @@ def test_a_joint_configuration_needs_a_quorum_in_both_halves() -> None:
 )
 def test_an_impossible_recovery_is_refused_with_the_reason(surveys: list[Survey], wish: str, reason: str) -> None:
     with pytest.raises(CommandFailed, match=reason):
-        plan_recovery(surveys, wish, give_up=False)
+        plan_recovery(surveys, wish, force=False)
 
 
 def older(number: int, last: int = 10) -> Survey:
@@ -93,14 +93,14 @@ def older(number: int, last: int = 10) -> Survey:
 
 
 def test_a_manager_restored_from_a_copy_does_not_count_towards_a_quorum() -> None:
-    assert plan_recovery([one(1, Condition.RUNNING), older(2, 99), *lost(3)], "", give_up=False).survivor.name == "n1"
+    assert plan_recovery([one(1, Condition.RUNNING), older(2, 99), *lost(3)], "", force=False).survivor.name == "n1"
 
 
 def test_a_manager_restored_from_a_copy_can_be_the_survivor() -> None:
-    plan = plan_recovery([*lost(1), older(2), older(3, 11)], "", give_up=False)
+    plan = plan_recovery([*lost(1), older(2), older(3, 11)], "", force=False)
     assert plan.survivor.name == "n3"
     assert any("its directory was restored from a copy" in line for line in describe_recovery(plan, "dev", ""))
-    assert plan_recovery([one(1), older(2), *lost(3)], "n2", give_up=False).better is None
+    assert plan_recovery([one(1), older(2), *lost(3)], "n2", force=False).better is None
 
 
 class RecoverableCluster(FakeCluster):

@@ -101,8 +101,8 @@ async def test_a_restart_loop_causes_a_warning(run_command, cluster, tmp_path):
 
 def test_changes_with_a_pause_between_them_are_no_loop(tmp_path: Path):
     loops, file = LoopDetector(), tmp_path / "app.py"
-    assert not any(loops.record("web", [file], now) for now in range(0, 100, 10))
-    assert [loops.record("web", [file], 100 + now) for now in range(6)] == [[], [], [], [], [file], []]
+    assert not any(loops.record_restart("web", [file], now) for now in range(0, 100, 10))
+    assert [loops.record_restart("web", [file], 100 + now) for now in range(6)] == [[], [], [], [], [file], []]
 
 
 async def test_watch_fails_without_a_rule_or_with_a_missing_path(run_command, cluster, tmp_path):

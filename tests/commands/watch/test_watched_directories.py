@@ -47,7 +47,9 @@ async def watching(base: Path, path: str) -> AsyncIterator[Callable[[str], Await
 
     async with trio.open_nursery() as nursery:
         paths = WatchedFiles(rule, base).paths
-        nursery.start_soon(file_changes.follow_changes, paths, on_changes, lambda: WatchedFiles(rule, base).enters)
+        nursery.start_soon(
+            file_changes.follow_changes, paths, on_changes, lambda: WatchedFiles(rule, base).may_match_below
+        )
         with trio.fail_after(20):
             while not seen:  # the watcher may not have started yet
                 write(base / path, f"ready{trio.current_time()}")
@@ -105,7 +107,7 @@ def test_ignored_directories_and_link_cycles_are_not_entered(tmp_path: Path) -> 
     (tmp_path / "src/up").symlink_to("..")
     (tmp_path / "src/self").symlink_to("self")
     files = WatchedFiles(WatchRule(".", ignore=("docs", "!conf.py", "pgdata")), tmp_path)
-    found = WatchedDirectories.scan([tmp_path], files.enters).directories
+    found = WatchedDirectories.scan([tmp_path], files.may_match_below).directories
     assert found == {tmp_path / name for name in (".", "src", "src/lib", "docs")}
     assert list(files.matching_files([tmp_path / "docs"])) == [tmp_path / "docs/conf.py"]
 

@@ -175,7 +175,7 @@ def test_old_tasks_count_as_serving_at_every_step_of_a_failing_start_first_updat
     for _ in range(30):
         cluster.now += 0.1
         while cluster.round():
-            assert compute_convergence(web(cluster), cluster.tasks(), cluster.store.all(Node)).serving == 3
+            assert compute_convergence(web(cluster), cluster.tasks(), cluster.store.all(Node)).serving_count == 3
 
 
 def test_a_task_lost_for_good_while_starting_does_not_hold_up_the_other_slots(cluster: MiniCluster) -> None:

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.agent.containers.options import with_proxies
-from swarmtui.commands.query.inspect_json import task_spec_to_engine
+from swarmtui.commands.query.inspect_json import task_spec_json
 from swarmtui.objects.codec import decode, encode
 from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.project.compose.service import ServiceInputs
@@ -108,7 +108,7 @@ def test_build_keys_become_flags_and_secrets_stay_off_the_command_line() -> None
 
 def test_inspect_shows_command_user_mounts_and_options() -> None:
     file = project(web("entrypoint: run", "user: app", "volumes: ['v:/v:ro,nocopy']", "cap_add: [A]", "shm_size: 1k"))
-    shown = task_spec_to_engine(file.services["web"].task_template)["ContainerSpec"]
+    shown = task_spec_json(file.services["web"].task_template)["ContainerSpec"]
     assert (shown["Command"], shown["User"], shown["CapabilityAdd"]) == (["run"], "app", ["CAP_A"])
     assert shown["Mounts"] == [
         {"Type": "volume", "Source": "v", "Target": "/v", "ReadOnly": True, "VolumeOptions": {"NoCopy": True}}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from swarmtui.commands.query.inspect_json import service_spec_to_engine
+from swarmtui.commands.query.inspect_json import service_spec_json
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Dependency
 from swarmtui.objects.states import UpdateOrder
@@ -51,7 +51,7 @@ def test_config_prints_an_equivalent_file() -> None:
 
 
 def test_inspect_shows_networks() -> None:
-    db, web, sidecar = (service_spec_to_engine(spec)["TaskTemplate"] for spec in project(SHOP).services.values())
+    db, web, sidecar = (service_spec_json(spec)["TaskTemplate"] for spec in project(SHOP).services.values())
     assert db["Networks"] == [{"Target": "back", "Aliases": ["sql"], "Addresses": ["10.9.0.5"]}]
     assert (web["Links"], sidecar["NetworkMode"]) == (["db:store"], "service:db")
 
