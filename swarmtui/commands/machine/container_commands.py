@@ -27,7 +27,6 @@ CONCURRENT_REQUESTS_MAX = 32
 
 
 async def run_container(context: Context, service: ServiceSpec, request: Request, project: Project) -> int:
-    """Run a one-off container in the foreground and return its exit code."""
 
     def show_note(text: str, trouble: str = "") -> None:
         context.out.show(Note(text))

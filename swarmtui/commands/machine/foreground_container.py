@@ -20,8 +20,8 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 TERMINATING = (signal.SIGTERM, signal.SIGHUP)
 FORWARDED = (*TERMINATING, signal.SIGINT, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2)
-INTERRUPTS_TO_KILL = 3  # as with `docker run`
-GRACE_MIN_S = 10.0  # Docker's default
+INTERRUPTS_TO_KILL = 3  # the third Ctrl-C kills the container, as with `docker run`
+GRACE_MIN_S = 10.0  # minimum time from a stop signal to SIGKILL; Docker's default
 
 
 async def run_in_foreground(engine: Engine, container: str, *, is_terminal: bool, grace_s: float) -> int:

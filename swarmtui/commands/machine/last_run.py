@@ -1,8 +1,8 @@
 """Saves and reads the records of a cluster that `up --foreground` has stopped, for `logs` and `ps`.
 
-The file is written before the cluster shuts down, because it tells the nodes and the host to keep stopped containers.
-It therefore lacks each task's final status, which is read from the task's own directory instead. The file is deleted by
-`down` and by the next start.
+The records are saved to a file before the shutdown, because the nodes and the host keep stopped containers only if
+that file exists. It therefore lacks each task's final status, which is read from the task's own directory instead.
+`down` and the next start delete the file.
 """
 
 from __future__ import annotations

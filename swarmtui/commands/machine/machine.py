@@ -77,7 +77,7 @@ class ThisMachine:
             plant = Planter(with_relative_paths(backup))
 
         def may_replace(directory: Path) -> bool:
-            return is_copy and self.original_of(directory) is not None  # `backup` holds the copied cluster's data
+            return is_copy and self.original_of(directory) is not None  # safe: `backup` holds the copy's data
 
         try:
             return create_cluster(cluster_file, base, files=files, plant=plant, may_replace=may_replace)

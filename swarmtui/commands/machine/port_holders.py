@@ -14,7 +14,7 @@ AIRPLAY = "AirPlay Receiver; turn it off in System Settings or use another port 
 
 
 def describe_port_holder(port: int) -> str:
-    """Describe the port's listener, as in `python3, process 123, in /home/ann/shop`, or return "" if it is hidden."""
+    """Describe the port's listener, as in `python3, process 123, in /home/ann/shop`, or return "" if unknown."""
     try:
         process = find_listener(port)
         if process is None:

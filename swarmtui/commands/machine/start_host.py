@@ -76,7 +76,6 @@ async def _wait_for_host_exit_after_rename(directory: Path) -> None:
 
 
 def locked_directory_message(directory: Path) -> str:
-    """Return the error message for a cluster directory that is locked although no host process can be found."""
     if read_info(Layout(directory)) is None:
         return f"a host has locked {directory} but is not listening yet; see {Layout(directory).host_log}"
     where = "in another container or on another machine that shares this directory"

@@ -294,7 +294,6 @@ def _check_fixed_port(spec: Spec) -> Spec:
 
 
 def _with_common_options(spec: Spec, arguments: Arguments) -> Spec:
-    """Apply the options that `create` and `update` share."""
     replicas = arguments.get(REPLICAS)
     if replicas is not None:
         spec = _with_replicas(spec, replicas)
@@ -348,7 +347,7 @@ def _with_ports(spec: Spec, ports: tuple[PortConfig, ...]) -> Spec:
 def _edited_ports(ports: Iterable[PortConfig], arguments: Arguments) -> tuple[PortConfig, ...]:
     """Apply --publish-add and --publish-rm.
 
-    Docker removes by target port. The published port matches too, because most processes have no fixed target port.
+    Docker's --publish-rm matches the target port. Ours also matches the published port, as few processes set a target.
     """
     added = arguments.repeated(PUBLISH_ADD)
     removed = set(arguments.repeated(PUBLISH_RM))

@@ -12,7 +12,7 @@ import attrs
 from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.errors import WrongUsage
 
-WAIT_TIMEOUT_S = 30.0  # without --wait-timeout
+WAIT_TIMEOUT_S = 30.0  # the default of --wait-timeout
 FOREGROUND_OPTIONS = ("exit_code_from", "abort_on_container_exit", "abort_on_container_failure", "foreground")
 
 
@@ -57,7 +57,7 @@ class UpOptions:
     abort_on_container_failure: bool = False
     no_log_prefix: bool = False
     timestamps: bool = False
-    no_color: bool = False  # applied by the terminal
+    no_color: bool = False  # handled by the code that prints the output, not by `up`
 
     for_run: bool = False  # not a flag: `run` is starting a service's dependencies
 

@@ -88,7 +88,6 @@ _FIELDS = {
 
 
 def with_update_options(spec: ServiceSpec, arguments: Arguments) -> ServiceSpec:
-    """Apply the given update and rollback options to `spec`, keeping the other settings."""
     update = _with_given_options(spec.update_config, arguments, "update")
     rollback = _with_given_options(spec.rollback_config, arguments, "rollback")
     return attrs.evolve(spec, update_config=update, rollback_config=rollback)

@@ -44,7 +44,7 @@ class Convergence:
     updating: bool = False
     queued: int = 0  # slots of a running job that are waiting for their turn
     kept: int = 0  # unplaceable slots whose old task is still running
-    is_restart: bool = False  # a rolling restart is under way, so a failed slot blocks the outdated ones
+    is_restart: bool = False  # the update is a rolling restart, which stops at the first failed slot
 
     @property
     def serving_count(self) -> int:
@@ -88,7 +88,7 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
     by_id = {node.id: node for node in nodes}
     own = [_mark_ended_if_node_lost(task, by_id.get(task.node_id)) for task in tasks if task.service_id == service.id]
     own = without_removed_slots(service, own)
-    # Find each slot's newest task by spec version, not by time. If its node is down, the slot awaits a replacement.
+    # Find each slot's newest task (highest spec version) before the tasks on down nodes are dropped below.
     newest_of: dict[str, Task] = {}
     for task in sorted(own, key=lambda task: -task.spec_version):
         newest_of.setdefault(_slot_name(task, by_id), task)
@@ -144,7 +144,7 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
 
 
 def _mark_ended_if_node_lost(task: Task, node: Node | None) -> Task:
-    """Mark a task that is never restarted as ended if its node is down or drained, since no agent reports that."""
+    """If the node is down or drained and the task is never restarted, mark it as ended: no agent reports that."""
     is_final = task.desired_state is TaskState.SHUTDOWN and task.spec.restart_policy.condition is RestartCondition.NONE
     if node is None or not task.slot or not is_final:
         return task
@@ -235,7 +235,6 @@ def _slot_progress(name: str, service: Service, tasks: Sequence[Task], nodes: Ma
 
 
 def paused_update_advice(service: Service, tasks: Sequence[Task], convergence: Convergence) -> str:
-    """Suggest how to roll back, resume or retry a paused update."""
     has_new_version = service.previous_spec is not None and not service.restarted
     back = f"roll back with: swarmtui service rollback {service.name}, or " if has_new_version else ""
     if convergence.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:

@@ -14,7 +14,7 @@ from swarmtui.parsing.tables import suggest
 
 FILTERS: dict[str, Match[Event]] = {
     "kind": lambda event, value: event.kind == value,
-    "type": lambda event, value: event.kind == value,  # Docker's name for the kind
+    "type": lambda event, value: event.kind == value,  # Docker calls an event's kind its type
     "node": lambda event, value: event.node == value,
     "object": lambda event, value: event.object == value or event.object.startswith(f"{value}."),
     "text": lambda event, value: value.lower() in event.text.lower(),

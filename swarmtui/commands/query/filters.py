@@ -72,7 +72,6 @@ SERVICE_FILTERS: Mapping[str, Match[Service]] = {
 
 
 def task_filters(task_names: Mapping[str, str], node_names: Mapping[str, str]) -> Mapping[str, Match[Task]]:
-    """Return the filters for tasks. `task_names` and `node_names` map task and node IDs to display names."""
 
     def on_node(task: Task, value: str) -> bool:
         return value in (task.node_id, node_names.get(task.node_id)) or bool(value and task.node_id.startswith(value))

@@ -27,8 +27,6 @@ class Replicas:
 
 
 class Cause(enum.Enum):
-    """What a headline is about."""
-
     QUORUM = enum.auto()
     TROUBLE = enum.auto()
     MISSING_TASKS = enum.auto()
@@ -47,7 +45,7 @@ class Headline:
 
 
 def headline(quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Replicas]) -> Headline:
-    """Summarise the worst problem: blocked writes, then `troubles[0]`, then missing managers, then missing tasks."""
+    """Summarise the worst problem. Worst first: blocked writes, service troubles, missing managers, missing tasks."""
     if troubles and quorum.health.takes_writes:
         kind = troubles[0].kind
         names = {trouble.service for trouble in troubles if trouble.kind is kind}

@@ -1,6 +1,6 @@
 """Converts a container's command, mounts and engine options to JSON, for `inspect`.
 
-Fields of Docker's ContainerSpec keep their names. `EngineOptions` lists every option as `docker inspect` names it.
+Fields that Docker's ContainerSpec also has use its names. Our extra `EngineOptions` uses those of `docker inspect`.
 """
 
 from __future__ import annotations

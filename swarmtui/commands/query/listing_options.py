@@ -28,7 +28,6 @@ CONSISTENT = flag("--consistent", "Fail instead of showing possibly stale state"
 
 
 def given_filters(arguments: Arguments) -> list[tuple[str, str]]:
-    """Return the filters given with --filter and --status."""
     return [*arguments.repeated(FILTER), *(("status", state) for state in arguments.repeated(STATUS))]
 
 

@@ -214,7 +214,6 @@ def _service_ports(service: Service, row_format: RowFormat) -> str:
 
 
 def format_local_ports(spec: ServiceSpec) -> str:
-    """Format the ports of a service in a local cluster, where the default address is loopback."""
     assigned = f"{LOOPBACK}:{format_number_range(ports)}/tcp" if (ports := slot_ports(spec)) else ""
     return ", ".join(filter(None, (assigned, format_ports(spec.endpoint_spec, LOOPBACK))))
 

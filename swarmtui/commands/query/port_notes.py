@@ -28,7 +28,6 @@ def pending_ports(report: HostReport) -> list[int]:
 
 
 def port_problems(report: HostReport, ports: Collection[int] | None = None) -> list[str]:
-    """Describe each published port that has a problem, optionally only among `ports`."""
     return [port_trouble_text(one) for one in report.published if one.trouble and (ports is None or one.port in ports)]
 
 

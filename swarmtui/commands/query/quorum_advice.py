@@ -115,7 +115,7 @@ def _lost_voters(cluster: Cluster, voters: Sequence[NodePower]) -> Sequence[Surv
     try:
         return lost_managers(cluster.directory, off, refused) if off or refused else ()
     except UnreadableCluster:
-        return ()  # the commands that need the manifest report this error
+        return ()  # advice is optional; other commands report an unreadable manifest
 
 
 def _names_with_verb(names: Iterable[str]) -> str:

@@ -29,7 +29,6 @@ def status_json(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> dict
 
 
 def headline_text(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> str:
-    """Return the headline, which the console also shows as its badge."""
     quorum = quorum_from_status(status)
     if quorum.health is QuorumHealth.UNKNOWN:
         return "NOT KNOWN"  # scripts rely on this spelling

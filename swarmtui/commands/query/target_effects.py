@@ -130,5 +130,4 @@ def demote_effect(view: View, arguments: Arguments) -> Effect:
 
 
 def node_removal_effect(view: View, arguments: Arguments) -> Effect:
-    """Predict the effect of `node rm` and `swarm leave`."""
     return predict_node_removal(view, _target_node_names(view, arguments))

@@ -35,7 +35,6 @@ class AmbiguousTarget(CommandFailed):
 
 @contextmanager
 def as_command_errors() -> Iterator[None]:
-    """Translate the errors of `client.targets` into command errors."""
     try:
         yield
     except targets.NoSuchTarget as error:

@@ -72,7 +72,7 @@ async def fetch(
     consistent: bool = False,
     wait_for_leader: bool = True,
 ) -> Tables:
-    """Fetch these tables, warning of stale ones unless `quiet`. `wait_for_leader` applies if `consistent`."""
+    """Fetch tables; warn if stale unless `quiet`. With `wait_for_leader`, a consistent read waits for an election."""
     consistency = Consistency.LINEARIZABLE if consistent else Consistency.VIEW
     read = partial(context.state.records, *tables, service_id=service_id, node_id=node_id)
     records = await (read_consistent(read) if consistent and wait_for_leader else read(consistency=consistency))
@@ -98,7 +98,6 @@ def tables_from_records(records: Records) -> Tables:
 
 
 def stale_warning(status: ClusterStatus, records: Records) -> str:
-    """Format the warning that the state was read without a quorum."""
     quorum = status.quorum
     managers = f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed"
     return f"stale: no quorum, {managers}; state as of index {records.index}"

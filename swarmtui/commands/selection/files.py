@@ -74,8 +74,8 @@ def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None)
 def locate_file(name: str, start: Path) -> Path:
     """Return the absolute path of an existing file or directory.
 
-    A symbolic link to a file is resolved, unless the link's directory is a separate project: one that has its own
-    cluster, or is a subdirectory of the target's directory.
+    A symbolic link to a file is resolved, unless the link belongs to a separate project. It does if its directory
+    has a cluster, or lies below the directory of the link's target.
     """
     path = start / os.path.expanduser(name)
     if not os.path.exists(path):

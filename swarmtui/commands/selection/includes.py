@@ -18,7 +18,7 @@ _MAY_REFER = re.compile("include|extends", re.IGNORECASE)
 
 
 def is_included(file: Path, project: Sequence[Path], piped: Mapping[Path, str], env_files: EnvFiles) -> bool:
-    """Whether the project's files include or extend `file`. Raises CommandFailed if they cannot be parsed far enough.
+    """Whether the project's files include or extend `file`. Raises CommandFailed if a parse error hides that.
 
     A symbolic link to a project file does not count, because Compose treats it as a separate project.
     """

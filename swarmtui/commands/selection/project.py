@@ -43,7 +43,7 @@ class ProjectNotStarted(NoCluster):
 class Selection:
     """The cluster and files that a command acts on. Only the scopes FILES and PROJECT select files."""
 
-    directory: Path  # the cluster's `.swarmtui/`; with FILES and PROJECT it need not exist
+    directory: Path  # the cluster's `.swarmtui/`; may not exist yet in the scopes FILES and PROJECT
     files: tuple[Path, ...] = ()
     piped: Mapping[Path, str] = {}  # the text of the file that came from standard input
     defaults: tuple[Path, ...] = ()  # the directory's default project files
@@ -124,7 +124,6 @@ class _Selector:
         return Selection(found.base / DIRECTORY_NAME, paths, self._read_piped(paths), defaults=paths)
 
     def _cluster_project(self, directory: Path) -> Selection:
-        """Select the project files of an existing cluster."""
         found, piped = self._surroundings.cluster_files(directory)
         paths = found.trusted_paths(directory.parent if self._context.place.selector else self._start) if found else ()
         return Selection(directory, paths, piped, self._surroundings.default_paths(directory.parent))
@@ -182,7 +181,6 @@ class _Selector:
         return directory
 
     def _explicit_project_directory(self) -> Path:
-        """Return the project directory given by -f and --project-directory."""
         bases = set()
         for name in (*self._options.files[:1], self._options.directory):
             if name and name != STANDARD_INPUT:
@@ -206,7 +204,7 @@ class _Selector:
                 named = f"named {name} " if name else ""
                 raise ProjectNotStarted(f"no cluster {named}in {directory.parent}; see: swarmtui ls")
             return directory
-        nearest = discovery.nearest_cluster(self._start)  # try it first: a copy has the original's name
+        nearest = discovery.nearest_cluster(self._start)  # first, as a copied cluster shares its name
         if nearest is not None and self._matches_project_name(nearest):
             return nearest
         found = [one.directory for one in self._machine.clusters() if self._matches_project_name(one.directory)]
@@ -254,7 +252,7 @@ class _Selector:
         return self._require_cluster(project, NoCluster(refusal) if is_above else _not_started_error(project, refusal))
 
     def _require_cluster(self, project: FoundFiles, error: NoCluster) -> Path:
-        """Return the project's cluster, or raise `error`. With COMPOSE_FILE, it may be outside the searched path."""
+        """Return the project's cluster, or raise `error`. COMPOSE_FILE may put it in any directory."""
         directory = project.base / DIRECTORY_NAME
         discovery.check_trusted(directory)
         if not discovery.holds_cluster(directory):

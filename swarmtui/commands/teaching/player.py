@@ -37,7 +37,7 @@ class Player:
         self._remembered: dict[str, str] = {}
 
     async def run_client(self, cluster: Cluster, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Keep pending requests alive across steps and refresh `values`, until cancelled."""
+        """Until cancelled, run the requests that outlast their step, and poll each manager's value of the key."""
         async with trio.open_nursery() as nursery:
             self.request_log.nursery = nursery
             task_status.started()

@@ -25,7 +25,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.datadir.output_directory import remove_output
 from swarmtui.engine.volume_engines import volume_engines
 
-LOCK_NAME = "lesson.lock"  # swarmtui 0.6.0 uses this name too, so its running lessons are not deleted
+LOCK_NAME = "lesson.lock"  # must match swarmtui 0.6.0, or its running lessons would look abandoned
 
 
 @contextmanager

@@ -50,7 +50,7 @@ async def start_project(context: Context, request: StartRequest, base: Path, res
     context = attrs.evolve(context, out=recorder)
     try:
         deployment = create_deployment(context, options, await prepare_plan(context, options, plan))
-        with trio.CancelScope(shield=True):  # the cleanup can find the host process only once it holds its lock
+        with trio.CancelScope(shield=True):  # until the host has taken its lock, cleanup could not find it
             await context.machine.ensure_host(plan.directory, options.timeout_s)
         await up_detached(context, deployment)
     except (CommandFailed, ClientError) as error:

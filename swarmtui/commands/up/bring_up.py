@@ -105,7 +105,6 @@ async def _apply_project(context: Context, deployment: Deployment, on_applied: C
 
 
 async def _start_or_upgrade_host(context: Context, deployment: Deployment) -> None:
-    """Start the host, or upgrade it if it runs an older version."""
     plan, timeout_s = deployment.plan, deployment.options.timeout_s
     was_running = context.machine.is_running(plan.directory)
     if not os.access(plan.directory, os.W_OK):

@@ -49,8 +49,7 @@ def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Dep
 def _record_skipped_services(options: UpOptions, plan: UpPlan, running: bool, *, existed: bool) -> None:
     """Record, for the cluster's next start, which services must stay stopped and which specs to expect.
 
-    A service that was deleted from the file is not stopped if the cluster is already running (even if `up` then
-    upgrades it) or is being restored from a backup.
+    Services deleted from the file stay stopped, unless the cluster is running now or is being restored from a backup.
     """
     file = plan.file
     others = file.others if file is not None and (options.names or not running) else ()
@@ -117,7 +116,6 @@ def _describe_cluster(manifest: Manifest) -> str:
 
 
 def _describe_source_backup(plan: UpPlan) -> str:
-    """Return the part of the "created cluster" message that names the backup, or "" if there is none."""
     if plan.backup is None:
         return ""
     head = plan.backup.head

@@ -42,7 +42,6 @@ async def check_existing_data(context: Context, file: ClusterFile, existing: Man
 
 
 def named_mounts(services: Iterable[ServiceSpec]) -> list[Mount]:
-    """Return one mount for each named volume that the services' containers use."""
     templates = [service.task_template for service in services if service.task_template.is_container]
     mounts = [mount for template in templates for mount in template.container_spec.mounts if is_named_volume(mount)]
     return list({(mount.source, mount.external): mount for mount in mounts}.values())
@@ -71,8 +70,9 @@ async def _check_compose_volumes(engine: Engine, manifest: Manifest, volumes: Se
 
 
 async def _orphan_volume_notes(context: Context, engine: Engine, manifest: Manifest) -> list[str]:
-    """List the volumes of unknown clusters with this name. They are never reused, because a project that was moved
-    looks the same as one that was deleted.
+    """Report volumes left by an unregistered cluster of the same name.
+
+    They are never reused, because that cluster may have been moved rather than deleted.
     """
     known = {cluster.id[:8] for cluster in context.machine.clusters()}
     pattern = re.compile(rf"{re.escape(manifest.name)}-([a-z0-9]{{8}})_.+")

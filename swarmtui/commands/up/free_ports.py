@@ -1,6 +1,6 @@
 """Gives the default cluster the next free port if its usual one is taken, so that several users can share a machine.
 
-Two commands may find the same port free at once, so a port counts as ours only when the host process has bound it.
+Two commands may find the same port free at once, so a port is kept only once this cluster's host has bound it.
 """
 
 from __future__ import annotations

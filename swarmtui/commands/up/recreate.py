@@ -17,7 +17,7 @@ from swarmtui.objects.updates import apply_restart, with_newer_image
 
 
 async def mark_for_recreation(context: Context, names: Collection[str], *, force: bool) -> list[Service]:
-    """Return the services to recreate. Call this before applying the file, so no new task reuses an old container."""
+    """Return the services to recreate. Call this before applying the file, or new tasks reuse old containers."""
     services = [one for one in (await fetch(context, "service")).services if one.name in names]
     for service in services:
         if force and service.spec.task_template.is_container:

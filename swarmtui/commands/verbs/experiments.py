@@ -56,7 +56,7 @@ async def run_ask(context: Context, arguments: Arguments) -> None:
 
 
 async def _send_request(context: Context, node: str, request: Callable[[], Awaitable[str]], failure_text: str) -> None:
-    """Send a request and print its result or, after RESPONSE_WAIT_S, that it is pending. A lesson keeps waiting."""
+    """Send a request and print its result, or a notice after RESPONSE_WAIT_S. In a lesson the request stays open."""
     # The status request also opens the connection, so that connecting does not count against RESPONSE_WAIT_S.
     if not (await context.cluster.ask(node, GetStatus())).raft_role:
         raise CommandFailed(f"{node} is a worker; name a manager")

@@ -75,7 +75,6 @@ def decode_or_none(value: bytes) -> str | None:
 
 
 def _read_value(context: Context, arguments: Arguments) -> bytes:
-    """Return the VALUE argument as bytes, reading standard input for `-`."""
     text = arguments.value(VALUE)
     value = context.read_input(VALUE_BYTES_MAX + 1) if text == "-" else text.encode(errors="surrogateescape")
     if len(value) > VALUE_BYTES_MAX:

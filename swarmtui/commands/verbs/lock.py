@@ -6,7 +6,7 @@ from swarmtui.commands.framework.command import Arguments, Command, Context, Par
 from swarmtui.commands.framework.errors import FailedWith, WrongUsage
 from swarmtui.objects.quantities import parse_duration_s
 
-TTL_MIN_S = 5.0  # covers the lock's grace period and leaves time to renew it
+TTL_MIN_S = 5.0  # the shortest lease: longer than the lock's grace period, with time left to renew it
 KILL_AFTER_S = 1.5  # from SIGTERM to SIGKILL; must be less than the lock's grace period (`client.locks`)
 MARGIN_S = 0.2  # the command is killed this long before the lease expires, even if this process hangs
 TIMEOUT = option("--timeout", "Maximum time to wait for the lock", metavar="DURATION", reader=parse_duration_s)

@@ -151,7 +151,6 @@ async def run_activate(context: Context, arguments: Arguments) -> None:
 
 
 async def _set_availability(context: Context, arguments: Arguments, availability: Availability) -> list[str]:
-    """Set the availability of the named nodes and return their IDs."""
     view = await fetch_view(context, "node")
     order = arguments.get(DRAIN_ORDER) or UpdateOrder.STOP_FIRST
     stops_tasks = availability is Availability.DRAIN and order is UpdateOrder.STOP_FIRST

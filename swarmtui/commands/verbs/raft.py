@@ -176,7 +176,6 @@ async def run_transfer(context: Context, arguments: Arguments) -> None:
 
 
 async def _wait_for_new_leader(context: Context, old_leader: str) -> str:
-    """Wait for a leader other than `old_leader` and return its name, or "" on timeout."""
     with trio.move_on_after(NEW_LEADER_TIMEOUT_S):
         while True:
             leader = (await context.cluster.status()).leader
@@ -200,7 +199,7 @@ def _has_container_volume(spec: TaskSpec) -> bool:
 
 
 async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
-    """Save a backup. With a quorum any manager returns the same state; --stale reads the most up-to-date one."""
+    """Save a backup. This needs a quorum, except with --stale, which reads the most up-to-date manager."""
     node = resolve_node(arguments.text("node"), await fetch_view(context)).name if arguments.text("node") else ""
     path = (context.place.start / arguments.text("file")).expanduser()
     stale, with_secrets = arguments.flag("stale"), arguments.flag("with_secrets")

@@ -36,7 +36,6 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 
 
 def confirm_removal(context: Context, arguments: Arguments, services: Iterable[str]) -> None:
-    """Raise CommandFailed unless --force is given or the user confirms."""
     names = ", ".join(services)
     if not arguments.flag("force") and not (context.confirm and context.confirm(f"Remove {names}?")):
         raise CommandFailed(f"nothing was removed; use --force to remove {names} without confirmation")

@@ -61,7 +61,7 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
             return
         before = now
         await trio.sleep(SAMPLE_INTERVAL_S)
-        tables = await fetch(context, "node", "service", "task")  # skip the status, which waits for unreachable nodes
+        tables = await fetch(context, "node", "service", "task")  # `fetch_view` would wait for unreachable nodes
         view = attrs.evolve(view, nodes=tables.nodes, services=tables.services, tasks=tables.tasks)
 
 
@@ -79,7 +79,6 @@ async def usage_of_tasks(
 
 
 def _running_tasks(view: View, words: Sequence[str]) -> list[Task]:
-    """Return the running tasks of these targets, or all running tasks if there is no target."""
     wanted: set[str] = set()
     for word in words:
         target = resolve(word, view)
@@ -102,7 +101,6 @@ class _Samples:
 
 
 def _task_row(task: Task, node_names: Mapping[str, str], samples: _Samples, no_trunc: bool) -> Row:
-    """Build a row with the fields of `docker stats`, plus Node and Restarts."""
     used = samples.now
     limit = task.spec.resources.limits.memory_bytes or samples.machine_bytes
     return Row(

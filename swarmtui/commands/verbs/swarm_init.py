@@ -42,7 +42,7 @@ COUNTED_TABLES = ("service", "secret", "config", "node")
 
 @attrs.frozen
 class RecoveryPlan:
-    """The manager to recover from and the `others` to exclude. `better` is a more up-to-date one, if any."""
+    """The manager to recover from and the `others` to exclude. `better` is a manager with a newer log, if any."""
 
     survivor: Survey
     others: tuple[Survey, ...]
@@ -72,7 +72,7 @@ def plan_recovery(surveys: Sequence[Survey], node_name: str, *, force: bool) -> 
 
 
 def _refuse_if_quorum_recoverable(most_up_to_date: Survey, usable: Sequence[Survey]) -> None:
-    """Raise if the usable managers form a quorum in the most up-to-date configuration, which may be a joint one."""
+    """Raise if the usable managers are a majority of the voters (during a membership change, of old and new)."""
     here = {one.id for one in usable}
     halves = [half for half in (most_up_to_date.voters, most_up_to_date.outgoing) if half]
     if halves == [(most_up_to_date.id,)]:
@@ -93,7 +93,6 @@ def _describe_manager_state(survey: Survey) -> str:
 
 
 def describe_recovery(plan: RecoveryPlan, cluster: str, contents: str) -> list[str]:
-    """Describe what will be kept, what may be lost and which managers will be excluded."""
     one = plan.survivor
     uncertain = one.last_index - one.commit
     tail = f", including {uncertain} not known to be committed" if uncertain else ""
@@ -155,7 +154,6 @@ def _refuse_if_quorum_exists(status: ClusterStatus) -> None:
 
 
 async def _plan_and_confirm(context: Context, arguments: Arguments, directory: Path) -> RecoveryPlan:
-    """Plan the recovery, print the plan, and return it once the user has confirmed it."""
     surveys = await trio.to_thread.run_sync(context.machine.survey, directory)
     if context.found is not None:
         members = {node_of(one.id): one.id for one in surveys}

@@ -1,8 +1,8 @@
 """Implements the wait of `up`, which ends when the cluster is healthy or part of it has definitely failed.
 
 The cluster is healthy when every node is ready, every task is running and stable, and every published port is
-listening. A task is stable after STEADY_S, because even a program that exits at once is briefly running. A service that
-others need to complete, such as a migration, must have completed.
+listening. A task is stable after STEADY_S, because even a program that exits at once is briefly running. A one-shot
+service that others depend on, such as a migration, must have completed.
 
 The wait ends early if a service fails for good, is in a crash loop, or cannot bind its port. Only the services of the
 cluster file count; problems of other services are shown as notes.
@@ -75,8 +75,6 @@ class HealthOutcome:
 
 @attrs.frozen
 class _ServiceState:
-    """One service with its tasks and its progress towards the desired state."""
-
     service: Service
     tasks: Sequence[Task]
     convergence: Convergence
@@ -239,7 +237,7 @@ class HealthWait:
         return worst_first([*filter(None, found), *self._lasting_port_troubles(port_troubles(report, tables.services))])
 
     def _is_fatal(self, trouble: Trouble) -> bool:
-        """Whether the problem ends the wait at once. Earlier failures do not, because this `up` may have fixed them."""
+        """Whether the problem ends the wait at once. Failures from before this `up` do not: it may have fixed them."""
         if trouble.kind in (Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED):
             earlier = (self._earlier_exits or {}).get(trouble.service, {})
             return not self._exits[trouble.service].keys() <= earlier.keys()
@@ -249,7 +247,6 @@ class HealthWait:
         return self._context.wall() - max(self._exits[name].values()) >= RECOVERED_AFTER_S
 
     def _lasting_port_troubles(self, troubles: Sequence[Trouble]) -> list[Trouble]:
-        """Return the port problems that have lasted for at least PORT_TAKEN_TIMEOUT_S."""
         now = trio.current_time()
         self._taken_since = {
             one.text: self._taken_since.get(one.text, now) for one in troubles if self._is_selected(one.service)
@@ -259,7 +256,6 @@ class HealthWait:
     def _reasons_to_wait(
         self, status: ClusterStatus, report: HostReport, states: Sequence[_ServiceState], nodes: Collection[str]
     ) -> list[str]:
-        """Return the reasons to keep waiting, starting with the unready `nodes`."""
         powers = {node.name: node for node in report.nodes}
         unready = (node for node in status.nodes if node.name in nodes)
         waiting = [f"{node.name} is {_why_not_ready(node, powers.get(node.name))}" for node in unready]

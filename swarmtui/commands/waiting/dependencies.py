@@ -51,7 +51,7 @@ def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, 
 def unfinished_one_shots(dependents: Iterable[Service], lookup: RecordLookup) -> set[str]:
     """Return the names of the unfinished one-shot services that `dependents` depend on.
 
-    Running dependents are not skipped, because Compose's `up` also waits for a migration that runs again.
+    This includes dependents that are already running, because Compose's `up` also waits for a rerun of a migration.
     """
     dependencies = (one for service in dependents if not service.wants_no_tasks for one in service.spec.depends_on)
     on_completion = (one for one in dependencies if one.condition is Condition.COMPLETED)

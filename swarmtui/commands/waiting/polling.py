@@ -67,12 +67,10 @@ class Poller:
 
 
 def _pull_progress(task: Task) -> str:
-    """Return the progress message of the task's image pull, or ""."""
     return task.status.message if task.status.state is TaskState.PREPARING else ""
 
 
 def _max_start_time_s(task: Task) -> float:
-    """Return how long the task may take to become healthy."""
     container = task.spec.container_spec
     if is_unhealthy(task) or task.desired_state is not TaskState.RUNNING:
         return 0.0

@@ -25,7 +25,7 @@ FIRST_POLL_S = 0.01  # a single manager is the leader as soon as it listens
 REGISTRATION_LIMIT_S = 20.0
 NODE_START_S = 5.0  # a node that is younger than this may simply still be starting
 OFF = (Power.KILLED, Power.STOPPED, Power.EXITED)
-_LOST = (Power.REFUSED, Power.EXITED)  # `up` has already failed to start nodes in these states
+_LOST = (Power.REFUSED, Power.EXITED)  # a node in these states has failed to start, although `up` tried
 
 
 class StartupWait:
@@ -108,12 +108,11 @@ async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) ->
     off = [why for node in managers if (why := _explain_node_off(node, report))]
     can_run = len(managers) - len(off)
     if managers and can_run < (status.quorum.needed if status.term else 1):
-        way = await recovery_advice(context.cluster)  # the per-node fixes would need a quorum
+        way = await recovery_advice(context.cluster)  # preferred, as replacing a manager needs a quorum
         raise CommandFailed(way or "; ".join(off))
 
 
 async def try_fetch_status(context: Context) -> ClusterStatus | None:
-    """Return the cluster's status, or None if no node responds yet."""
     try:
         return await context.cluster.status()
     except ExpectedError:

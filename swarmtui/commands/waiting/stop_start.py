@@ -35,7 +35,6 @@ REPORT_TIMEOUT_S = 5.0
 
 
 async def stop_service(context: Context, service: Service) -> None:
-    """Stop the service and wait until none of its tasks runs."""
     await _change_service(context, service, apply_stop)
     await wait_until_stopped(context, service, hint_command=f"swarmtui service ps {service.name}")
 
@@ -95,7 +94,7 @@ async def start_exited_replicas(context: Context, service: Service) -> bool:
 async def wait_until_replaced(context: Context, task: Task) -> None:
     """Wait until a stopping task has a running replacement. Start one if the restart policy does not.
 
-    For a job, the restart policy alone decides.
+    A job's task is replaced only if its restart policy says so.
     """
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     with trio.move_on_after(grace_s + STOP_MARGIN_S) as waiting:
@@ -142,7 +141,7 @@ async def start_in_order(context: Context, names: Collection[str]) -> None:
 
 
 async def release_held_services(context: Context) -> None:
-    """Start the services that were waiting for `up` to apply the file, even if an earlier `up` held them."""
+    """Start the services that this or an earlier `up` held back until the project file was applied."""
     for service in (await fetch(context, "service")).services:
         if service.held:
             await _change_service(context, service, lambda now: attrs.evolve(now, held=False))

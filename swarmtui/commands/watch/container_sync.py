@@ -68,7 +68,7 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
                 context, docker, found.container, files_outside_binds(files, task.spec.container_spec.mounts)
             )
         except CommandFailed:
-            # Forget the files, or the next container would reject them too and never start.
+            # Restore the old list of synced files, or the same copy would fail whenever a container starts.
             if await _is_running(context, docker, found.container):
                 await record_synced_files(context, name, before, replace=True)
             raise

@@ -92,7 +92,7 @@ class _Watcher:
             return names
         is_directory = os.path.isdir(path)
         self.needs_scan |= is_directory or deleted or path.name.endswith(_IGNORE_FILES)
-        # Skip "modified" events of directories. Even an ignored file causes one, which would report all the files.
+        # Skip a directory's "modified" event: even an ignored file causes it, and all its files would seem changed.
         return set() if is_directory and change is Change.modified else names
 
     async def aclose(self) -> None:
@@ -100,7 +100,6 @@ class _Watcher:
 
 
 async def _start_watcher(scan: Callable[[], Awaitable[WatchedDirectories]]) -> tuple[_Watcher, set[Path]]:
-    """Start a watcher and return it with its first batch."""
     retries = 0
     while True:
         watcher = _Watcher(await scan())

@@ -52,7 +52,6 @@ class WatchedDirectories:
         return {*self.names, *(root.directory for root in self.roots.values() if root.directory)}
 
     def watched_paths(self, real_path: Path) -> set[Path]:
-        """Return the watched paths that lead to the real path."""
         inside = {directory / real_path.name for directory in self.names.get(real_path.parent, ())}
         return inside | {path for path, root in self.roots.items() if root.real == real_path}
 

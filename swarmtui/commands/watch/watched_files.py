@@ -43,7 +43,6 @@ class WatchedFiles:
                     self.paths.append(files.top / IGNORE_FILE)
 
     def may_match_below(self, directory: Path) -> bool:
-        """Whether the rule may match a file below the directory."""
         return directory.is_relative_to(self._root) and not self._is_excluded(directory)
 
     def matching_files(self, paths: Iterable[Path]) -> Iterator[Path]:
@@ -77,8 +76,8 @@ class WatchedFiles:
     def _matches(self, patterns: Sequence[Pattern], path: Path) -> bool:
         """Whether the patterns match the path. The last pattern that matches the path or a parent decides.
 
-        Unlike in Git, a later `!` pattern can re-include files of an ignored directory, so that directory does not
-        match.
+        Unlike in Git, `!` can re-include files of an ignored directory, so a directory never matches a pattern that a
+        `!` pattern follows.
         """
         name = Path(path.name) if path == self._root else path.relative_to(self._root)
         candidates = [(name, kind) for kind in is_directory_values(path)] + [(one, True) for one in name.parents[:-1]]
