@@ -32,7 +32,7 @@ from swarmtui.objects.states import PublishMode
 from swarmtui.platforms.ports import check_before_bind
 from swarmtui.util import descriptors, loopback
 from swarmtui.wire.calls import PeerRole
-from swarmtui.wire.connection_slots import slots_for
+from swarmtui.wire.connection_slots import slot_limit_for
 from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, PublishedPort
 
 ADDRESS = "127.0.0.1"
@@ -83,7 +83,7 @@ class PublishedPorts:
         self._changed = trio.Event()
         self._published: dict[int, _Published] = {}
         self._refused: dict[int, PublishedPort] = {}
-        spare = descriptors.connection_budget() - slots_for(PeerRole.HOST)
+        spare = descriptors.connection_budget() - slot_limit_for(PeerRole.HOST)
         self._free_slots = min(CONNECTIONS_MAX, spare // 2)  # free connection slots; each takes two descriptors
         self._connection_closed = trio.Event()  # set when a connection has ended
         self._forwarded: dict[_TaskKey, set[trio.CancelScope]] = {}  # the open connections of each task

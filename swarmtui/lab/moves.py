@@ -45,7 +45,7 @@ def default_next_move(cluster: Cluster) -> str:
     working = [node for node in cluster.nodes.values() if node.core and not node.is_stalled]
     for node in sorted(working, key=lambda node: (-node.running_core.log.last_term, -node.running_core.log.last)):
         peers = [peer for peer in working if not cluster.why_undeliverable(node.id, peer.id)]
-        has_majority = node.running_core.members.quorum.reached({peer.id for peer in peers})
+        has_majority = node.running_core.members.quorum.is_reached_by({peer.id for peer in peers})
         if node.is_leader:
             has_reads = any(not request.is_write for request in cluster.client.pending_requests(node.id))
             if (has_reads and has_majority) or any(_lags_behind(peer, node) for peer in peers if peer is not node):

@@ -169,7 +169,7 @@ class _ManagerRunner:
             case Send(key, message):
                 self._sessions.send(key, message)
             case Confirm(keys):
-                nursery.start_soon(self._confirm, keys)
+                nursery.start_soon(self._confirm_leadership, keys)
             case Probe(node_id, address):
                 nursery.start_soon(self._probe, node_id, address)
 
@@ -191,7 +191,7 @@ class _ManagerRunner:
         self._manager.on_membership_result(refusal, self._moment())
         self._wake()
 
-    async def _confirm(self, keys: tuple[SessionKey, ...]) -> None:
+    async def _confirm_leadership(self, keys: tuple[SessionKey, ...]) -> None:
         await _retry_until_accepted(self._leadership.confirm_leadership)
         self._manager.dispatcher.on_leadership_confirmed(keys)
         self._wake()

@@ -79,7 +79,7 @@ class Manager:
         self._narrations: list[Narration] = []
         tables = frozenset().union(*(reconciler.tables for reconciler in self.reconcilers))
         self._watch = store.watch(tables=tables)
-        self._watch.wake = wake
+        self._watch.on_changes = wake
         self._needing_rescan: list[ControlLoop] = []
         self._schedule_rescan()
 

@@ -29,7 +29,7 @@ def is_drained(node: Node | None) -> bool:
     return node is not None and node.spec.availability is Availability.DRAIN
 
 
-def is_invalid(node: Node | None) -> bool:
+def is_down_or_drained(node: Node | None) -> bool:
     """Whether the node is removed, Down or drained, so that its tasks must move."""
     return is_down(node) or is_drained(node)
 

@@ -108,7 +108,7 @@ class RoleManager(Reconciler):
         if refusal.rule == "leader-leaves":
             refused.handovers += 1
             if refused.handovers > 1:
-                self._postpone_handover(key, request, refusal, moment)
+                self._postpone_transfer(key, request, refusal, moment)
                 return
         is_logged = refusal.reason == refused.reason or (refused.handovers and refusal.rule == "transfer")
         if not is_logged and refusal.rule not in ("in-flight", "own-term"):
@@ -119,7 +119,7 @@ class RoleManager(Reconciler):
         refused.times = 0 if refusal.rule in TRANSIENT_RULES else refused.times + 1
         self._retry_after(key, min(RETRY_FIRST_S * 2 ** min(refused.times, 10), RETRY_MAX_S), moment)
 
-    def _postpone_handover(self, key: str, request: MembershipRequest, refusal: Refusal, moment: Moment) -> None:
+    def _postpone_transfer(self, key: str, request: MembershipRequest, refusal: Refusal, moment: Moment) -> None:
         handovers = self._refused[key].handovers
         wait_s = min(HANDOVER_PAUSE_FIRST_S * 2 ** min(handovers - 2, 10), HANDOVER_PAUSE_MAX_S)
         text = f"postponed: {request}: {refusal.reason}; no manager has taken over yet, retrying in {wait_s:g} s"

@@ -126,7 +126,7 @@ class Scheduler(ControlLoop):
         decisions: list[Decision] = []
         for task in tasks:
             if task.node_id:
-                decisions += self._assign_preassigned(task, moment)
+                decisions += self._assign_to_preset_node(task, moment)
             elif (usage := self._usage.nodes.get(preferred_node(self.store, task))) and refusal(usage, task) is None:
                 self._usage.put(_as_assigned(task, usage.node.id))
                 decisions.append(self._assign([(task, usage)], moment))
@@ -147,7 +147,7 @@ class Scheduler(ControlLoop):
             if task is not None:
                 self._usage.put(task)
 
-    def _assign_preassigned(self, task: Task, moment: Moment) -> list[Decision]:
+    def _assign_to_preset_node(self, task: Task, moment: Moment) -> list[Decision]:
         """Assign a global service's task to the node it was created for, or record why it does not fit there yet."""
         usage = self._usage.nodes.get(task.node_id)
         if usage is None:

@@ -18,7 +18,7 @@ def is_shutting_down(store: Store) -> bool:
     return get_cluster(store).shutting_down
 
 
-def exit_as_shutdown(status: TaskStatus) -> TaskStatus:
+def with_exit_as_shutdown(status: TaskStatus) -> TaskStatus:
     """Turn an exit during a cluster shutdown into SHUTDOWN, so that it does not count as a failure."""
     if status.state in (TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED):
         return attrs.evolve(status, state=TaskState.SHUTDOWN)

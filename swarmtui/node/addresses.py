@@ -46,22 +46,22 @@ class ManagerAddresses:
         before, self._announced, self._announced_at = self._announced, dict(message.managers), at
         return before != self._announced
 
-    def redirect(self, session: str, reason: str) -> SessionEnded:
+    def redirect_message(self, session: str, reason: str) -> SessionEnded:
         """Return a message that redirects an agent to the current managers, because this node is not a manager."""
         term, index = self._announced_at
         return SessionEnded(session, reason, term=term, index=index, managers=self._announced)
 
-    def addresses_to_dial(self, side: Members | None) -> dict[str, str]:
+    def addresses_to_dial(self, membership: Members | None) -> dict[str, str]:
         """Return the addresses to dial, keyed by node ID: the Raft members, or all managers if this node is not one."""
-        if side is None:
+        if membership is None:
             return dict(self._announced)
-        logged = side.addresses()
+        logged = membership.addresses()
         for node_id, address in logged.items():
             if self._from_log.get(node_id, address) != address:
                 self._from_host.pop(node_id, None)
         self._from_log = logged
         members = {**logged, **{id: address for id, address in self._from_host.items() if id in logged}}
-        return members if side.is_member else {**self._announced, **members}
+        return members if membership.is_member else {**self._announced, **members}
 
 
 class LostNodes:
@@ -76,7 +76,7 @@ class LostNodes:
         """Keep `addresses` up to date until cancelled. Runs only on the leader."""
         wakeup = Wakeup()
         watch = self._store.watch(tables=[Node.TABLE])
-        watch.wake = wakeup.set
+        watch.on_changes = wakeup.set
         try:
             while True:
                 self._set_addresses({node.id: node.status.address for node in self._store.all(Node) if _is_down(node)})

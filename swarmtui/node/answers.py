@@ -102,7 +102,7 @@ class Answers:
             case node_calls.GetStatus():
                 return self.report()
             case node_calls.ListRecords():
-                return await self._list(call)
+                return await self._list_records(call)
             case node_calls.GetKey():
                 return await self._get_key(call)
             case node_calls.LogRange():
@@ -113,7 +113,7 @@ class Answers:
             case EnterTask():
                 return await self.agent.enter_task(call.task_id, call.attach)
             case node_calls.TransferLeadership():
-                return await self._transfer(call)
+                return await self._transfer_leadership(call)
             case node_calls.TakeSnapshot():
                 self._require_manager().take_snapshot()
                 return node_calls.Done("taking a snapshot")
@@ -182,12 +182,12 @@ class Answers:
             member.id, member.name, peer.state, peer.match, peer.heard_s, connected, peer.lag, catch_up
         )
 
-    def _manager_report(self, base: node_calls.NodeReport, manager: ManagerParts) -> node_calls.NodeReport:
+    def _manager_report(self, base_report: node_calls.NodeReport, manager: ManagerParts) -> node_calls.NodeReport:
         status = manager.consensus.status()
         members = status.configuration.members
         since = None if status.leader_since is None else manager.role_since()
         return attrs.evolve(
-            base,
+            base_report,
             raft_role=str(status.role),
             term=status.term,
             leader_id=status.leader,
@@ -221,7 +221,7 @@ class Answers:
         if status.role is Role.LEADER:
             return [id for id in status.heard if id == self.node.id or self.peers.connection(id) is not None]
         within_s = max(REACHABLE_WITHIN_S, 2 * self.election_timeout_s) * NODE_CLOCK.factor
-        heard = {self.node.id, *self.peers.heard_within(within_s)}
+        heard = {self.node.id, *self.peers.peers_heard_within(within_s)}
         return [id for id in status.configuration.voter_ids if id in heard]
 
     # ---- reads ----
@@ -237,7 +237,7 @@ class Answers:
             limit_s = self.election_timeout_s / NODE_CLOCK.factor + 4 * NODE_CLOCK.transit_s
         return await manager.consensus.reads.confirm(limit_s)
 
-    async def _list(self, call: node_calls.ListRecords) -> node_calls.Records:
+    async def _list_records(self, call: node_calls.ListRecords) -> node_calls.Records:
         manager = self._require_manager()
         why = await self._confirm_read(manager, call.consistency, call.timeout_s)
         store = manager.consensus.store
@@ -282,18 +282,18 @@ class Answers:
             raise CallRejected("stops", f"{self.node.name} is shutting down")
         return attestation
 
-    def _build_key_rows_answer(self, call: GetKeys, why: str) -> KeyRows:
+    def _build_key_rows_answer(self, call: GetKeys, refusal: str) -> KeyRows:
         """Return as many rows as fit in an answer, or a refusal if `why` gives a reason."""
         store = self._require_manager().consensus.store
-        rows = [] if why else store.key_rows(call.keys)
+        rows = [] if refusal else store.key_rows(call.keys)
         sizes = [0 if row is None else len(row.value) for row in rows]
         if sum(sizes) > KEYS_BYTES_MAX:
             rows = rows[: max(1, bisect_right(list(accumulate(sizes)), KEYS_BYTES_MAX))]
-        return KeyRows(store.index, store.term, tuple(rows), why)
+        return KeyRows(store.index, store.term, tuple(rows), refusal)
 
     # ---- changes ----
 
-    async def _transfer(self, call: node_calls.TransferLeadership) -> node_calls.Done:
+    async def _transfer_leadership(self, call: node_calls.TransferLeadership) -> node_calls.Done:
         consensus = self._require_manager().consensus
         answered = trio.Event()
         reasons: list[str] = []

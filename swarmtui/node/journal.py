@@ -54,7 +54,7 @@ class NodeJournal:
         observers, manager = self._answers.observers, self._answers.manager
         while events := observers.events_after(self._seq, report_gap=True):
             for event in events:
-                if (then := observers.mark_at(event)) is not None:
+                if (then := observers.mark_saved_for(event)) is not None:
                     yield then.time, then
                 yield event.time, event
             self._seq = events[-1].seq

@@ -166,10 +166,10 @@ class LeadershipKeeper:
             elected = self._elected
             if elected is None or self._consensus.store.index < elected.first_index:
                 continue
-            await self._lead(elected, lead)
+            await self._run_term(elected, lead)
             self._wakeup.set()
 
-    async def _lead(self, elected: RoleChanged, lead: Callable[[NodeLeadership], Awaitable[None]]) -> None:
+    async def _run_term(self, elected: RoleChanged, lead: Callable[[NodeLeadership], Awaitable[None]]) -> None:
         leadership = NodeLeadership(self._consensus, self._events, elected.term, self._election_timeout_s)
         failure = ""
         with trio.CancelScope() as self._scope:

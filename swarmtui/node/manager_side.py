@@ -94,8 +94,8 @@ def _record_start(directory: Path, member_id: str, restored: Restored) -> Seen:
     return record_start(directory.parent, directory, now, last)
 
 
-def _read_snapshot_file(snapshots: SnapshotFiles, mark: SnapshotMark, before: Frozen) -> Frozen:
-    return read_snapshot(throttled(snapshots.open_chunks(mark)), before)
+def _read_snapshot_file(snapshots: SnapshotFiles, mark: SnapshotMark, current_state: Frozen) -> Frozen:
+    return read_snapshot(throttled(snapshots.open_chunks(mark)), current_state)
 
 
 class ManagerSide:
@@ -214,7 +214,7 @@ class ManagerSide:
             nursery.start_soon(self._follow_slow_motion)
             nursery.start_soon(self.disk.run)
             nursery.start_soon(self.consensus.run, wiring)
-            nursery.start_soon(self.keeper.run, self._lead)
+            nursery.start_soon(self.keeper.run, self._run_leader_loops)
             nursery.start_soon(self.compaction.run)
             nursery.start_soon(self._watch_disk)
             if self._campaigns_first:
@@ -226,7 +226,7 @@ class ManagerSide:
         core, raft = self.consensus.core, self.manifest.raft
         commit_notice_s = core.options.commit_notice_s
 
-        def follow() -> None:
+        def adjust_options() -> None:
             heartbeat_s, early = raft.heartbeat_s * NODE_CLOCK.beat_share, raft.hurry and NODE_CLOCK.factor == 1
             # While timers are stopped, a delayed commit notice would never be sent.
             notice_s = 0.0 if NODE_CLOCK.is_stopped else commit_notice_s
@@ -236,7 +236,7 @@ class ManagerSide:
             self.consensus.feed(Tick())  # recompute the next deadline in real time
             self._on_status_change()
 
-        with NODE_CLOCK.watched(follow):
+        with NODE_CLOCK.watched(adjust_options):
             await trio.sleep_forever()
 
     def should_transfer_leadership(self) -> bool:
@@ -331,7 +331,7 @@ class ManagerSide:
 
     # ---- leadership ----
 
-    async def _lead(self, leadership: NodeLeadership) -> None:
+    async def _run_leader_loops(self, leadership: NodeLeadership) -> None:
         self.events.emit(
             "raft",
             f"{self.node.name} takes writes: the first entry of term {leadership.term} is applied",
@@ -341,7 +341,7 @@ class ManagerSide:
         )
         gaps_in, gaps = trio.open_memory_channel[float](8)
         self._gaps = gaps_in
-        port = self._sessions.lead()
+        port = self._sessions.open_leader_port()
         try:
             with trio.move_on_after(CLIENTS_FIRST_S):
                 await self.consensus.proposals.wait_until_all_decided()
@@ -361,7 +361,7 @@ class ManagerSide:
                 )
         finally:
             self._gaps = None
-            self._sessions.resign()
+            self._sessions.close_leader_port()
 
     async def _watch_disk(self) -> None:
         while True:
@@ -369,7 +369,7 @@ class ManagerSide:
             if bool(problem) != bool(self._disk_problem):
                 self._emit_disk_event(problem or f"{self.node.name}'s disk has recovered")
             self._disk_problem, self.consensus.proposals.refusal_reason = problem, problem if refuses else ""
-            self.disk.forget_refusal()
+            self.disk.clear_temporary_error()
             await self._record_progress()
             await trio.sleep(DISK_CHECK_INTERVAL_S)
 
@@ -382,11 +382,11 @@ class ManagerSide:
             return f"{name} cannot access {storage.path}: {error.strerror or error}", False
         if free < reserve:
             return f"{name}'s disk has {free} bytes free, {reserve} are reserved; free some space", True
-        if not storage.may_change():
+        if not storage.is_writable():
             how = "restore write permission, for example with chmod -R u+w"
             return (
                 f"{name} cannot write to {storage.path}: {how}",
-                storage.free_segment_share() < READ_ONLY_RESERVE_SHARE,
+                storage.tail_free_fraction() < READ_ONLY_RESERVE_SHARE,
             )
         return "", False
 

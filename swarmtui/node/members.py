@@ -32,24 +32,26 @@ def with_node_ids(status: Status) -> Status:
 
 
 def _configuration_with_node_ids(configuration: Configuration) -> Configuration:
-    def named(members: tuple[Member, ...]) -> tuple[Member, ...]:
+    def members_with_node_ids(members: tuple[Member, ...]) -> tuple[Member, ...]:
         return tuple({node_of(member.id): attrs.evolve(member, id=node_of(member.id)) for member in members}.values())
 
-    voters, outgoing = named(configuration.voters), named(configuration.outgoing)
+    voters, outgoing = members_with_node_ids(configuration.voters), members_with_node_ids(configuration.outgoing)
     vote = {member.id for member in (*voters, *outgoing)}
     return attrs.evolve(
         configuration,
         voters=voters,
         outgoing=outgoing,
-        learners=tuple(member for member in named(configuration.learners) if member.id not in vote),
+        learners=tuple(member for member in members_with_node_ids(configuration.learners) if member.id not in vote),
         removed=(),  # a member is removed permanently, but its node may have rejoined
         promotions=(),
     )
 
 
-def initial_configuration(manifest: Manifest, own: NodeEntry) -> Configuration | None:
+def initial_configuration(manifest: Manifest, joiner: NodeEntry) -> Configuration | None:
     """Return the initial configuration of a joining manager: all other managers, or None if there are none."""
-    others = tuple(Member(node.member_id, node.name, node.address) for node in manifest.managers if node.id != own.id)
+    others = tuple(
+        Member(node.member_id, node.name, node.address) for node in manifest.managers if node.id != joiner.id
+    )
     return Configuration(others) if others else None
 
 

@@ -91,7 +91,7 @@ class Node:
         peer_events = PeerEvents(self._on_peer_connected, self._on_peer_disconnected, self._on_peer_refused)
         self.peers = Peers(entry.id, self._dial, self._serve_peer, peer_events)
         self.sessions = SessionRouter(
-            entry.id, self.peers.send_agent, self._send_to_local_agent, self._probe, self._provide_value
+            entry.id, self.peers.send_agent_message, self._send_to_local_agent, self._probe, self._provide_value
         )
         self._connector = AgentConnector(self._send_from_agent, self._managers_for_agent)
         self.agent: Agent = make_agent(self._connector)
@@ -113,11 +113,11 @@ class Node:
         )
 
     @property
-    def _side(self) -> ManagerSide | None:
+    def _manager_side(self) -> ManagerSide | None:
         return self._role_switch.side
 
     def _provide_value(self, node_id: str, wanted: ValueWanted) -> ValueGiven | None:
-        side = self._side
+        side = self._manager_side
         return provide_value(side.store, self._directory.path, node_id, wanted) if side is not None else None
 
     def _read_credentials(self) -> Credentials:
@@ -157,10 +157,10 @@ class Node:
         self._stopping.set()
 
     async def _shut_down(self) -> None:
-        if self._side is not None and self._side.should_transfer_leadership():
+        if self._manager_side is not None and self._manager_side.should_transfer_leadership():
             answered = trio.Event()
             with trio.move_on_after(TRANSFER_TIMEOUTS * self.manifest.raft.election_timeout_s):
-                self._side.consensus.transfer("", lambda _reason: answered.set())
+                self._manager_side.consensus.transfer("", lambda _reason: answered.set())
                 await answered.wait()
             # In slow motion, outgoing messages are delayed in this process and would be lost if it exited now.
             await trio.sleep(TRANSFER_MESSAGES * NODE_CLOCK.transit_s * NODE_CLOCK.factor)
@@ -179,8 +179,8 @@ class Node:
         gap_text = f"gap {elapsed(round(seconds))}: this node was paused or its machine slept"
         self.events.emit("gap", gap_text, data={"seconds": round(seconds, 3)})
         self.agent.on_gap()
-        if self._side is not None:
-            self._side.on_gap()
+        if self._manager_side is not None:
+            self._manager_side.on_gap()
 
     # ---- roles ----
 
@@ -214,8 +214,8 @@ class Node:
 
     def _update_wanted_peers(self) -> None:
         """Update the peers to stay connected to: the known managers and, on the leader, the nodes that are down."""
-        lost = {} if self._side is None else self._side.lost.addresses
-        self.peers.set_wanted({**lost, **self._manager_addresses.addresses_to_dial(self._side)})
+        lost = {} if self._manager_side is None else self._manager_side.lost.addresses
+        self.peers.set_peers_to_dial({**lost, **self._manager_addresses.addresses_to_dial(self._manager_side)})
 
     # ---- connections ----
 
@@ -250,7 +250,7 @@ class Node:
     def _receive(self, peer_id: str, caller: rpc.Caller, responder: Responder, messages: Received) -> None:
         """Dispatch a batch of messages from a peer. Raft messages go first and together, to share one disk write."""
         raft_messages = [message for channel, message in messages if channel is Channel.RAFT]
-        if raft_messages and (side := self._side) is not None:
+        if raft_messages and (side := self._manager_side) is not None:
             side.receive(raft_messages)  # type: ignore[arg-type]
         for channel, message in messages:
             if channel is Channel.AGENT:
@@ -260,27 +260,29 @@ class Node:
 
     def _receive_for_agent(self, peer_id: str, message: Message) -> None:
         if isinstance(message, Relay):
-            self.sessions.from_manager(peer_id, message)
-        elif self._side is None and isinstance(message, Register):
-            redirection = self._manager_addresses.redirect(message.session, f"{self.entry.name} is not a manager")
-            self.peers.send_agent(peer_id, redirection)
-        elif self._side is None or self._connector.is_for_local_agent(peer_id, message):  # type: ignore[arg-type]
-            self._to_agent(peer_id, message)  # type: ignore[arg-type]
+            self.sessions.on_relayed_message(peer_id, message)
+        elif self._manager_side is None and isinstance(message, Register):
+            redirection = self._manager_addresses.redirect_message(
+                message.session, f"{self.entry.name} is not a manager"
+            )
+            self.peers.send_agent_message(peer_id, redirection)
+        elif self._manager_side is None or self._connector.is_for_local_agent(peer_id, message):  # type: ignore[arg-type]
+            self._deliver_to_agent(peer_id, message)  # type: ignore[arg-type]
         else:
-            self.sessions.from_agent(peer_id, message)  # type: ignore[arg-type]
+            self.sessions.on_agent_message(peer_id, message)  # type: ignore[arg-type]
 
     def _on_peer_connected(self, node_id: str) -> None:
-        if self._side is not None:
-            self._side.on_peer_connected(node_id)
+        if self._manager_side is not None:
+            self._manager_side.on_peer_connected(node_id)
 
     def _on_peer_disconnected(self, node_id: str) -> None:
         self._connector.on_disconnected(node_id)
-        if self._side is not None:
-            self._side.on_peer_disconnected(node_id)
+        if self._manager_side is not None:
+            self._manager_side.on_peer_disconnected(node_id)
 
     def _on_peer_refused(self, node_id: str) -> None:
-        if self._side is not None:
-            self._side.on_peer_refused(node_id)
+        if self._manager_side is not None:
+            self._manager_side.on_peer_refused(node_id)
 
     async def _forward(self, node_id: str, call: Propose, timeout_s: float) -> Proposed:
         caller = self._callers.get(node_id)
@@ -304,23 +306,23 @@ class Node:
 
     def _managers_for_agent(self) -> list[str]:
         """Return the managers that the agent may use: this node if it is a voter, or else the connected ones."""
-        if self._side is not None and self._side.is_voter:
+        if self._manager_side is not None and self._manager_side.is_voter:
             return [self.entry.id]
-        managers = self._manager_addresses.addresses_to_dial(self._side)
+        managers = self._manager_addresses.addresses_to_dial(self._manager_side)
         return [node_id for node_id in self.peers.connected() if node_id in managers or self.peers.is_manager(node_id)]
 
     def _send_from_agent(self, via: str, message: DispatchMessage) -> bool:
         if via != self.entry.id:
-            return self.peers.send_agent(via, message)
-        if self._side is None:
+            return self.peers.send_agent_message(via, message)
+        if self._manager_side is None:
             return False
-        self.sessions.from_agent(self.entry.id, message)
+        self.sessions.on_agent_message(self.entry.id, message)
         return True
 
     def _send_to_local_agent(self, message: DispatchMessage) -> None:
-        self._to_agent(self.entry.id, message)
+        self._deliver_to_agent(self.entry.id, message)
 
-    def _to_agent(self, via: str, message: DispatchMessage) -> None:
+    def _deliver_to_agent(self, via: str, message: DispatchMessage) -> None:
         if isinstance(message, Assignment | SessionEnded) and self._manager_addresses.update(message):
             self._update_wanted_peers()
         self._connector.deliver(via, message)

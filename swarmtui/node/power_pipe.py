@@ -48,7 +48,7 @@ def read_handover(fd: int) -> Handover:
         raise BadHandover(f"invalid startup data on standard input: {error!r}") from None
 
 
-async def watch_power(fd: int) -> None:
+async def die_when_pipe_closes(fd: int) -> None:
     """Kill this process when the pipe closes. The launcher then kills the node's tasks."""
     while True:
         await trio.lowlevel.wait_readable(fd)

@@ -18,7 +18,7 @@ from swarmtui.datadir.output_directory import journal_directory
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.journal import NodeJournal
 from swarmtui.node.node import CannotListen, Node
-from swarmtui.node.power_pipe import BadHandover, Handover, read_handover, watch_power
+from swarmtui.node.power_pipe import BadHandover, Handover, die_when_pipe_closes, read_handover
 from swarmtui.node.reporting.events import Events
 from swarmtui.objects.codec import converter
 from swarmtui.storage.directory import NodeDirectory, open_node_directory
@@ -84,7 +84,7 @@ async def _run(opened: NodeDirectory, launcher: LauncherLink, handover: Handover
     manifest, entry = opened.birth.manifest, opened.node
     events = Events(entry.name)
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(watch_power, POWER_FD)
+        nursery.start_soon(die_when_pipe_closes, POWER_FD)
         env = TaskEnvironment(manifest, entry, opened.path, os.environ)
 
         def make_agent(connector: AgentConnector) -> Agent:

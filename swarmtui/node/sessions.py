@@ -42,7 +42,7 @@ class LeaderPort:
 
     incoming: trio.MemoryReceiveChannel[Delivered]
     _deliver: trio.MemorySendChannel[Delivered]
-    _to_agent: Callable[[SessionKey, DispatchMessage], None]
+    _send_to_agent: Callable[[SessionKey, DispatchMessage], None]
     _probe: Callable[[str, str], Awaitable[bool]]
     _provide_value: ValueProvider
     sessions: set[SessionKey] = attrs.field(factory=set)
@@ -51,7 +51,7 @@ class LeaderPort:
         """Send a message to an agent without blocking. It is dropped if the agent is not connected."""
         if isinstance(message, SessionEnded):
             self.sessions.discard(key)
-        self._to_agent(key, message)
+        self._send_to_agent(key, message)
 
     async def probe(self, node_id: str, address: str) -> bool:
         """Return whether the node refuses connections. Together with a broken session, that shows it is dead."""
@@ -106,13 +106,13 @@ class SessionRouter:
 
     # ---- from agents ----
 
-    def from_agent(self, node_id: str, message: DispatchMessage) -> None:
+    def on_agent_message(self, node_id: str, message: DispatchMessage) -> None:
         """Pass a message from a connected or local agent to the dispatcher, relaying it if this node is a follower."""
         if isinstance(message, _FROM_DISPATCHER):
             return  # an agent may not send this type of message
         if isinstance(message, Register) and message.node_id != node_id:
             refusal = SessionEnded(message.session, f"a node can only register itself, not {message.node_id}")
-            self._to_agent(node_id, refusal)
+            self._send_to_agent(node_id, refusal)
             return
         if self._port is not None:
             self._port.receive(SessionKey(node_id, message.session, self._node_id), message)
@@ -124,9 +124,9 @@ class SessionRouter:
             else:
                 self._relayed[node_id] = message.session
         elif not isinstance(message, SessionEnded):
-            self._to_agent(node_id, SessionEnded(message.session, "no leader is known", self._leader))
+            self._send_to_agent(node_id, SessionEnded(message.session, "no leader is known", self._leader))
 
-    def from_manager(self, manager_id: str, relay: Relay) -> None:
+    def on_relayed_message(self, manager_id: str, relay: Relay) -> None:
         """Handle a relayed message: from an agent if this node is the leader, otherwise from the leader to an agent."""
         message = relay.message
         if self._port is not None:
@@ -136,14 +136,14 @@ class SessionRouter:
             if self._relayed.get(relay.node_id) == message.session:
                 if isinstance(message, SessionEnded):
                     del self._relayed[relay.node_id]
-                self._to_agent(relay.node_id, message)
+                self._send_to_agent(relay.node_id, message)
         elif not isinstance(message, SessionEnded):
             ended = SessionEnded(message.session, "this manager is not the leader", self._leader)
             self._send_to_peer(manager_id, Relay(relay.node_id, ended))
 
     # ---- to agents ----
 
-    def _to_agent(self, node_id: str, message: DispatchMessage) -> None:
+    def _send_to_agent(self, node_id: str, message: DispatchMessage) -> None:
         if node_id == self._node_id:
             self._send_to_local_agent(message)
         else:
@@ -151,20 +151,20 @@ class SessionRouter:
 
     def _send_to_session(self, key: SessionKey, message: DispatchMessage) -> None:
         if key.via == self._node_id:
-            self._to_agent(key.node_id, message)
+            self._send_to_agent(key.node_id, message)
         else:
             self._send_to_peer(key.via, Relay(key.node_id, message))
 
     # ---- leader and connection changes ----
 
-    def lead(self) -> LeaderPort:
+    def open_leader_port(self) -> LeaderPort:
         """Open the dispatcher's port on becoming the leader. Agent messages then arrive in its `incoming`."""
         deliver, incoming = trio.open_memory_channel[Delivered](INCOMING_MAX)
         self._end_relays("this manager is now the leader")
         self._port = LeaderPort(incoming, deliver, self._send_to_session, self._probe, self._provide_value)
         return self._port
 
-    def resign(self) -> None:
+    def close_leader_port(self) -> None:
         """Close the dispatcher's port and end all its sessions."""
         port, self._port = self._port, None
         if port is not None:
@@ -191,4 +191,4 @@ class SessionRouter:
     def _end_relays(self, reason: str) -> None:
         relayed, self._relayed = self._relayed, {}
         for node_id, session in relayed.items():
-            self._to_agent(node_id, SessionEnded(session, reason, self._leader))
+            self._send_to_agent(node_id, SessionEnded(session, reason, self._leader))

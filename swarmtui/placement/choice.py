@@ -19,7 +19,7 @@ def spread_keys(task: Task) -> list[str]:
 
 
 def choose_nodes(
-    count: int, sample: Task, nodes: Sequence[NodeUsage], now: float, put: Callable[[NodeUsage], None]
+    count: int, sample: Task, nodes: Sequence[NodeUsage], now: float, on_chosen: Callable[[NodeUsage], None]
 ) -> None:
     """Choose nodes for up to `count` copies of `sample`. `put` is called with each choice and must update its usage."""
     version = service_version(sample)
@@ -29,8 +29,8 @@ def choose_nodes(
         fits=lambda usage: refusal(usage, sample) is None,
         rank=lambda usage: (usage.penalty(version, now), usage.active_task_count(sample.service_id), usage.active),
         load=lambda usage: usage.active_task_count(sample.service_id),
-        levels=[_spread_value(key) for key in spread_keys(sample)],
-        put=put,
+        levels=[_node_attribute_getter(key) for key in spread_keys(sample)],
+        put=on_chosen,
     )
 
 
@@ -41,5 +41,5 @@ def best_node(sample: Task, nodes: Sequence[NodeUsage], now: float) -> NodeUsage
     return next(iter(chosen), None)
 
 
-def _spread_value(key: str) -> Callable[[NodeUsage], str]:
+def _node_attribute_getter(key: str) -> Callable[[NodeUsage], str]:
     return lambda usage: node_attribute(usage.node, key) or ""

@@ -34,7 +34,7 @@ def why_no_rebalance(service: Service) -> str:
 
 
 def plan_moves(
-    service: Service, nodes: Iterable[Node], tasks: Sequence[Task], now: float, most: int = MOVES_MAX
+    service: Service, nodes: Iterable[Node], tasks: Sequence[Task], now: float, moves_max: int = MOVES_MAX
 ) -> tuple[Move, ...]:
     """Plan the moves that even out a service. `tasks` must include all services' tasks. Tasks on a paused node stay."""
     usage = cluster_usage(nodes, tasks)
@@ -55,7 +55,7 @@ def plan_moves(
     while moved:  # one move can make another worthwhile
         moved = False
         sources = [node_id for node_id, own in movable.items() if own]
-        while sources and len(moves) < most:
+        while sources and len(moves) < moves_max:
             source = max(sources, key=balance.task_counts)
             if move := balance.move(movable[source][-1]):
                 moves.append(move)
@@ -89,9 +89,9 @@ class _Balance:
             self._groups[node_id] = [path[: depth + 1] for depth in range(len(path))]
             self._adjust_counts(node_id, node_usage.active_task_count(sample.service_id))
 
-    def _adjust_counts(self, node_id: str, more: int) -> None:
+    def _adjust_counts(self, node_id: str, delta: int) -> None:
         for group in self._groups[node_id]:
-            self._counts[group] += more
+            self._counts[group] += delta
 
     def task_counts(self, node_id: str) -> list[int]:
         """Return the task count of each group that contains the node, largest group first, then the node's count."""

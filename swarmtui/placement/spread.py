@@ -28,7 +28,7 @@ class _Leaf(Generic[N]):
     heap: list[tuple[Rank, int, N]]
     total: int
 
-    def best(self, fits: Callable[[N], bool]) -> Rank | None:
+    def best_rank(self, fits: Callable[[N], bool]) -> Rank | None:
         while self.heap:
             rank, order, node = self.heap[0]
             if not fits(node):
@@ -40,8 +40,8 @@ class _Leaf(Generic[N]):
             heapq.heapreplace(self.heap, (now, order, node))
         return None
 
-    def take(self, fits: Callable[[N], bool]) -> N | None:
-        if self.best(fits) is None:
+    def take_best_node(self, fits: Callable[[N], bool]) -> N | None:
+        if self.best_rank(fits) is None:
             return None
         self.total += 1
         return self.heap[0][2]
@@ -52,24 +52,24 @@ class _Branch(Generic[N]):
     children: dict[str, _Branch[N] | _Leaf[N]]
     total: int
 
-    def best(self, fits: Callable[[N], bool]) -> Rank | None:
+    def best_rank(self, fits: Callable[[N], bool]) -> Rank | None:
         """Return the rank of the node that `take` would return, or None if none fits. Full branches are dropped."""
-        child = self._choose(fits)
-        return None if child is None else child.best(fits)
+        child = self._choose_child(fits)
+        return None if child is None else child.best_rank(fits)
 
-    def _choose(self, fits: Callable[[N], bool]) -> _Branch[N] | _Leaf[N] | None:
+    def _choose_child(self, fits: Callable[[N], bool]) -> _Branch[N] | _Leaf[N] | None:
         found: list[tuple[int, Rank, str]] = []
         for value, child in list(self.children.items()):
-            rank = child.best(fits)
+            rank = child.best_rank(fits)
             if rank is None:
                 del self.children[value]
             else:
                 found.append((child.total, rank, value))
         return self.children[min(found)[2]] if found else None
 
-    def take(self, fits: Callable[[N], bool]) -> N | None:
-        child = self._choose(fits)
-        node = None if child is None else child.take(fits)
+    def take_best_node(self, fits: Callable[[N], bool]) -> N | None:
+        child = self._choose_child(fits)
+        node = None if child is None else child.take_best_node(fits)
         self.total += node is not None
         return node
 
@@ -92,7 +92,7 @@ def place(
     """
     root = _build_tree(list(enumerate(nodes)), levels, rank, load)
     for placed in range(count):
-        node = root.take(fits)
+        node = root.take_best_node(fits)
         if node is None:
             return placed
         put(node)

@@ -50,13 +50,13 @@ class Attestation:
     quorum: tuple[str, ...] = ()
 
 
-def attest(core: RaftCore, asked: Collection[str]) -> Attestation:
+def attest(core: RaftCore, queried_ids: Collection[str]) -> Attestation:
     """Return this node's attestation. `asked` lists the members queried with it; only voters count."""
-    quorum = core.quorum_among(asked)
+    quorum = core.quorum_among(queried_ids)
     return Attestation(core.node_id, core.ballot.term, core.role.leader, core.log.commit if quorum else 0, quorum)
 
 
-def may_serve(applied: int, attestations: Collection[Attestation]) -> bool:
+def is_read_linearizable(read_index: int, attestations: Collection[Attestation]) -> bool:
     """Return whether a value read at index `applied` is linearizable.
 
     The value must be read atomically with its member's attestation, and all attestations must be given after the read
@@ -67,4 +67,4 @@ def may_serve(applied: int, attestations: Collection[Attestation]) -> bool:
         return False
     leader = max(leaders, key=lambda one: one.term)
     vouching = {one.member for one in attestations if one.term <= leader.term}
-    return vouching.issuperset(leader.quorum) and applied >= leader.commit
+    return vouching.issuperset(leader.quorum) and read_index >= leader.commit

@@ -44,9 +44,9 @@ class Ballot:
         self.changed = True
         self._sequence = sequence
 
-    def is_durable(self, completed: int) -> bool:
+    def is_durable(self, durable_sequence: int) -> bool:
         """Return whether the term and vote are durable. `completed` is the last durable Write's sequence number."""
-        return completed >= self._sequence
+        return durable_sequence >= self._sequence
 
     def take_hard_state(self, commit: int) -> HardState | None:
         """Return the hard state for the next Write, or None if it has not changed."""

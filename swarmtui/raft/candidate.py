@@ -56,7 +56,7 @@ class Candidate:
 
     def is_overdue(self) -> bool:
         """Return whether the election has taken so long that the votes are probably split or lost."""
-        return self.asked and self.core.now >= self.asked_at + self.core.options.candidacy_patience_s
+        return self.asked and self.core.now >= self.asked_at + self.core.options.election_overdue_after_s
 
     def contact_age(self) -> float | None:
         """Return None: a candidate has no leader."""

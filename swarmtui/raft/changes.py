@@ -158,7 +158,7 @@ class _Draft:
             case Remove(id):
                 self._remove(id)
             case Move(member):
-                self._move(member)
+                self._update_name_and_address(member)
 
     def _add(self, member: Member) -> None:
         if member.id in self.removed:
@@ -198,7 +198,7 @@ class _Draft:
         for promotion in [one for one in self.promotions.values() if one.instead_of == id]:
             self.promotions[promotion.id] = Promotion(promotion.id)
 
-    def _move(self, member: Member) -> None:
+    def _update_name_and_address(self, member: Member) -> None:
         members = self.voters if member.id in self.voters else self.learners
         if member.id not in members:
             raise InvalidChange(Why("members/stranger", member=f"{member.name} ({member.id})"))

@@ -14,9 +14,11 @@ class CommitHistory:
     def __init__(self) -> None:
         self._commits: deque[tuple[int, int, tuple[str, ...]]] = deque(maxlen=COMMITS_KEPT)
 
-    def note(self, after: int, index: int, held: Mapping[str, int]) -> None:
+    def record_commit(self, old_commit: int, new_commit: int, matches: Mapping[str, int]) -> None:
         """Record the commit of entries (after, index]. `held` is each member's matchIndex."""
-        self._commits.append((after, index, tuple([id for id, last in held.items() if last >= index])))
+        self._commits.append(
+            (old_commit, new_commit, tuple([id for id, last in matches.items() if last >= new_commit]))
+        )
 
     def find_commit(self, index: int) -> tuple[int, tuple[str, ...]]:
         """Return the commitIndex that first covered entry `index`, and the members that had reached it.

@@ -32,5 +32,5 @@ def _last_discardable_index(core: RaftState, index: int) -> int:
         keep_after = min(keep_after, core.role.lowest_peer_index())
     keep_after = max(keep_after, log.base)
     if log.bytes_between(keep_after, index) > options.keep_bytes_max:
-        keep_after = log.suffix_start(index, options.keep_bytes_max)
+        keep_after = log.oldest_index_within_bytes(index, options.keep_bytes_max)
     return keep_after

@@ -47,7 +47,7 @@ def _sorted_members(members: tuple[Member, ...]) -> tuple[Member, ...]:
     return tuple(sorted(members))
 
 
-def _by_name(members: tuple[Member, ...]) -> list[Member]:
+def _sorted_by_name(members: tuple[Member, ...]) -> list[Member]:
     """Sort members for display: n2 before n10."""
     return sorted(members, key=lambda member: (len(member.name), member.name))
 
@@ -85,7 +85,7 @@ class Configuration:
             raise InvalidConfiguration(f"{len(self.members)} members, at most {MEMBERS_MAX}")
 
     @property
-    def gone(self) -> frozenset[str]:
+    def departed_ids(self) -> frozenset[str]:
         """The removed ids, except outgoing voters, which still vote in a joint configuration."""
         return frozenset(self.removed) - {member.id for member in self.members}
 
@@ -108,12 +108,12 @@ class Configuration:
         return next((member for member in self.members if member.id == id), None)
 
     def __str__(self) -> str:
-        text = "voters " + " ".join(member.name for member in _by_name(self.voters))
+        text = "voters " + " ".join(member.name for member in _sorted_by_name(self.voters))
         if self.outgoing:
-            text += " outgoing " + " ".join(member.name for member in _by_name(self.outgoing))
+            text += " outgoing " + " ".join(member.name for member in _sorted_by_name(self.outgoing))
         if self.learners:
             pending = {promotion.id: promotion for promotion in self.promotions}
-            learners = _by_name(self.learners)
+            learners = _sorted_by_name(self.learners)
             text += " learners " + " ".join(
                 member.name + self._promotion_text(pending.get(member.id)) for member in learners
             )

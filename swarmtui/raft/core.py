@@ -130,7 +130,7 @@ class RaftCore(RaftState):
         self.emit(Refused(ticket, self.why_not_leading()))
 
     def _on_written(self, event: Written) -> None:
-        if not self.log.complete(event.sequence):
+        if not self.log.mark_durable(event.sequence):
             return
         owed = self.ballot.owed
         if owed is not None and self.hard_state_is_durable:
@@ -158,7 +158,7 @@ class RaftCore(RaftState):
         else:
             self._refuse(event.ticket)
 
-    def _on_members_asked(self, event: MembersAsked) -> None:
+    def _on_membership_request(self, event: MembersAsked) -> None:
         if isinstance(self.role, Leader):
             self.role.membership.on_request(event)
         else:
@@ -168,7 +168,7 @@ class RaftCore(RaftState):
         if not isinstance(self.role, Leader) and self.role.contact_age() is None:
             self.begin_election(Why("genesis"))
 
-    def _on_timeout_asked(self, event: TimeoutAsked) -> None:
+    def _expire_election_timer(self, event: TimeoutAsked) -> None:
         if not isinstance(self.role, Leader):
             self.begin_election(Why("timer", timer_ms=round((self.now - self.role.timer.started_at) * 1000)))
 
@@ -183,9 +183,9 @@ class RaftCore(RaftState):
         """The replication progress of each peer. Empty unless this node is the leader."""
         return self.role.progress if isinstance(self.role, Leader) else {}
 
-    def quorum_among(self, asked: Collection[str]) -> tuple[str, ...]:
+    def quorum_among(self, queried_ids: Collection[str]) -> tuple[str, ...]:
         """Return `Leader.quorum_among`, or () if this node is not the leader."""
-        return self.role.quorum_among(asked) if isinstance(self.role, Leader) else ()
+        return self.role.quorum_among(queried_ids) if isinstance(self.role, Leader) else ()
 
     def _initial_election_timer(self) -> ElectionTimer:
         """Return the initial election timer. It expires immediately if this node is the only voter."""
@@ -202,7 +202,7 @@ class RaftCore(RaftState):
         role.end()
         timer = self.new_timer() if isinstance(role, Leader) else role.timer
         self.role = Follower(self, leader, timer)
-        self.announce(why)
+        self.emit_role_changed(why)
 
     def begin_election(self, cause: Why, *, transfer: bool = False, timer: ElectionTimer | None = None) -> None:
         """Start a pre-vote, if this node may campaign. A leadership transfer skips the pre-vote."""
@@ -229,13 +229,13 @@ class RaftCore(RaftState):
         if before.kind is candidate.kind:
             self.narrate("pre-vote asked again", candidate.cause)
         else:
-            self.announce(candidate.cause)
+            self.emit_role_changed(candidate.cause)
         candidate.begin()
 
     def become_leader(self, cause: Why, votes: Mapping[str, bool]) -> None:
         """Become the leader of the current term after winning its election."""
         self.role = leader = Leader(self, votes)
-        self.announce(cause, leader.first_index, tuple(self.name(id) for id in votes if votes[id]))
+        self.emit_role_changed(cause, leader.first_index, tuple(self.name(id) for id in votes if votes[id]))
 
 
 _INPUTS: dict[type, Callable[[RaftCore, Any], None]] = {
@@ -250,9 +250,9 @@ _INPUTS: dict[type, Callable[[RaftCore, Any], None]] = {
     Reachable: RaftCore._on_reachable,
     ReadAsked: lambda core, event: core.role.request_read(event.ticket),
     TransferAsked: RaftCore._on_transfer_asked,
-    MembersAsked: RaftCore._on_members_asked,
+    MembersAsked: RaftCore._on_membership_request,
     CampaignAsked: RaftCore._on_campaign_asked,
-    TimeoutAsked: RaftCore._on_timeout_asked,
+    TimeoutAsked: RaftCore._expire_election_timer,
     SnapshotTaken: lambda core, event: on_snapshot_taken(core, event.mark),
     ChunkRead: RaftCore._on_chunk_read,
     ChunkWritten: incoming.on_written,

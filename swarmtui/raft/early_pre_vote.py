@@ -33,17 +33,17 @@ def on_leader_lost(core: RaftState, hint: LeaderLost) -> None:
     role.forget_leader()
     core.ballot.voted_at = None  # the election we voted in is over
     if core.options.early_pre_vote and core.is_voter and core.early_pre_vote is None:
-        rank_s = _rank(core, hint.leader) * core.options.early_rank_s
+        rank_s = _position_among_voters(core, hint.leader) * core.options.early_rank_s
         core.early_pre_vote = EarlyPreVote(cause, core.now + rank_s)
     for request in role.refused_pre_votes.values():  # reconsider pre-votes from nodes that noticed the failure first
         answer_pre_vote(core, request)
     role.refused_pre_votes.clear()
     pre_vote_early(core)
     if core.role is role:
-        core.announce(cause)
+        core.emit_role_changed(cause)
 
 
-def _rank(core: RaftState, leader: str) -> int:
+def _position_among_voters(core: RaftState, leader: str) -> int:
     """Return this node's position among the voters other than `leader`, ordered by id."""
     return [id for id in core.members.voters if id != leader].index(core.node_id)
 

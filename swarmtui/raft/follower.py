@@ -125,7 +125,7 @@ class Follower:
         if leader != self.leader:
             require(not self.leader, "one leader in a term", term=core.ballot.term, leader=self.leader, other=leader)
             self.leader = leader
-            core.announce(Why("leader-heard", leader=core.name(leader)))
+            core.emit_role_changed(Why("leader-heard", leader=core.name(leader)))
         core.early_pre_vote = None
         self.refused_pre_votes.clear()
         self.heard_at = self.timer.started_at = core.now
@@ -203,7 +203,7 @@ class Follower:
     def _reject(self, message: Append) -> None:
         """Reject AppendEntries, with a hint of the last index at which the logs may match (section 5.3)."""
         core, log = self.core, self.core.log
-        at = max(log.commit, log.search(message.previous_index, message.previous_term))
+        at = max(log.commit, log.last_possible_match(message.previous_index, message.previous_term))
         index, asked = message.previous_index, message.previous_term
         if here := log.term_at(index):
             why = Why("conflict", index=index, asked=asked, here=here, go_on_at=at)

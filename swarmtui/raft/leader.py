@@ -129,8 +129,8 @@ class Leader:
         core, heard, quorum = self.core, self.replication.responsive_voters(patience_s), self.core.members.quorum
         return Why(
             "contact-lost",
-            heard=quorum.count(heard),
-            needed=quorum.needs,
+            heard=quorum.count_text(heard),
+            needed=quorum.majority_text,
             patience_ms=round(patience_s * 1000),
             hears=[core.name(id) for id in heard],
         )
@@ -177,9 +177,9 @@ class Leader:
             return Why("malformed/entry", entry_bytes=entry_bytes, limit_bytes=ENTRY_BYTES_MAX)
         quorum = core.members.quorum
         reachable = self.reachable_voters()
-        if not quorum.reached(reachable):
+        if not quorum.is_reached_by(reachable):
             names = sorted(core.name(id) for id in reachable)
-            return Why("no-quorum", answering=quorum.count(reachable), needed=quorum.needs, hears=names)
+            return Why("no-quorum", answering=quorum.count_text(reachable), needed=quorum.majority_text, hears=names)
         return None
 
     def reachable_voters(self) -> set[str]:
@@ -209,7 +209,7 @@ class Leader:
         index = core.members.quorum.majority_value(held, 0)
         if index <= log.commit or not core.may_commit(index):
             return
-        core.commits.note(log.commit, index, held)
+        core.commits.record_commit(log.commit, index, held)
         log_changes.commit_to(core, index)
         if self.notice_at is None:
             self._schedule_commit_notice()
@@ -284,7 +284,7 @@ class Leader:
         """
         core = self.core
         waiting = self.reads.size + len(core.reads)
-        if read.source and self.may_read and core.members.quorum.reached((core.node_id, read.source)):
+        if read.source and self.may_read and core.members.quorum.is_reached_by((core.node_id, read.source)):
             self._answer_read(read, core.log.commit)
         elif waiting >= core.options.reads_waiting_max:
             self._refuse_read(read, Why("too-many-reads", waiting=waiting))
@@ -302,11 +302,11 @@ class Leader:
         """Whether the no-op entry is committed. Until then commitIndex may be stale (section 8, etcd#7331)."""
         return self.core.log.commit >= self.first_index
 
-    def quorum_among(self, asked: Collection[str]) -> tuple[str, ...]:
+    def quorum_among(self, queried_ids: Collection[str]) -> tuple[str, ...]:
         """Return the voters among `asked` and this node, or () if they cannot confirm a read (see `attestation`)."""
         members, id = self.core.members, self.core.node_id
-        found = tuple([voter for voter in members.voters if voter in asked or voter == id])
-        return found if self.may_read and members.quorum.reached(found) else ()
+        found = tuple([voter for voter in members.voters if voter in queried_ids or voter == id])
+        return found if self.may_read and members.quorum.is_reached_by(found) else ()
 
     def _confirm_reads(self) -> None:
         if not self.reads.asked:

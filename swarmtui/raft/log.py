@@ -133,7 +133,7 @@ class Log:
         """Return the total size of the entries in (after, upto]."""
         return self.bytes_after(after) - self.bytes_after(upto) if after < upto else 0
 
-    def suffix_start(self, upto: int, bytes_max: int) -> int:
+    def oldest_index_within_bytes(self, upto: int, bytes_max: int) -> int:
         """Return the lowest index such that the entries in (index, upto] fit in `bytes_max`."""
         if upto <= self.base:
             return self.base
@@ -146,7 +146,7 @@ class Log:
         """Return whether a candidate's log is at least as up-to-date as this one (section 5.4.1)."""
         return (last_term, last_index) >= (self.last_term, self.last)
 
-    def search(self, index: int, term: int) -> int:
+    def last_possible_match(self, index: int, term: int) -> int:
         """Return the last index at or before `index` whose term is at most `term`.
 
         This is the last point at which two logs may match, so one rejection skips a whole term of conflicting entries.
@@ -246,7 +246,7 @@ class Log:
         self._outstanding.append(Outstanding(self.sequence, self.last, now))
         return write
 
-    def complete(self, sequence: int) -> bool:
+    def mark_durable(self, sequence: int) -> bool:
         """Mark the Writes up to `sequence` as durable. Return False if they already were."""
         if sequence > self.sequence:
             raise InvariantViolation("only issued writes complete", sequence=sequence, issued=self.sequence)

@@ -33,7 +33,7 @@ class Members:
         )
         self.voters = configuration.voter_ids
         self.ids = tuple(member.id for member in configuration.members)
-        self.removed = configuration.gone
+        self.removed = configuration.departed_ids
         self.names = {member.id: member.name for member in configuration.members}
 
     def append(self, entries: Iterable[Entry]) -> bool:
@@ -66,7 +66,7 @@ class Members:
         self.append(kept)
         self._refresh_cache()
 
-    def at(self, index: int) -> Configuration:
+    def configuration_at(self, index: int) -> Configuration:
         """Return the configuration in effect at `index`."""
         return self.entry_at(index)[1]
 

@@ -160,7 +160,7 @@ class LeaderMembership:
         core, members = self.core, self.core.members
         for peer in members.previous.members:
             if peer.id in members.removed and peer.id != core.node_id:
-                own_membership.tell_removed(core, peer.id)  # a removed peer no longer receives AppendEntries
+                own_membership.send_removed_notice(core, peer.id)  # a removed peer no longer receives AppendEntries
         if core.node_id in members.voters:
             self.advance()
         else:
@@ -189,25 +189,25 @@ class LeaderMembership:
     def _promote(self, current: Configuration, ready: list[str]) -> None:
         wanted = promote_learners(current, ready)
         why = self._why_not_appendable(wanted)
-        if why is not None and not self._replaces_only_voter(why, current):
+        if why is not None and not self._is_replacing_only_voter(why, current):
             others = [promotion.id for promotion in current.promotions if promotion.instead_of != self.core.node_id]
             first = [id for id in ready if id in others]
             if why.name == "leader-leaves/nobody" and first and len(first) < len(ready):
                 self._promote(current, first)  # once promoted, one of these can take over as leader
             else:
-                self._report_delay(ready, why)
+                self._report_delayed_promotion(ready, why)
             return
         self._said = None
         self.core.narrate("promoted", who=" ".join(map(self.core.name, ready)))
         self._append(wanted)
 
-    def _report_delay(self, ready: list[str], why: Why) -> None:
+    def _report_delayed_promotion(self, ready: list[str], why: Why) -> None:
         if why != self._said:
             self.core.narrate("promotion waits", why, of=" ".join(map(self.core.name, ready)))
         self._said = why
 
     @staticmethod
-    def _replaces_only_voter(why: Why, current: Configuration) -> bool:
+    def _is_replacing_only_voter(why: Why, current: Configuration) -> bool:
         """Return whether the leader is the only voter and is being replaced.
 
         It has no voter to transfer leadership to, so it leads through the joint configuration and then steps down
@@ -232,9 +232,9 @@ class LeaderMembership:
             catch_up.target, catch_up.began_at = core.log.last, core.now
         else:
             why = Why("catch-up/slow", rounds=catch_up.number, took_ms=round(catch_up.last_s * 1000))
-            self._pause(peer, catch_up, why)
+            self._pause_catch_up(peer, catch_up, why)
 
-    def _pause(self, peer: str, catch_up: CatchUp, why: Why) -> None:
+    def _pause_catch_up(self, peer: str, catch_up: CatchUp, why: Why) -> None:
         core = self.core
         core.narrate("catching up given up", why, who=core.name(peer))
         catch_up.pause_until = core.now + core.options.catch_up_pause_s
@@ -251,7 +251,7 @@ class LeaderMembership:
                 catch_up.ready = False
                 heard_at = catch_up.began_at if progress.heard_at is None else progress.heard_at
                 if now - heard_at >= patience_s:
-                    self._pause(peer, catch_up, Why("catch-up/silent", patience_ms=round(patience_s * 1000)))
+                    self._pause_catch_up(peer, catch_up, Why("catch-up/silent", patience_ms=round(patience_s * 1000)))
         for peer in list(self.catching_up):  # an idle log brings no replies, so check for finished rounds here
             if peer in self.catching_up:
                 self.on_match(peer, self.replication.progress[peer].match)

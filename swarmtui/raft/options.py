@@ -39,7 +39,7 @@ class RaftOptions:
         return min(max(2 * self.heartbeat_s, SILENCE_LEAST_S), self.election_timeout_s)
 
     @property
-    def candidacy_patience_s(self) -> float:
+    def election_overdue_after_s(self) -> float:
         """How long a node refuses other candidates' pre-votes after voting."""
         return min(CANDIDACY_PATIENCE_MAX_S, self.election_timeout_s)
 

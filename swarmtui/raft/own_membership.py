@@ -57,7 +57,7 @@ def enforce_removals(core: RaftState) -> None:
     members, commit = core.members, core.log.commit
     index, configuration = members.entry_at(commit)
     core.own_membership.settles_at = next((at for at in (members.previous_index, members.index) if at > commit), NEVER)
-    core.own_membership.barred = configuration.gone
+    core.own_membership.barred = configuration.departed_ids
     if core.node_id in core.own_membership.barred:
         _expel(core, Why("removed", index=index))
 
@@ -67,13 +67,13 @@ def _announce_role(core: RaftState) -> None:
     own, index = core.own_membership, core.members.index
     before, own.votes = own.votes, core.is_voter
     if before != own.votes and core.role.kind in FOLLOWING:
-        core.announce(Why("made-voter", index=index) if own.votes else Why("voter-no-more", index=index))
+        core.emit_role_changed(Why("made-voter", index=index) if own.votes else Why("voter-no-more", index=index))
 
 
 # ---- removed members ----
 
 
-def tell_removed(core: RaftState, peer: str) -> None:
+def send_removed_notice(core: RaftState, peer: str) -> None:
     core.send(
         RemovedNotice(
             cluster=core.cluster, source=core.node_id, target=peer, term=core.ballot.term, index=core.members.index
@@ -81,7 +81,7 @@ def tell_removed(core: RaftState, peer: str) -> None:
     )
 
 
-def on_notice(core: RaftState, notice: RemovedNotice) -> None:
+def on_removed_notice(core: RaftState, notice: RemovedNotice) -> None:
     """Handle a RemovedNotice. It is never stale, because a committed removal is permanent."""
     why = Why("removed/told", by=core.name(notice.source), index=notice.index)
     _expel(core, why)
@@ -99,4 +99,4 @@ def on_removed_sender(core: RaftState, message: AnyMessage) -> None:
     """Drop a message from a removed member and reply with a RemovedNotice."""
     core.drop(message, Why("barred", sender=core.name(message.source)))
     if not isinstance(message, RemovedNotice):
-        tell_removed(core, message.source)
+        send_removed_notice(core, message.source)

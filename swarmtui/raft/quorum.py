@@ -35,42 +35,42 @@ class Quorum:
     outgoing: tuple[str, ...] = ()
 
     @property
-    def halves(self) -> tuple[tuple[str, ...], ...]:
+    def voter_sets(self) -> tuple[tuple[str, ...], ...]:
         return (self.voters, self.outgoing) if self.outgoing else (self.voters,)
 
-    def count(self, ids: Collection[str]) -> str:
+    def count_text(self, ids: Collection[str]) -> str:
         """Format how many voters of each half are in `ids`: `2 of 5`, or `1 of 3 and 2 of 5`."""
-        return " and ".join(f"{sum(id in ids for id in half)} of {len(half)}" for half in self.halves)
+        return " and ".join(f"{sum(id in ids for id in half)} of {len(half)}" for half in self.voter_sets)
 
     @property
-    def needs(self) -> str:
+    def majority_text(self) -> str:
         """The majority of each half as text: `3`, or `2 and 3`."""
-        return " and ".join(str(majority(len(half))) for half in self.halves)
+        return " and ".join(str(majority(len(half))) for half in self.voter_sets)
 
-    def majority_value(self, values: Mapping[str, Number], floor: Number) -> Number:
+    def majority_value(self, values: Mapping[str, Number], default: Number) -> Number:
         """Return the highest value that a majority of each half has reached. Missing voters count as `floor`."""
-        value = _majority_value(self.voters, values, floor)
-        return min(value, _majority_value(self.outgoing, values, floor)) if self.outgoing else value
+        value = _majority_value(self.voters, values, default)
+        return min(value, _majority_value(self.outgoing, values, default)) if self.outgoing else value
 
-    def reached(self, ids: Collection[str]) -> bool:
+    def is_reached_by(self, ids: Collection[str]) -> bool:
         """Return whether `ids` includes a majority of each half."""
-        return _reached(self.voters, ids) and (not self.outgoing or _reached(self.outgoing, ids))
+        return _has_majority(self.voters, ids) and (not self.outgoing or _has_majority(self.outgoing, ids))
 
     def tally(self, votes: Mapping[str, bool]) -> Tally:
         """Return whether an election is won, lost or pending. Votes from non-voters are ignored."""
-        outcomes = {_tally(half, votes) for half in self.halves}
+        outcomes = {_tally(half, votes) for half in self.voter_sets}
         if Tally.LOST in outcomes:
             return Tally.LOST
         return Tally.PENDING if Tally.PENDING in outcomes else Tally.WON
 
 
-def _majority_value(ids: tuple[str, ...], values: Mapping[str, Number], floor: Number) -> Number:
-    ranked = sorted([values.get(id, floor) for id in ids], reverse=True)
+def _majority_value(ids: tuple[str, ...], values: Mapping[str, Number], default: Number) -> Number:
+    ranked = sorted([values.get(id, default) for id in ids], reverse=True)
     return ranked[len(ids) // 2]
 
 
-def _reached(half: tuple[str, ...], ids: Collection[str]) -> bool:
-    return sum([id in ids for id in half]) >= majority(len(half))
+def _has_majority(voters: tuple[str, ...], ids: Collection[str]) -> bool:
+    return sum([id in ids for id in voters]) >= majority(len(voters))
 
 
 def _tally(ids: tuple[str, ...], votes: Mapping[str, bool]) -> Tally:

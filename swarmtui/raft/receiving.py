@@ -14,7 +14,7 @@ from swarmtui.raft.errors import require
 from swarmtui.raft.follower import Follower
 from swarmtui.raft.incoming import on_chunk
 from swarmtui.raft.messages import AnyMessage, Append, AppendReply, RemovedNotice, SnapshotChunk, VoteReply, VoteRequest
-from swarmtui.raft.own_membership import on_notice, on_removed_sender
+from swarmtui.raft.own_membership import on_removed_notice, on_removed_sender
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.state import RaftState
 from swarmtui.raft.voting import answer_vote_request
@@ -39,7 +39,7 @@ def receive(core: RaftState, message: AnyMessage) -> None:
         if message.term > mine:
             _adopt_term(core, message)
         elif message.term < mine:
-            _answer_stale(core, message)
+            _answer_stale_leader(core, message)
             return
         if not isinstance(core.role, Follower) and isinstance(message, _LEADER_MESSAGES):
             require(
@@ -78,7 +78,7 @@ def _on_vote_reply(core: RaftState, message: VoteReply) -> None:
         core.role.on_vote_reply(message)
 
 
-def _answer_stale(core: RaftState, message: AnyMessage) -> None:
+def _answer_stale_leader(core: RaftState, message: AnyMessage) -> None:
     """Reply to a stale leader with our term, so that it steps down.
 
     This also lets a node rejoin after a failed election has left it in a higher term than the leader.
@@ -105,6 +105,6 @@ _LEADER_MESSAGES = (Append, SnapshotChunk)
 _TERM_EXEMPT: dict[type, Callable[[RaftState, Any], None]] = {
     VoteRequest: answer_vote_request,
     VoteReply: _on_vote_reply,
-    RemovedNotice: on_notice,
+    RemovedNotice: on_removed_notice,
 }
 """Handlers for the messages that are exempt from the usual term rules."""

@@ -158,7 +158,7 @@ class Replication:
             return
         if progress.state is REPLICATE and not progress.may_restart_probe(self.core.now, self.core.options.heartbeat_s):
             return  # probing for every reordered message would resend too much; the next heartbeat retries
-        progress.probe(log.search(min(message.conflict_index, at), message.conflict_term) + 1)
+        progress.probe(log.last_possible_match(min(message.conflict_index, at), message.conflict_term) + 1)
 
     def _reset_progress(self, progress: Progress, message: AppendReply) -> None:
         """Restart replication in a new session for a peer that has lost acknowledged entries.
@@ -167,7 +167,7 @@ class Replication:
         probe.
         """
         core, peer = self.core, message.source
-        kept = core.log.search(min(message.conflict_index, message.previous_index), message.conflict_term)
+        kept = core.log.last_possible_match(min(message.conflict_index, message.previous_index), message.conflict_term)
         why = Why("entries-gone", acknowledged=progress.match, kept=kept)
         core.narrate("acknowledged entries are gone", why, of=core.name(peer))
         self._session += 1

@@ -145,7 +145,7 @@ class RaftState(ABC):
 
     def configuration_at(self, index: int) -> Configuration:
         """Return the configuration in effect at `index`, which a snapshot at that index must include."""
-        return self.members.at(index)
+        return self.members.configuration_at(index)
 
     def name(self, id: str) -> str:
         """Return a member's name, or its id if the name is unknown."""
@@ -189,7 +189,7 @@ class RaftState(ABC):
         if ballot.changed or log.is_dirty:
             self.emit(log.take_write(ballot.take_hard_state(log.commit), self.now))
 
-    def announce(self, why: Why, first_index: int = 0, votes: tuple[str, ...] = ()) -> None:
+    def emit_role_changed(self, why: Why, first_index: int = 0, votes: tuple[str, ...] = ()) -> None:
         self.emit(RoleChanged(self.role.kind, self.ballot.term, self.role.leader, why, first_index, votes))
 
     def narrate(self, what: str, why: Why | None = None, **operands: object) -> None:

@@ -31,7 +31,7 @@ def status_of(core: RaftState, now: float) -> Status:
         snapshot=core.snapshot.index if core.snapshot else 0,
         configuration=core.members.current,
         heard=heard,
-        holds_quorum=leads and core.members.quorum.reached(heard),
+        holds_quorum=leads and core.members.quorum.is_reached_by(heard),
         timer_left_s=None if timer is None else max(0.0, timer.expires_at - now),
         timer_total_s=None if timer is None else timer.total_s,
         leader_since=role.since if isinstance(role, Leader) else None,

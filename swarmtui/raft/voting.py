@@ -55,7 +55,7 @@ def _recent_candidate(core: RaftState) -> str:
     if isinstance(core.role, Candidate) and not core.role.pre:
         return "" if core.role.is_overdue() else core.node_id
     voted_at = core.ballot.voted_at
-    if voted_at is None or core.role.leader or core.now >= voted_at + core.options.candidacy_patience_s:
+    if voted_at is None or core.role.leader or core.now >= voted_at + core.options.election_overdue_after_s:
         return ""
     return core.ballot.vote
 

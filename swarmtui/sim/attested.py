@@ -13,7 +13,7 @@ from collections.abc import Callable
 import attrs
 
 from swarmtui.objects.records import KeyValue
-from swarmtui.raft.attestation import Attestation, attest, may_serve
+from swarmtui.raft.attestation import Attestation, attest, is_read_linearizable
 from swarmtui.raft.effects import Role
 from swarmtui.raft.quorum import majority
 from swarmtui.sim.node import SimulatedNode
@@ -115,7 +115,7 @@ class AttestedReads:
             read.record, read.applied = record, applied
         if read.missing:
             return
-        if not may_serve(read.applied, read.attestations):
+        if not is_read_linearizable(read.applied, read.attestations):
             self.cluster.counts["attested reads not served"] += 1
             self._fall_back(read)
             return

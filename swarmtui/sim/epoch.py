@@ -167,7 +167,7 @@ class NewEpoch:
         """Whether `ids` form a quorum of any configuration known to a node in `others`."""
         for node in others:
             for known in node.disk.configurations():
-                if Quorum(member_ids(known.voters), member_ids(known.outgoing)).reached(ids):
+                if Quorum(member_ids(known.voters), member_ids(known.outgoing)).is_reached_by(ids):
                     return True
         return False
 

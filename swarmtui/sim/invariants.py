@@ -137,7 +137,7 @@ class Observer:
                 continue
             holders = {id for id, other in self.nodes.items() if other.disk.has_entry(index, term)}
             require(
-                any(quorum.reached(holders) for quorum in quorums),
+                any(quorum.is_reached_by(holders) for quorum in quorums),
                 "committed means durable on a quorum of disks",
                 index=index,
                 term=term,
@@ -147,13 +147,16 @@ class Observer:
             for entry in core.entries(index, index):
                 if entry.kind is EntryKind.CONFIGURATION:
                     self.configuration = decode_configuration(entry.data)
-                    self.removed |= self.configuration.gone
+                    self.removed |= self.configuration.departed_ids
         self.on_quorum = max(self.on_quorum, commit)
-        known = core.members.at(commit)
+        known = core.members.configuration_at(commit)
         if known.removed:
             barred = core.own_membership.barred
             require(
-                barred == known.gone, "removed members are barred once the removal commits", node=node.id, commit=commit
+                barred == known.departed_ids,
+                "removed members are barred once the removal commits",
+                node=node.id,
+                commit=commit,
             )
 
     # ---- members ----
@@ -278,7 +281,7 @@ class Observer:
         assert core is not None
         without = {id for id, other in self.nodes.items() if not other.lost and not other.disk.has_entry(index, term)}
         require(
-            not core.members.quorum.reached(without),
+            not core.members.quorum.is_reached_by(without),
             "an acknowledged write is on every quorum of disks",
             index=index,
             term=term,

@@ -225,7 +225,7 @@ class SimulatedNode:
         self.requests.flush()
         while True:
             effects = core.drain()
-            self.requests.reads.close_ticket()
+            self.requests.reads.start_new_batch()
             if core.log.commit > self.commit_seen:
                 sim.observer.check_commit(self, core.log.commit)
                 self.commit_seen = core.log.commit

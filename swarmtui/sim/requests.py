@@ -105,11 +105,11 @@ class Requests:
             self.proposals.flush()
 
     def on_accepted(self, effect: Accepted) -> None:
-        if not self.leader_requests.settle(effect):
+        if not self.leader_requests.on_response(effect):
             self.proposals.on_accepted(effect)
 
     def on_refused(self, effect: Refused) -> None:
-        if not self.leader_requests.settle(effect):
+        if not self.leader_requests.on_response(effect):
             self.proposals.on_refused(effect)
 
     def on_applied(self, entry: Entry, results: Sequence[Result]) -> None:
@@ -140,7 +140,7 @@ class Requests:
     def resolve_read(self, effect: ReadReady | ReadRefused) -> None:
         if isinstance(effect, ReadReady):
             self.read_index = effect.index
-        self.reads.settle(effect)
+        self.reads.on_response(effect)
 
     def _on_read_confirmed(self, min_index: int, callback: Callable[[str], None], refusal: str) -> None:
         sim = self.sim

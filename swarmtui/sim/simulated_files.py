@@ -184,7 +184,7 @@ class SimulatedDisk:
     def free_bytes(self, directory: Path) -> int:
         return self.capacity_bytes - sum(len(content.seen) for content in self._seen.values())
 
-    def may_change(self, directory: Path) -> bool:
+    def is_writable(self, directory: Path) -> bool:
         return True
 
     # ---- what happens to it

@@ -47,7 +47,7 @@ class Discarded:
             raise
         self._unlinked.extend(unlinked)
         while len(self._unlinked) > UNLINKED_MAX:
-            self._close_one()
+            self._close_oldest_file()
 
     def free(self) -> Iterator[None]:
         """Free the queued files' space, yielding after each step. Errors are harmless and ignored."""
@@ -69,8 +69,8 @@ class Discarded:
     def close(self) -> None:
         """Free all remaining space at once."""
         while self._unlinked:
-            self._close_one()
+            self._close_oldest_file()
 
-    def _close_one(self) -> None:
+    def _close_oldest_file(self) -> None:
         with suppress(IndexError, OSError):  # the other thread took the file first, or closing it failed harmlessly
             self._unlinked.popleft()[0].close()

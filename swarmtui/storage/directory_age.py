@@ -56,16 +56,18 @@ def progress_path(node_directory: Path) -> Path:
     return node_directory.with_name(f".{node_directory.name}.{NOTED_FILE}")
 
 
-def check_age(node_directory: Path, raft: Path, now: Seen, last: int, files: FileOps = REAL) -> int:
+def check_not_restored(
+    node_directory: Path, raft_dir: Path, recovered: Seen, last_index: int, files: FileOps = REAL
+) -> int:
     """Return the manager's start count, or raise OlderDirectory if its directory was restored. May raise OSError.
 
     `now` has the recovered term and commit index, and `last` is the last index of the recovered log.
     """
-    inner = _read_marker(raft / SEEN_FILE, now.member, files)
-    outer = _read_marker(outer_marker_path(node_directory), now.member, files)
-    noted = _read_marker(progress_path(node_directory), now.member, files)
+    inner = _read_marker(raft_dir / SEEN_FILE, recovered.member, files)
+    outer = _read_marker(outer_marker_path(node_directory), recovered.member, files)
+    noted = _read_marker(progress_path(node_directory), recovered.member, files)
     outer = attrs.evolve(outer, term=max(outer.term, noted.term), commit=max(outer.commit, noted.commit))
-    _raise_if_rolled_back(node_directory, inner, outer, now, last)
+    _raise_if_rolled_back(node_directory, inner, outer, recovered, last_index)
     return max(inner.starts, outer.starts)
 
 
@@ -75,22 +77,24 @@ def accept_as_current(node_directory: Path) -> None:
         path.unlink(missing_ok=True)
 
 
-def record_start(node_directory: Path, raft: Path, now: Seen, last: int, files: FileOps = REAL) -> Seen:
+def record_start(node_directory: Path, raft_dir: Path, recovered: Seen, last_index: int, files: FileOps = REAL) -> Seen:
     """Run `check_age`, then durably increment the start count: first inside the directory, then outside."""
-    seen = attrs.evolve(now, starts=check_age(node_directory, raft, now, last, files) + 1)
-    replace_file(raft / SEEN_FILE, encode_json(seen).encode(), files)
+    seen = attrs.evolve(
+        recovered, starts=check_not_restored(node_directory, raft_dir, recovered, last_index, files) + 1
+    )
+    replace_file(raft_dir / SEEN_FILE, encode_json(seen).encode(), files)
     replace_file(outer_marker_path(node_directory), encode_json(seen).encode(), files)
     return seen
 
 
-def _raise_if_rolled_back(node_directory: Path, inner: Seen, outer: Seen, now: Seen, last: int) -> None:
+def _raise_if_rolled_back(node_directory: Path, inner: Seen, outer: Seen, recovered: Seen, last_index: int) -> None:
     reason = ""
     if inner.starts < outer.starts:
         reason = f"its start count is {inner.starts}, but was {outer.starts}"
-    elif now.term < outer.term:
-        reason = f"its term is {now.term}, but was {outer.term}"
-    elif last < outer.commit:
-        reason = f"its log ends at index {last}, but {outer.commit} was committed"
+    elif recovered.term < outer.term:
+        reason = f"its term is {recovered.term}, but was {outer.term}"
+    elif last_index < outer.commit:
+        reason = f"its log ends at index {last_index}, but {outer.commit} was committed"
     if reason:
         raise OlderDirectory(node_directory, node_directory.name, reason)
 

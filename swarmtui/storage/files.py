@@ -70,7 +70,7 @@ class FileOps(Protocol):
         """Return the space that is available to this user."""
         ...
 
-    def may_change(self, directory: Path) -> bool:
+    def is_writable(self, directory: Path) -> bool:
         """Whether this user may create and delete files in the directory."""
         ...
 
@@ -82,16 +82,16 @@ _spare: list[int] = []
 def _open(path: Path, flags: int) -> int:
     """Open a file. If descriptors have run out, use a reserved one so that the log keeps working."""
     try:
-        return _open_and_refill_spares(path, flags)
+        return _open_and_reserve_descriptors(path, flags)
     except OSError as error:
         if error.errno != errno.EMFILE or not _spare:
             raise
     with contextlib.suppress(IndexError):  # another thread may have taken the last reserved descriptor
         os.close(_spare.pop())
-    return _open_and_refill_spares(path, flags)
+    return _open_and_reserve_descriptors(path, flags)
 
 
-def _open_and_refill_spares(path: Path, flags: int) -> int:
+def _open_and_reserve_descriptors(path: Path, flags: int) -> int:
     descriptor = os.open(path, flags | os.O_CLOEXEC, 0o600)
     with contextlib.suppress(OSError):
         while len(_spare) < SPARE_DESCRIPTORS:
@@ -173,7 +173,7 @@ class RealFiles:
         room = os.statvfs(directory)
         return room.f_bavail * room.f_frsize
 
-    def may_change(self, directory: Path) -> bool:
+    def is_writable(self, directory: Path) -> bool:
         return os.access(directory, os.W_OK | os.X_OK)
 
 

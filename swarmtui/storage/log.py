@@ -140,15 +140,15 @@ class RaftStorage:
         self._head = self._head_written = image.head
         self.restored = self._restore(image)
 
-    def _open_tail(self, read: ReadSegment) -> None:
+    def _open_tail(self, parsed: ReadSegment) -> None:
         """Open the newest segment for appending, erase any torn frame, and sync what was recovered."""
         segment = self._segments[-1]
         file = self.files.open(segment.path)
-        self._tail = Tail(file, read.end, segment.size, len(read.frames), read.chain, read.seed)
-        if read.torn is not None:
-            file.write_at(bytes(read.dirty_end - read.end), read.end)
+        self._tail = Tail(file, parsed.end, segment.size, len(parsed.frames), parsed.chain, parsed.seed)
+        if parsed.torn is not None:
+            file.write_at(bytes(parsed.dirty_end - parsed.end), parsed.end)
             self.notes.append(
-                f"{segment.path.name}: truncated at byte {read.end} {read.torn}; it was never acknowledged"
+                f"{segment.path.name}: truncated at byte {parsed.end} {parsed.torn}; it was never acknowledged"
             )
         file.sync()
         self.files.sync_directory(self.path)
@@ -236,11 +236,11 @@ class RaftStorage:
     def free_bytes(self) -> int:
         return self.files.free_bytes(self.path)
 
-    def may_change(self) -> bool:
+    def is_writable(self) -> bool:
         """Whether files can be created and deleted in the log's directory."""
-        return self.files.may_change(self.path)
+        return self.files.is_writable(self.path)
 
-    def free_segment_share(self) -> float:
+    def tail_free_fraction(self) -> float:
         """Return the fraction of the newest segment that is still free."""
         return 0 if self._tail is None else 1 - self._tail.offset / self._tail.size
 

@@ -148,10 +148,10 @@ class Image:
     def last(self) -> int:
         return self.base + len(self.entries)
 
-    def replay(self, record: Record, begins: bool) -> None:
+    def replay(self, record: Record, is_first_record: bool) -> None:
         """Replay a record. `begins` marks the first record of the oldest segment. Raises MalformedRecord."""
         if record.opening is not None:
-            if begins:
+            if is_first_record:
                 self.base = record.opening
             elif record.opening != self.last:
                 raise MalformedRecord(f"a segment that was opened at index {record.opening} follows index {self.last}")

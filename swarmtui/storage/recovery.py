@@ -91,7 +91,7 @@ def summarize_log(restored: Restored) -> LogSummary:
     )
 
 
-def plan_epoch(summary: LogSummary, member: Member) -> tuple[int, int, Configuration]:
+def plan_new_epoch(summary: LogSummary, member: Member) -> tuple[int, int, Configuration]:
     """Return the index, term and configuration that make `member` the cluster's only voter. Raises NoSurvivor."""
     before = summary.configuration
     if member.id in before.removed and before.member(member.id) is None:
@@ -105,7 +105,7 @@ def plan_epoch(summary: LogSummary, member: Member) -> tuple[int, int, Configura
 
 def begin_epoch(storage: RaftStorage, member: Member, state: State, now: float = 0.0) -> SnapshotMark:
     """Durably make this log's manager the only voter. Raises NoSurvivor, DiskRefuses or DiskFailure."""
-    index, term, configuration = plan_epoch(summarize_log(storage.restored), member)
+    index, term, configuration = plan_new_epoch(summarize_log(storage.restored), member)
     index_by_now, term_by_now = index_and_term_bounds(now)
     index, term = max(index, index_by_now), max(term, term_by_now)
     mark = storage.snapshots.save(index, term, configuration, state(index, term))

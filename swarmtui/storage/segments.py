@@ -138,7 +138,7 @@ def read_log(files: FileOps, directory: Path, node_id: str) -> tuple[Image, list
             before = directory / segment_name(read.number)
             raise DamagedLog(before, read.end, f"frames are missing at its end, but {path.name} follows it")
         read = following
-        highest = _replay_segment(image, read, path, begins=position == 0)
+        highest = _replay_segment(image, read, path, is_oldest=position == 0)
         segments.append(Segment(number, path, files.size(path), highest))
     assert read is not None
     return image, segments, read
@@ -155,14 +155,14 @@ def _read_file(files: FileOps, path: Path, *, from_disk: bool) -> bytes:
         file.close()
 
 
-def _replay_segment(image: Image, read: ReadSegment, path: Path, begins: bool) -> int:
+def _replay_segment(image: Image, segment: ReadSegment, path: Path, is_oldest: bool) -> int:
     """Replay a segment's records into the image, and return the highest index reached."""
     highest = 0
-    for offset, body in read.frames:
+    for offset, body in segment.frames:
         try:
             for record in decode_records(body):
-                image.replay(record, begins)
-                begins = False
+                image.replay(record, is_oldest)
+                is_oldest = False
                 highest = max(highest, image.last)
         except MalformedRecord as error:
             raise DamagedLog(path, offset, str(error)) from None

@@ -54,7 +54,7 @@ class Rendezvous:
     def deliver(self, result: outcome.Outcome[Any]) -> bool:
         """Deliver the result from the disk thread. Return False if the event loop has stopped waiting."""
         self._result = result
-        if not self._take_token():
+        if not self._try_claim_handoff():
             return False
         self._delivered.release()
         return True
@@ -63,12 +63,12 @@ class Rendezvous:
         """Block until the result is delivered, or return None after the timeout."""
         if self._delivered.acquire(timeout=timeout_s):
             return self._result
-        if self._take_token():
+        if self._try_claim_handoff():
             return None
         self._delivered.acquire()  # the thread has taken the token and is about to release the lock
         return self._result
 
-    def _take_token(self) -> bool:
+    def _try_claim_handoff(self) -> bool:
         try:
             self._token.pop()
         except IndexError:

@@ -42,7 +42,7 @@ def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
         return _printable_line(f"unreadable: {error}")
 
 
-def describe(transaction: Transaction, store: Store | None = None, more: int = 0) -> str:
+def describe(transaction: Transaction, store: Store | None = None, omitted_operations: int = 0) -> str:
     """Describe a transaction's writes, or its guards if it has none. `more` counts operations left undecoded."""
     writes: list[Operation] = [operation for operation in transaction.operations if not isinstance(operation, Require)]
     shown = writes or list(transaction.operations)
@@ -50,8 +50,8 @@ def describe(transaction: Transaction, store: Store | None = None, more: int = 0
         words = [_describe_operation(operation, store) for operation in shown[:OPERATIONS_SHOWN]]
     except Exception as error:
         return _printable_line(f"cannot be described: {error}")
-    if len(shown) + more > OPERATIONS_SHOWN:
-        words.append(f"and {len(shown) + more - OPERATIONS_SHOWN} more")
+    if len(shown) + omitted_operations > OPERATIONS_SHOWN:
+        words.append(f"and {len(shown) + omitted_operations - OPERATIONS_SHOWN} more")
     return _printable_line(", ".join(words)) if words else "nothing"
 
 

@@ -59,7 +59,7 @@ class FrozenShards(Mapping[str, KeyValue]):
         for block in self.order.blocks:
             yield [self[key] for key in block]
 
-    def share_equal_rows(self, keys: Sequence[str], rows: Sequence[KeyValue]) -> list[KeyValue]:
+    def reuse_equal_rows(self, keys: Sequence[str], rows: Sequence[KeyValue]) -> list[KeyValue]:
         """Return `rows`, replacing each one with this view's equal row, if it has one, to share memory."""
         parts = self.parts
         return [

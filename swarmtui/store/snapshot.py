@@ -67,15 +67,15 @@ class Frozen:
             "feature_level": self.feature_level,
             SESSIONS: [self.sessions.clock, self.sessions.floor],
         }
-        yield _block("head", head)
+        yield _encode_block("head", head)
         count = len(self.sessions.sessions)
         for body in _session_blocks(self.sessions):
-            yield _block(SESSIONS, body)
+            yield _encode_block(SESSIONS, body)
         for name, rows in self.tables.items():
             count += len(rows)
             for body in _key_blocks(rows) if name == KV else _record_blocks(rows):
-                yield _block(name, body)
-        yield _block("end", count)
+                yield _encode_block(name, body)
+        yield _encode_block("end", count)
 
     def without_leases(self) -> Frozen:
         """Return a copy without leases and their keys. In a restored cluster, no client could renew them."""
@@ -95,7 +95,7 @@ class Frozen:
             yield from keys.release_incrementally()
 
 
-def _block(section: str, body: Any) -> bytes:
+def _encode_block(section: str, body: Any) -> bytes:
     data = _pack([section, body])
     return _LENGTH.pack(len(data)) + data
 
@@ -126,17 +126,17 @@ def _key_blocks(rows: Mapping[str, KeyValue]) -> Iterator[list[KeyValue]]:
         yield body
 
 
-def read_snapshot(chunks: Iterable[bytes], beside: Frozen | None = None) -> Frozen:
+def read_snapshot(chunks: Iterable[bytes], reuse_from: Frozen | None = None) -> Frozen:
     """Parse the output of `Frozen.chunks`, in any thread. Raises MalformedSnapshot.
 
     If `beside` has an equal `kv` row, the result reuses that object. A lagging follower already has most of the
     leader's keys, and would otherwise hold each of them twice.
     """
-    blocks = _blocks(chunks)
+    blocks = _decode_blocks(chunks)
     head = _read_header(next(blocks, None))
     tables: dict[str, Any] = {name: {} for name in TABLES}
     keys = Shards()
-    known = beside.tables[KV] if beside is not None else None
+    known = reuse_from.tables[KV] if reuse_from is not None else None
     leased: list[str] = []
     sessions: list[Any] = []
     count = 0
@@ -188,13 +188,13 @@ def _read_header(block: tuple[str, msgspec.Raw] | None) -> Frozen:
 
 
 def _read_keys(
-    keys: Shards, leased: list[str], rows: list[KeyValue], index: int, known: Mapping[str, KeyValue] | None
+    keys: Shards, leased: list[str], rows: list[KeyValue], index: int, reusable_rows: Mapping[str, KeyValue] | None
 ) -> int:
     newest = max(rows, key=_VERSION, default=None)
     if newest is not None and newest.version > index:
         raise MalformedSnapshot(f"key {newest.id!r} of index {newest.version} in a snapshot of index {index}")
-    if isinstance(known, FrozenShards):
-        rows = known.share_equal_rows([row.id for row in rows], rows)
+    if isinstance(reusable_rows, FrozenShards):
+        rows = reusable_rows.reuse_equal_rows([row.id for row in rows], rows)
     keys.extend([row.id for row in rows], rows)
     leased += [row.id for row in rows if row.lease]
     return len(rows)
@@ -206,7 +206,7 @@ def _read_records(rows: dict[str, Any], cls: type[Record], body: list[Any]) -> N
         rows[record.id] = record
 
 
-def _blocks(chunks: Iterable[bytes]) -> Iterator[tuple[str, msgspec.Raw]]:
+def _decode_blocks(chunks: Iterable[bytes]) -> Iterator[tuple[str, msgspec.Raw]]:
     buffer = bytearray()
     for chunk in chunks:
         buffer += chunk

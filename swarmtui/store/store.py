@@ -146,7 +146,7 @@ class Store:
         if after is not None and after < self.index:
             retained = self._history.since(after)
             if retained is None:
-                watch.miss(self.index, f"the change history starts at index {self._history.begins_after + 1}")
+                watch.force_resync(self.index, f"the change history starts at index {self._history.begins_after + 1}")
             else:
                 for index, changes in retained:
                     watch.offer(index, changes)
@@ -170,7 +170,7 @@ class Store:
     def freeze(self) -> Frozen:
         """Return an immutable view of the store for a snapshot. No record is copied."""
         tables = {name: table.freeze(self.index) for name, table in self._tables.by_name.items()}
-        leased = self._tables.kv.leased()
+        leased = self._tables.kv.leased_keys()
         return Frozen(self.index, self.term, self.feature_level, tables, self._sessions.freeze(), leased)
 
     def restore(self, chunks: Iterable[bytes]) -> None:
@@ -187,7 +187,7 @@ class Store:
         self.index, self.term, self.feature_level = frozen.index, frozen.term, frozen.feature_level
         self._history.restart(self.index)
         for watch in tuple(self._watches):
-            watch.miss(self.index, f"a snapshot of index {self.index} replaced the store")
+            watch.force_resync(self.index, f"a snapshot of index {self.index} replaced the store")
 
     def digest(self) -> str:
         """Return a checksum of the contents. It is equal on replicas that applied the same entries."""

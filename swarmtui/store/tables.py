@@ -252,10 +252,10 @@ class KeyTable(Table[KeyValue]):
         """Return the lease's keys, sorted."""
         return sorted(self._leased.get(lease, ()))
 
-    def leased(self) -> tuple[str, ...]:
+    def leased_keys(self) -> tuple[str, ...]:
         return tuple(chain.from_iterable(self._leased.values()))
 
-    def index_leases(self, keys: Iterable[str]) -> None:
+    def index_leased_keys(self, keys: Iterable[str]) -> None:
         """Add these loaded keys to the index of leases."""
         for key in keys:
             self._leased.setdefault(self.shards[key].lease, set()).add(key)
@@ -302,4 +302,4 @@ class Tables:
         """Fill the empty tables from a frozen copy. `leased` are the keys that belong to leases."""
         for name, rows in frozen.items():
             self.by_name[name].load(rows)
-        self.kv.index_leases(leased)
+        self.kv.index_leased_keys(leased)

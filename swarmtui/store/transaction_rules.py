@@ -224,7 +224,7 @@ def _check_unused(draft: Draft, value: Secret | Config) -> None:
         raise Refusal(Verdict.INVALID, text)
 
 
-def _require(draft: Draft, operation: Require) -> None:
+def _check_precondition(draft: Draft, operation: Require) -> None:
     stored = draft.table(operation.table).get(operation.id)
     if operation.version is None and operation.spec_version is None:
         if stored is not None:
@@ -235,7 +235,7 @@ def _require(draft: Draft, operation: Require) -> None:
         _check_versions(stored, operation.version, operation.spec_version)
 
 
-def _advance(draft: Draft, operation: Advance) -> None:
+def _advance_task(draft: Draft, operation: Advance) -> None:
     """Advance a task's state. A stale operation, a missing task or the wrong node is skipped, not refused."""
     task = draft.tables.task.get(operation.task_id)
     if task is None:
@@ -269,7 +269,7 @@ def _put(draft: Draft, operation: Put) -> None:
     if operation.expected is not None:
         found = 0 if stored is None else stored.version
         if found != operation.expected:
-            text = _put_conflict(operation.key, operation.expected, found)
+            text = _version_conflict_text(operation.key, operation.expected, found)
             raise Refusal(Verdict.CONFLICT, text, operation.expected, found)
     created_at = draft.time if stored is None else stored.created_at
     after = KeyValue(
@@ -283,20 +283,20 @@ def _put(draft: Draft, operation: Put) -> None:
     draft.write(table, operation.key, stored, after)
 
 
-def _put_conflict(key: str, expected: int, found: int) -> str:
-    if not found:
+def _version_conflict_text(key: str, expected: int, actual: int) -> str:
+    if not actual:
         return f"update out of sequence: key {key} does not exist, expected version {expected}"
     if not expected:
-        return f"update out of sequence: key {key} is at version {found}, expected not to exist"
-    return f"update out of sequence: key {key} is at version {found}, expected {expected}: its value was written again"
+        return f"update out of sequence: key {key} is at version {actual}, expected not to exist"
+    return f"update out of sequence: key {key} is at version {actual}, expected {expected}: its value was written again"
 
 
 _RULES: dict[type, Callable[[Draft, Any], None]] = {
     Create: _create,
     Update: _update,
     Remove: _remove,
-    Require: _require,
-    Advance: _advance,
+    Require: _check_precondition,
+    Advance: _advance_task,
     Put: _put,
 }
 

@@ -55,7 +55,7 @@ class Watch:
     def __init__(
         self, close: Callable[[Watch], None], tables: Collection[str] | None, limit: int = WATCH_CHANGES_MAX
     ) -> None:
-        self._wake: Callable[[], None] = _ignore
+        self._wake: Callable[[], None] = _do_nothing
         self._close = close
         self._tables = None if tables is None else frozenset(tables)
         self._limit = limit
@@ -68,18 +68,18 @@ class Watch:
         return len(self._waiting)
 
     @property
-    def wake(self) -> Callable[[], None]:
+    def on_changes(self) -> Callable[[], None]:
         """The callback for new changes. It is called at most once between two calls of `take`.
 
         If changes are already queued, setting the callback calls it immediately.
         """
         return self._wake
 
-    @wake.setter
-    def wake(self, wake: Callable[[], None]) -> None:
-        self._wake = wake
+    @on_changes.setter
+    def on_changes(self, callback: Callable[[], None]) -> None:
+        self._wake = callback
         if self._notified:
-            wake()
+            callback()
 
     def take(self) -> list[Change] | Resync:
         """Return and clear the queued changes, oldest first, or return a Resync if some were missed."""
@@ -105,13 +105,13 @@ class Watch:
         self._waiting += watched
         self._bytes += size
         if self._bytes > WATCH_BYTES_MAX:
-            self.miss(index, f"{self._bytes} bytes of changes were queued, the limit is {WATCH_BYTES_MAX}")
+            self.force_resync(index, f"{self._bytes} bytes of changes were queued, the limit is {WATCH_BYTES_MAX}")
         elif len(self._waiting) > self._limit:
-            self.miss(index, f"{len(self._waiting)} changes were queued, the limit is {self._limit}")
+            self.force_resync(index, f"{len(self._waiting)} changes were queued, the limit is {self._limit}")
         else:
             self._notify()
 
-    def miss(self, index: int, reason: str) -> None:
+    def force_resync(self, index: int, reason: str) -> None:
         """Replace the queued changes with a Resync."""
         self._waiting, self._bytes = [], 0
         self._resync = Resync(index, reason)
@@ -123,7 +123,7 @@ class Watch:
             self._wake()
 
 
-def _ignore() -> None:
+def _do_nothing() -> None:
     """Do nothing: the default callback, for watchers that poll."""
 
 

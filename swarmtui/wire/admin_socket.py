@@ -31,12 +31,12 @@ GREETING_BYTES = 128  # a fixed size, so that reading the greeting never consume
 
 
 @contextlib.contextmanager
-def listening(own: Identity, address: str) -> Iterator[trio.SocketListener | None]:
+def listening(local: Identity, address: str) -> Iterator[trio.SocketListener | None]:
     """Listen on the admin socket that belongs to a TLS address. Yield None if the socket cannot be created."""
     listener = None
     if IS_LINUX:
         with contextlib.suppress(OSError):
-            path = admin_socket_path(own.cluster, own.node_id, address)
+            path = admin_socket_path(local.cluster, local.node_id, address)
             listener = socket.socket(fileno=listen_at(path))
     if listener is None:
         yield None
@@ -48,14 +48,16 @@ def listening(own: Identity, address: str) -> Iterator[trio.SocketListener | Non
             remove(path)
 
 
-async def admit(transport: trio.SocketStream, own: Identity, admin_pem: Path) -> tuple[SocketStream, Identity] | None:
+async def admit(transport: trio.SocketStream, local: Identity, admin_pem: Path) -> tuple[SocketStream, Identity] | None:
     """Authenticate a client. Return its stream and identity, or None if it is not the admin. Has no timeout."""
     with contextlib.suppress(OSError):
         if is_own_user(transport.socket):
             presented = await transport.socket.recv(DIGEST_BYTES)
             if hmac.compare_digest(presented, credentials_digest(admin_pem.read_bytes())):  # noqa: ASYNC240  (a kilobyte)
-                await transport.socket.send(f"{own.role} {own.name}".encode().ljust(GREETING_BYTES)[:GREETING_BYTES])
-                admin = Identity(own.cluster, PeerRole.ADMIN, str(PeerRole.ADMIN))
+                await transport.socket.send(
+                    f"{local.role} {local.name}".encode().ljust(GREETING_BYTES)[:GREETING_BYTES]
+                )
+                admin = Identity(local.cluster, PeerRole.ADMIN, str(PeerRole.ADMIN))
                 return SocketStream(socket.socket(fileno=transport.socket.detach())), admin
     return None
 

@@ -52,12 +52,12 @@ class Identity:
         return self.role is PeerRole.MANAGER or self.role is PeerRole.WORKER
 
     @property
-    def listens(self) -> bool:
+    def accepts_connections(self) -> bool:
         """Whether this peer accepts connections."""
         return self.is_node or self.role is PeerRole.HOST
 
     @property
-    def is_on_node(self) -> bool:
+    def is_node_or_task(self) -> bool:
         """Whether this is a node or a task on a node. Link faults apply only to these peers."""
         return self.is_node or self.role is PeerRole.TASK
 
@@ -151,7 +151,7 @@ def _load(certificate: Path, authority: Path) -> Credentials:
     try:
         client = client_context(certificate, authority)
         identity = read_identity(certificate)
-        server = server_context(certificate, authority) if identity.listens else None
+        server = server_context(certificate, authority) if identity.accepts_connections else None
     except ssl.SSLError as error:
         raise NotCertified(f"invalid certificate or key in {certificate} or {authority}: {error.reason}") from None
     return Credentials(identity, client, server, credentials_digest(pem))

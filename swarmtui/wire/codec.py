@@ -66,12 +66,12 @@ class _Codec:
 def _plain_codec(cls: type) -> _Codec:
     """Return a codec that puts all fields in the head. Each direction's hook is built on its first use."""
 
-    def read_fields(fields: Any, blob: bytes) -> Any:
+    def decode_fields(fields: Any, blob: bytes) -> Any:
         if blob:
             raise MalformedMessage(f"{cls.__name__} with {len(blob)} bytes too many")
         return converter.structure(fields, cls)
 
-    return _Codec(lambda message: (converter.unstructure(message), b""), read_fields)
+    return _Codec(lambda message: (converter.unstructure(message), b""), decode_fields)
 
 
 def _hooks_omitting_fields(cls: type, *names: str) -> tuple[Callable[[Any], Any], Callable[[Any, Any], Any]]:
@@ -87,11 +87,11 @@ def _blob_codec(cls: type, field: str, pack: Callable[[Any], bytes], unpack: Cal
     """Return a codec that puts one field in the blob and the others in the head."""
     write, read = _hooks_omitting_fields(cls, field)
 
-    def read_fields(fields: Any, blob: bytes) -> Any:
+    def decode_fields(fields: Any, blob: bytes) -> Any:
         fields[field] = unpack(blob)
         return read(fields, cls)
 
-    return _Codec(lambda message: (write(message), pack(getattr(message, field))), read_fields)
+    return _Codec(lambda message: (write(message), pack(getattr(message, field))), decode_fields)
 
 
 # ---- reasons ----
@@ -130,15 +130,15 @@ def _proposed_codec() -> _Codec:
     """
     write, read = converter.get_unstructure_hook(Outcome), converter.get_structure_hook(Outcome)
 
-    def write_fields(answer: Proposed) -> tuple[Any, bytes]:
+    def encode_fields(answer: Proposed) -> tuple[Any, bytes]:
         encoded: list[Any] = []
         for _, run in groupby(answer.outcomes, id):  # the transactions of one entry share one Outcome object
             same = list(run)
-            index = _success_index(same[0])
+            index = _index_if_plain_success(same[0])
             encoded += [(index, len(same))] if index is not None else [write(outcome) for outcome in same]
         return encoded, b""
 
-    def read_fields(encoded: Any, blob: bytes) -> Proposed:
+    def decode_fields(encoded: Any, blob: bytes) -> Proposed:
         if type(encoded) is not list or blob:
             raise MalformedMessage("Proposed must be a list of outcomes")
         outcomes: list[Outcome] = []
@@ -152,10 +152,10 @@ def _proposed_codec() -> _Codec:
             outcomes += [Outcome(Fate.DONE, Result(Verdict.DONE, index))] * count
         return Proposed(tuple(outcomes))
 
-    return _Codec(write_fields, read_fields)
+    return _Codec(encode_fields, decode_fields)
 
 
-def _success_index(outcome: Outcome) -> int | None:
+def _index_if_plain_success(outcome: Outcome) -> int | None:
     """Return the log index if the outcome is a plain success with no other details, otherwise None."""
     result = outcome.result
     if outcome.fate is not Fate.DONE or result is None or result.verdict is not Verdict.DONE:
@@ -173,29 +173,29 @@ _unpack_rows = msgspec.msgpack.Decoder(tuple[KeyValue | None, ...]).decode
 def _key_rows_codec() -> _Codec:
     """Return the codec of KeyRows. The rows go in the blob, and msgspec checks their types when decoding."""
 
-    def write_fields(answer: KeyRows) -> tuple[Any, bytes]:
+    def encode_fields(answer: KeyRows) -> tuple[Any, bytes]:
         attestation = answer.attestation and _write_attestation(answer.attestation)
         return (answer.index, answer.term, answer.refused, attestation), _pack(answer.rows)
 
-    def read_fields(fields: Any, blob: bytes) -> KeyRows:
+    def decode_fields(fields: Any, blob: bytes) -> KeyRows:
         index, term, refused, encoded = fields
         if type(refused) is not str:
             raise MalformedMessage("KeyRows.refused must be a string")
         attestation = None if encoded is None else _read_attestation(encoded)
         return KeyRows(_check_int(index), _check_int(term), _unpack_rows(blob), refused, attestation)
 
-    return _Codec(write_fields, read_fields)
+    return _Codec(encode_fields, decode_fields)
 
 
 def _attestation_codec() -> _Codec:
     """Return the codec of Attestation. It uses a compact tuple, because every quorum read sends attestations."""
 
-    def read_fields(fields: Any, blob: bytes) -> Attestation:
+    def decode_fields(fields: Any, blob: bytes) -> Attestation:
         if blob:
             raise MalformedMessage(f"Attestation with {len(blob)} bytes too many")
         return _read_attestation(fields)
 
-    return _Codec(lambda attestation: (_write_attestation(attestation), b""), read_fields)
+    return _Codec(lambda attestation: (_write_attestation(attestation), b""), decode_fields)
 
 
 def _write_attestation(attestation: Attestation) -> tuple[Any, ...]:

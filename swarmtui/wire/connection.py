@@ -80,7 +80,7 @@ class Connection:
         """The peer's calls in progress. Set by `Responder`."""
         self._stream = stream
         self._throttle = None if identity.is_node else throttle
-        self._faults = faults if identity.is_on_node and local.is_node else None
+        self._faults = faults if identity.is_node_or_task and local.is_node else None
         self._on_refused = on_refused
         self._outgoing = Outgoing(self._faults, identity, clients)
         self._queues = self._outgoing.queues
@@ -150,7 +150,7 @@ class Connection:
             self._writer_wakeup.unpark_all()
             self._outgoing.clear()
 
-    async def _end_broken(self, reason: str) -> None:
+    async def _end_after_stream_error(self, reason: str) -> None:
         """End the connection because its stream broke. During an injected network cut, wait until it is healed."""
         if self._faults is not None and self.ended is None and not self._closing:
             with trio.CancelScope() as waiting:
@@ -214,7 +214,7 @@ class Connection:
         self._enqueue(queue, frame)
         return True
 
-    def try_send(self, channel: Channel, message: Message) -> bool:
+    def send_and_flush(self, channel: Channel, message: Message) -> bool:
         """Like `send_soon`, but write to the socket now instead of waking the writer task."""
         queued = self.post(channel, message)
         self.flush()
@@ -248,7 +248,7 @@ class Connection:
         if self._outgoing.put(queue, frame):
             self._writer_wakeup.unpark_all()  # the frame is delayed or lost, which the writer handles
 
-    def _close_after_loss(self) -> None:
+    def _close_after_lost_frames(self) -> None:
         if not self._closing and self.ended is None:
             self._closes_socket = True
             self._queue_goodbye(FRAMES_LOST)
@@ -283,19 +283,19 @@ class Connection:
                         self._end(FRAMES_LOST)
                         await trio.aclose_forcefully(self._stream)  # type: ignore[arg-type]
                     return
-                elif (due := self._outgoing.next_due) is not None:
+                elif (due := self._outgoing.next_frame_due_at) is not None:
                     with NODE_CLOCK.links.move_on_at(due):
                         await self._writer_wakeup.park()
                 else:
                     await self._writer_wakeup.park()
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
-            await self._end_broken(_describe_error(error))
+            await self._end_after_stream_error(_describe_error(error))
         finally:
             self._writer_done.set()
 
     def _take_frames(self) -> list[bytes]:
         if self._outgoing.lost_frames and not self._outgoing.is_cut:
-            self._close_after_loss()
+            self._close_after_lost_frames()
         return self._outgoing.take()
 
     # ---- receiving ----
@@ -315,7 +315,7 @@ class Connection:
         try:
             data = await self._stream.receive_some()
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
-            await self._end_broken(_describe_error(error))
+            await self._end_after_stream_error(_describe_error(error))
             return []
         if self._throttle is None:
             return self._decode(data)
@@ -333,7 +333,7 @@ class Connection:
         if not cut:
             self.heard_at = trio.current_time()
             if self._outgoing.lost_frames:
-                self._close_after_loss()
+                self._close_after_lost_frames()
         messages = self._incoming.read(data, cut=cut)
         if self._incoming.goodbye_reason is not None:
             self._end(self._incoming.goodbye_reason)
@@ -349,7 +349,7 @@ class Connection:
         if self._incoming.invalid_input is not None:
             await self._refuse_input(*self._incoming.invalid_input)
         elif self._incoming.hung_up:
-            await self._end_broken(HUNG_UP)
+            await self._end_after_stream_error(HUNG_UP)
 
     async def _refuse_input(self, rule: str, reason: str) -> None:
         """Report invalid input, send the reason to the peer, and end the connection."""

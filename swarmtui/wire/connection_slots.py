@@ -29,7 +29,7 @@ IDLE_S = 1.0  # a connection is idle after this long without input, if it has no
 LATE_COMERS = 32  # a busy connection is evicted only if it is among this many newest of its identity
 
 
-def slots_for(role: PeerRole) -> int:
+def slot_limit_for(role: PeerRole) -> int:
     """Return the number of slots for a listener of this role, within the process's descriptor limit."""
     limit = HOST_SLOTS_MAX if role is PeerRole.HOST else SLOTS_MAX
     return min(limit, descriptors.connection_budget() // (3 if role is PeerRole.HOST else 1))
@@ -63,7 +63,7 @@ class ConnectionSlots:
     def allocate(self, connection: Connection) -> ConnectionSlot:
         """Allocate a slot for the connection, evicting another connection if necessary. Raises NoSlot."""
         slot = ConnectionSlot(connection, trio.CancelScope())
-        if _is_exempt(slot.owner):
+        if _is_always_admitted(slot.owner):
             return slot
         if len(self._taken) >= self._limit:
             self._make_room(slot.owner)
@@ -83,7 +83,7 @@ class ConnectionSlots:
         heaviest = max(self._held, key=lambda owner: (self._held[owner], owner == newcomer))
         whose = f"tasks on {heaviest.name or heaviest.node_id}" if heaviest.role is PeerRole.TASK else str(heaviest)
         text = f"too many connections: {len(self._taken)} open, {self._held[heaviest]} of them from {whose}"
-        victim = self._choose_victim(heaviest, newcomer)
+        victim = self._choose_slot_to_evict(heaviest, newcomer)
         if victim is None:
             raise NoSlot(text)
         self.release(victim)
@@ -91,16 +91,16 @@ class ConnectionSlots:
         victim.scope.cancel()
         self._on_evicted(victim.connection, text)
 
-    def _choose_victim(self, heaviest: Identity, newcomer: Identity) -> ConnectionSlot | None:
-        slots = [slot for slot in self._taken if slot.owner == heaviest]
+    def _choose_slot_to_evict(self, top_holder: Identity, newcomer: Identity) -> ConnectionSlot | None:
+        slots = [slot for slot in self._taken if slot.owner == top_holder]
         since = trio.current_time() - IDLE_S
         idle = [slot for slot in slots if not slot.connection.calls_in_progress and slot.connection.heard_at < since]
         if idle:
             return min(idle, key=lambda slot: slot.connection.heard_at)
-        if heaviest == newcomer and newcomer.role is not PeerRole.ADMIN:
+        if top_holder == newcomer and newcomer.role is not PeerRole.ADMIN:
             return None
         return slots[-LATE_COMERS:][0]
 
 
-def _is_exempt(owner: Identity) -> bool:
+def _is_always_admitted(owner: Identity) -> bool:
     return owner.is_node or owner.role is PeerRole.HOST

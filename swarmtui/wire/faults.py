@@ -67,7 +67,7 @@ class LinkFaults:
 
     def fault_for_peer(self, peer: Identity) -> LinkFault | None:
         """Return the fault on the link to a peer. The admin, the observer and the host never have one."""
-        return self.fault(peer.node_id) if self._faults and peer.is_on_node else None
+        return self.fault(peer.node_id) if self._faults and peer.is_node_or_task else None
 
     def delay_s(self, fault: LinkFault) -> float | None:
         """Return the seconds by which to delay an outgoing frame, or None to drop it."""

@@ -10,7 +10,7 @@ import attrs
 
 from swarmtui.objects.records import KeyValue
 from swarmtui.raft.attestation import Attestation as Attestation  # the answer to Attest
-from swarmtui.raft.attestation import may_serve
+from swarmtui.raft.attestation import is_read_linearizable
 
 KEYS_PER_CALL_MAX = 512  # in one GetKeys
 QUORUM_NODES_MAX = 100  # managers in one quorum read
@@ -51,6 +51,6 @@ class KeyRows:
     refused: str = ""
     attestation: Attestation | None = None
 
-    def may_be_served(self, attestations: list[Attestation]) -> bool:
+    def is_confirmed_by(self, attestations: list[Attestation]) -> bool:
         """Whether the rows are confirmed by this answer's attestation together with the given ones."""
-        return self.attestation is not None and may_serve(self.index, [self.attestation, *attestations])
+        return self.attestation is not None and is_read_linearizable(self.index, [self.attestation, *attestations])

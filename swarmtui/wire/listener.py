@@ -25,7 +25,7 @@ from swarmtui.wire.admission import Refusal
 from swarmtui.wire.certificates import Credentials, Identity
 from swarmtui.wire.channels import MIB
 from swarmtui.wire.connection import Connection, ConnectionEnded
-from swarmtui.wire.connection_slots import ConnectionSlot, ConnectionSlots, NoSlot, slots_for
+from swarmtui.wire.connection_slots import ConnectionSlot, ConnectionSlots, NoSlot, slot_limit_for
 from swarmtui.wire.dial import parse_address
 from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.queues import Budget
@@ -76,7 +76,7 @@ class _Acceptor:
     client_budget: Budget = attrs.field(factory=lambda: Budget(WAITING_BYTES_MAX))
 
     def __attrs_post_init__(self) -> None:
-        most = self.limits.connections_max or slots_for(self.credentials.identity.role)
+        most = self.limits.connections_max or slot_limit_for(self.credentials.identity.role)
         self.slots = ConnectionSlots(most, self._report_eviction)
         left = min(HANDSHAKES_MAX, descriptors.connection_budget() - most)
         self.handshakes_max = self.limits.handshakes_max or max(HANDSHAKES_MIN, left)
@@ -93,7 +93,7 @@ class _Acceptor:
                         raise
                     if trio.current_time() > refused_at + SHORTAGE_REPORT_INTERVAL_S:
                         pause_s = ACCEPT_PAUSE_S
-                        self._report_refusal(_shortage_refusal(address, error))
+                        self._report_refusal(_out_of_resources_refusal(address, error))
                     await trio.sleep(pause_s)
                     refused_at, pause_s = trio.current_time(), min(ACCEPT_PAUSE_MAX_S, 2 * pause_s)
 
@@ -130,7 +130,7 @@ class _Acceptor:
                     clients=self.client_budget,
                     throttle=self.throttle,
                 )
-                if self.faults is not None and identity.is_on_node:
+                if self.faults is not None and identity.is_node_or_task:
                     # During a network cut, the dial must hang.
                     await self.faults.wait_until_connectable(identity.node_id)
                 return await self._greet_or_refuse(connection)
@@ -140,7 +140,7 @@ class _Acceptor:
             except ConnectionEnded:
                 return None  # the peer left before its Hello; any refusal is already reported
             except OSError as error:  # a local shortage of descriptors or memory; the peer will retry
-                self._report_refusal(_shortage_refusal(address, error))
+                self._report_refusal(_out_of_resources_refusal(address, error))
             finally:
                 self.handshakes.pop(arrival, None)
         if scope.cancelled_caught:
@@ -150,7 +150,7 @@ class _Acceptor:
     async def _open(self, transport: trio.SocketStream) -> tuple[SocketStream, Identity] | None:
         if self.admin_pem is not None and transport.socket.family == socket.AF_UNIX:
             return await admin_socket.admit(transport, self.credentials.identity, self.admin_pem)
-        if not await _sends_data(transport):
+        if not await _wait_for_first_byte(transport):
             return None  # the peer only checked that the port is open
         self.credentials.reload_if_renewed()
         assert self.credentials.server is not None, "a listener needs a server certificate"
@@ -237,11 +237,11 @@ async def serve(
             task_status.started(bound)
 
 
-def _shortage_refusal(address: str, error: OSError) -> Refusal:
+def _out_of_resources_refusal(address: str, error: OSError) -> Refusal:
     return Refusal(None, address, "no-room", f"cannot accept the connection: {error.strerror or error}")
 
 
-async def _sends_data(transport: trio.SocketStream) -> bool:
+async def _wait_for_first_byte(transport: trio.SocketStream) -> bool:
     """Wait for the peer's first byte. Return False if it disconnects first, as a probe does."""
     try:
         return bool(await transport.socket.recv(1, socket.MSG_PEEK))

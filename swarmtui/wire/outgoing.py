@@ -41,7 +41,7 @@ class Outgoing:
         )
 
     @property
-    def next_due(self) -> float | None:
+    def next_frame_due_at(self) -> float | None:
         """When the first delayed frame is due, on the node's clock."""
         return self._delayed[0][0] if self._delayed else None
 

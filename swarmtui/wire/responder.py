@@ -156,7 +156,7 @@ class Responder:
             if stream is not None:
                 await stream.use_credit()
             try:
-                if not reply.more and self._connection.try_send(channel, reply):
+                if not reply.more and self._connection.send_and_flush(channel, reply):
                     return
                 with trio.move_on_after(self._unread_limit_s if stream is None else math.inf) as limit:
                     await self._connection.send(channel, reply)

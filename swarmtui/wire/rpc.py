@@ -134,7 +134,7 @@ class Caller:
         request = Request(id, call)
         await trio.lowlevel.checkpoint_if_cancelled()
         try:
-            if not self.connection.try_send(self._channel, request):
+            if not self.connection.send_and_flush(self._channel, request):
                 await self.connection.send(self._channel, request)
         except ConnectionEnded as error:
             raise NotSent(str(error)) from None

@@ -19,7 +19,7 @@ from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.host.provision.create import write_node
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.node import Node
-from swarmtui.node.power_pipe import Handover, watch_power
+from swarmtui.node.power_pipe import Handover, die_when_pipe_closes
 from swarmtui.node.reporting.events import Events
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import NodeEntry, node_record
@@ -83,7 +83,7 @@ async def run_node(directory: Path) -> None:
 async def main(directory: Path, count: int) -> None:
     authority = read_authority(Layout(directory))
     async with trio.open_nursery() as nursery, swarmtui.connect(directory) as cluster:
-        nursery.start_soon(watch_power, 0)
+        nursery.start_soon(die_when_pipe_closes, 0)
         for number in range(1, count + 1):
             entry = NodeEntry(
                 id=new_id(), name=f"light{number}", role=NodeRole.WORKER, address=f"127.0.0.1:{free_port()}"

@@ -268,13 +268,13 @@ class Onlooker:
         }
         agents = self.cluster.scheduling.agents.values()
         writes = frozenset(
-            name for name in reaches if (core := nodes[name].core) and core.members.quorum.reached(reaches[name])
+            name for name in reaches if (core := nodes[name].core) and core.members.quorum.is_reached_by(reaches[name])
         )
         doubts = frozenset(
             name
             for name in reaches
             if (core := nodes[name].core)
-            and not core.members.quorum.reached(core.role.replication.responsive_voters(core.options.silence_s))
+            and not core.members.quorum.is_reached_by(core.role.replication.responsive_voters(core.options.silence_s))
         )
         tasks = frozenset(task.id for agent in agents if agent.node.is_running for task in agent.running_tasks())
         lives = frozenset(name for name, node in nodes.items() if node.core is not None)

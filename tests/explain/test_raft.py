@@ -144,7 +144,7 @@ def test_the_committed_entry_is_explained_even_if_a_minority_holds_another():
 
 def test_a_leader_knows_the_holders_of_its_own_recent_commits_only():
     history = CommitHistory()
-    history.note(4, 6, {"a": 7, "b": 6, "c": 4})
+    history.record_commit(4, 6, {"a": 7, "b": 6, "c": 4})
     assert [history.find_commit(index) for index in (4, 5, 6, 7)] == [
         (0, ()),
         (6, ("a", "b")),
@@ -152,7 +152,7 @@ def test_a_leader_knows_the_holders_of_its_own_recent_commits_only():
         (0, ()),
     ]
     for index in range(6, 6 + COMMITS_KEPT):
-        history.note(index, index + 1, {"a": index + 1})
+        history.record_commit(index, index + 1, {"a": index + 1})
     assert history.find_commit(6) == (0, ())
 
 

@@ -77,7 +77,7 @@ MUTATIONS = (
         name="simulated-joint-needs-one-half",
         rule="a joint configuration needs both majorities",
         file="swarmtui/raft/quorum.py",
-        old="return min(value, _majority_value(self.outgoing, values, floor)) if self.outgoing else value",
+        old="return min(value, _majority_value(self.outgoing, values, default)) if self.outgoing else value",
         new="return value",
         tests=SIMULATOR,
     ),

@@ -157,7 +157,7 @@ MUTATIONS = (
         name="torn-tail-left-behind",
         rule="what a torn frame left behind is zeroed before the log goes on",
         file="swarmtui/storage/log.py",
-        old="            file.write_at(bytes(read.dirty_end - read.end), read.end)\n",
+        old="            file.write_at(bytes(parsed.dirty_end - parsed.end), parsed.end)\n",
         new="",
         tests=(*LOG, *CRASH),
     ),
@@ -270,7 +270,7 @@ MUTATIONS = (
         name="S57-noted-commit-forgotten",
         rule="a log that ends before the recorded commit index was restored from a copy",
         file="swarmtui/storage/directory_age.py",
-        old="    elif last < outer.commit:",
+        old="    elif last_index < outer.commit:",
         new="    elif False:",
         tests=(f"{SCENARIO}S57_copy_from_this_very_start_is_refused_by_what_was_noted_since",),
     ),
@@ -278,10 +278,10 @@ MUTATIONS = (
         name="S57-start-counted-outside-first",
         rule="a power cut while a start is counted causes no false refusal",
         file="swarmtui/storage/directory_age.py",
-        old="    replace_file(raft / SEEN_FILE, encode_json(seen).encode(), files)\n"
+        old="    replace_file(raft_dir / SEEN_FILE, encode_json(seen).encode(), files)\n"
         "    replace_file(outer_marker_path(node_directory), encode_json(seen).encode(), files)",
         new="    replace_file(outer_marker_path(node_directory), encode_json(seen).encode(), files)\n"
-        "    replace_file(raft / SEEN_FILE, encode_json(seen).encode(), files)",
+        "    replace_file(raft_dir / SEEN_FILE, encode_json(seen).encode(), files)",
         tests=(f"{SCENARIO}S57_power_cut_while_counting_a_start_causes_no_false_refusal",),
     ),
     Mutation(
@@ -401,7 +401,7 @@ MUTATIONS = (
         name="never-told",
         rule="a disk job's result is delivered exactly once, directly or by callback",
         file="swarmtui/storage/worker.py",
-        old="        if not self._take_token():\n            return False\n        self._delivered.release()\n",
+        old="        if not self._try_claim_handoff():\n            return False\n        self._delivered.release()\n",
         new="        self._token.clear()\n        self._delivered.release()\n",
         tests=WORKER,
     ),
@@ -409,7 +409,7 @@ MUTATIONS = (
         name="given-up-in-the-moment-in-which-it-comes",
         rule="a disk job's result is delivered exactly once, directly or by callback",
         file="swarmtui/storage/worker.py",
-        old="        if self._take_token():\n            return None\n",
+        old="        if self._try_claim_handoff():\n            return None\n",
         new="        self._token.clear()\n        return None\n",
         tests=WORKER,
     ),

@@ -172,7 +172,8 @@ MUTATIONS = (
         name="slow-watcher-misses-in-silence",
         rule="a watcher that cannot follow takes a resync",
         file="swarmtui/store/watch.py",
-        old='            self.miss(index, f"{len(self._waiting)} changes were queued, the limit is {self._limit}")',
+        old='            self.force_resync(index, f"{len(self._waiting)} changes were queued, '
+        'the limit is {self._limit}")',
         new="            del self._waiting[: -self._limit]",
         tests=WATCH,
     ),
@@ -393,7 +394,7 @@ MUTATIONS = (
         name="leases-forgotten-at-a-snapshot",
         rule="keys vanish with their lease, across snapshots",
         file="swarmtui/store/tables.py",
-        old="        self.kv.index_leases(leased)\n",
+        old="        self.kv.index_leased_keys(leased)\n",
         new="",
         tests=SNAPSHOT,
     ),

@@ -77,5 +77,5 @@ async def test_a_quorum_read_is_refused_on_a_worker_or_with_too_many_nodes(follo
 def test_a_leader_counts_reachable_voters_by_raft_and_a_follower_by_its_connections(role, reachable):
     status = SimpleNamespace(role=role, heard=("a",), holds_quorum=False, configuration=THREE)
     asked = answers(SimpleNamespace(consensus=SimpleNamespace(status=lambda: status)))
-    asked.peers = cast(Any, SimpleNamespace(heard_within=lambda seconds: ["b.1", "c"]))
+    asked.peers = cast(Any, SimpleNamespace(peers_heard_within=lambda seconds: ["b.1", "c"]))
     assert asked.reachable() == reachable

@@ -25,7 +25,7 @@ def gone() -> int:
 
 
 @pytest.mark.parametrize(
-    ("free", "may_change", "room", "expected", "refuses"),
+    ("free", "is_writable", "room", "expected", "refuses"),
     [
         (RESERVE, True, 0, "", False),
         (RESERVE - 1, True, PLENTY, "n1's disk has 999 bytes free, 1000 are reserved; free some space", True),
@@ -36,13 +36,13 @@ def gone() -> int:
     ids=["well", "full", "closed", "closed and nearly at its end", "hidden"],
 )
 def test_disk_problems_are_reported_and_refuse_writes_only_when_space_is_short(
-    free: int | None, may_change: bool, room: float, expected: str, refuses: bool
+    free: int | None, is_writable: bool, room: float, expected: str, refuses: bool
 ) -> None:
     storage = SimpleNamespace(
         path=Path("/raft"),
         free_bytes=gone if free is None else lambda: free,
-        may_change=lambda: may_change,
-        free_segment_share=lambda: room,
+        is_writable=lambda: is_writable,
+        tail_free_fraction=lambda: room,
     )
     text, closed = check_disk(storage)
     assert text.startswith(expected)
@@ -54,7 +54,7 @@ def test_writes_continue_in_the_first_segment_of_a_read_only_directory(tmp_path:
     RaftStorage.create(
         tmp_path, "n1", Configuration((Member("n1", "n1", "127.0.0.1:1"),)), segment_bytes=FIRST_SEGMENT_BYTES
     )
-    monkeypatch.setattr(RaftStorage, "may_change", lambda _: False)
+    monkeypatch.setattr(RaftStorage, "is_writable", lambda _: False)
     with closing(RaftStorage.open(tmp_path, "n1")) as storage:
         text, refuses = check_disk(storage)
     assert "cannot write to" in text

@@ -106,9 +106,9 @@ def assignment(term: int, index: int, **managers: str) -> Assignment:
 def test_a_former_manager_redirects_to_the_current_managers():
     former, lost = ManagerAddresses({"a": "h:1"}), ManagerAddresses({"a": "h:1"})
     lost.update(assignment(3, 5, a="h:1"))
-    assert not lost.update(former.redirect("s", "no manager"))  # the former manager knows nothing newer yet
+    assert not lost.update(former.redirect_message("s", "no manager"))  # the former manager knows nothing newer yet
     former.update(assignment(4, 1, b="h:2"))
-    assert lost.update(former.redirect("s", "no manager"))
+    assert lost.update(former.redirect_message("s", "no manager"))
     assert lost.addresses_to_dial(None) == {"b": "h:2"}
 
 

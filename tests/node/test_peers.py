@@ -35,7 +35,7 @@ async def run_dials(*answers: Exception) -> tuple[list[float], list[float]]:
         raise AssertionError("nothing was connected")
 
     peers = Peers("id1", dial, serve, refusals.events)
-    peers.set_wanted({"id2": "127.0.0.1:1"})
+    peers.set_peers_to_dial({"id2": "127.0.0.1:1"})
     with trio.move_on_after(0.2):
         await peers.run()
     return dials, [at - began for at in refusals.refused_at]
@@ -79,7 +79,7 @@ async def test_a_refused_dial_is_not_reported_if_the_peer_has_connected_meanwhil
 
     peers = Peers("id1", dial, serve, refusals.events)
     async with trio.open_nursery() as nursery:
-        peers.set_wanted({"id2": "127.0.0.1:1"})
+        peers.set_peers_to_dial({"id2": "127.0.0.1:1"})
         nursery.start_soon(peers.run)
         await trio.sleep(0.2)
         nursery.cancel_scope.cancel()
@@ -100,14 +100,14 @@ async def test_dials_follow_the_wanted_peers_and_their_addresses(autojump_clock)
     peers = Peers("id1", dial, serve, RefusalLog().events)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(peers.run)
-        peers.set_wanted({"id1": "127.0.0.1:1", "id2": "127.0.0.1:2", "id3": "127.0.0.1:3"})
+        peers.set_peers_to_dial({"id1": "127.0.0.1:1", "id2": "127.0.0.1:2", "id3": "127.0.0.1:3"})
         await trio.sleep(0.1)
-        peers.set_wanted({"id2": "127.0.0.1:22"})
+        peers.set_peers_to_dial({"id2": "127.0.0.1:22"})
         await trio.sleep(1.0)
         dials.clear()
         await trio.sleep(2.0)
         assert set(dials) == {("id2", "127.0.0.1:22")}
-        peers.set_wanted({"id3": "127.0.0.1:3"})
+        peers.set_peers_to_dial({"id3": "127.0.0.1:3"})
         await trio.sleep(1.0)
         dials.clear()
         await trio.sleep(2.0)

@@ -169,7 +169,7 @@ async def test_a_malformed_bundle_is_refused_as_a_whole(sole_leader):
     bundle = Bundle.of([encode(put("k", b"v")), b"\xc1"])
     outcomes = await consensus.proposals.submit_encoded(bundle, consensus.status().term, 5)
     assert [(outcome.fate, outcome.rule) for outcome in outcomes] == [(Fate.REFUSED, "invalid")] * 2
-    assert (len(disk.writes), consensus.proposals.count, consensus.proposals.calls) == (before, 0, 0)
+    assert (len(disk.writes), consensus.proposals.count, consensus.proposals.pending_call_count) == (before, 0, 0)
 
 
 async def test_an_unencodable_transaction_is_refused_without_affecting_the_others(sole_leader):

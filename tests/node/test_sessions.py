@@ -43,8 +43,8 @@ def received(port) -> list:
 
 async def test_the_leader_passes_its_own_agents_messages_to_the_dispatcher():
     wired = RecordedSessions()
-    port = wired.sessions.lead()
-    wired.sessions.from_agent(HERE, register(HERE))
+    port = wired.sessions.open_leader_port()
+    wired.sessions.on_agent_message(HERE, register(HERE))
     assert received(port) == [(SessionKey(HERE, "s", HERE), register(HERE))]
     port.send(SessionKey(HERE, "s", HERE), Registered("s", 1, 1.0, 3.0))
     assert wired.to_agent == [Registered("s", 1, 1.0, 3.0)]
@@ -53,17 +53,17 @@ async def test_the_leader_passes_its_own_agents_messages_to_the_dispatcher():
 async def test_a_follower_relays_in_both_directions():
     wired = RecordedSessions()
     wired.sessions.on_leader_changed(LEADER)
-    wired.sessions.from_agent(WORKER, register(WORKER))
+    wired.sessions.on_agent_message(WORKER, register(WORKER))
     assert wired.sent == [(LEADER, Relay(WORKER, register(WORKER)))]
     answer = Registered("s", 1, 1.0, 3.0)
-    wired.sessions.from_manager(LEADER, Relay(WORKER, answer))
+    wired.sessions.on_relayed_message(LEADER, Relay(WORKER, answer))
     assert wired.sent[-1] == (WORKER, answer)
 
 
 async def test_the_leader_answers_through_the_relaying_manager():
     wired = RecordedSessions()
-    port = wired.sessions.lead()
-    wired.sessions.from_manager("n2", Relay(WORKER, register(WORKER)))
+    port = wired.sessions.open_leader_port()
+    wired.sessions.on_relayed_message("n2", Relay(WORKER, register(WORKER)))
     ((key, _),) = received(port)
     assert key == SessionKey(WORKER, "s", "n2")
     port.send(key, ReportReceived("s", 1))
@@ -72,8 +72,8 @@ async def test_the_leader_answers_through_the_relaying_manager():
 
 async def test_a_node_may_register_only_itself():
     wired = RecordedSessions()
-    port = wired.sessions.lead()
-    wired.sessions.from_agent(WORKER, register(HERE))
+    port = wired.sessions.open_leader_port()
+    wired.sessions.on_agent_message(WORKER, register(HERE))
     assert received(port) == []
     assert isinstance(wired.sent[0][1], SessionEnded)
 
@@ -81,7 +81,7 @@ async def test_a_node_may_register_only_itself():
 async def test_relayed_sessions_end_when_the_leader_changes():
     wired = RecordedSessions()
     wired.sessions.on_leader_changed(LEADER)
-    wired.sessions.from_agent(HERE, register(HERE))
+    wired.sessions.on_agent_message(HERE, register(HERE))
     wired.sessions.on_leader_changed("another")
     (ended,) = wired.to_agent
     assert isinstance(ended, SessionEnded)
@@ -91,26 +91,26 @@ async def test_relayed_sessions_end_when_the_leader_changes():
 async def test_messages_from_a_deposed_leader_are_dropped():
     wired = RecordedSessions()
     wired.sessions.on_leader_changed(LEADER)
-    wired.sessions.from_agent(HERE, register(HERE))
+    wired.sessions.on_agent_message(HERE, register(HERE))
     wired.sessions.on_leader_changed("another")
     wired.to_agent.clear()
-    wired.sessions.from_manager(LEADER, Relay(HERE, Assignment("s", 1, 1, True, ())))
+    wired.sessions.on_relayed_message(LEADER, Relay(HERE, Assignment("s", 1, 1, True, ())))
     assert wired.to_agent == []
 
 
 async def test_an_agent_cannot_send_dispatcher_messages():
     wired = RecordedSessions()
     wired.sessions.on_leader_changed(LEADER)
-    wired.sessions.from_agent(WORKER, Assignment("s", 9, 9, True, ()))
+    wired.sessions.on_agent_message(WORKER, Assignment("s", 9, 9, True, ()))
     assert wired.sent == []
 
 
 async def test_all_sessions_end_with_the_leadership():
     wired = RecordedSessions()
-    wired.sessions.lead()
-    wired.sessions.from_agent(HERE, register(HERE))
-    wired.sessions.from_manager("n2", Relay(WORKER, register(WORKER, "w")))
-    wired.sessions.resign()
+    wired.sessions.open_leader_port()
+    wired.sessions.on_agent_message(HERE, register(HERE))
+    wired.sessions.on_relayed_message("n2", Relay(WORKER, register(WORKER, "w")))
+    wired.sessions.close_leader_port()
     assert [type(message) for message in wired.to_agent] == [SessionEnded]
     ((peer, relay),) = wired.sent
     assert peer == "n2"
@@ -119,10 +119,10 @@ async def test_all_sessions_end_with_the_leadership():
 
 async def test_a_lost_connection_breaks_the_sessions_that_it_carried_and_no_other():
     wired = RecordedSessions()
-    port = wired.sessions.lead()
-    wired.sessions.from_agent(WORKER, register(WORKER, "direct"))
-    wired.sessions.from_manager("n2", Relay("far", register("far", "relayed")))
-    wired.sessions.from_agent(HERE, register(HERE, "own"))
+    port = wired.sessions.open_leader_port()
+    wired.sessions.on_agent_message(WORKER, register(WORKER, "direct"))
+    wired.sessions.on_relayed_message("n2", Relay("far", register("far", "relayed")))
+    wired.sessions.on_agent_message(HERE, register(HERE, "own"))
     received(port)
     wired.sessions.on_disconnected("n2")
     assert received(port) == [(SessionKey("far", "relayed", "n2"), SessionBroken("connection closed"))]
@@ -132,7 +132,7 @@ async def test_a_lost_connection_breaks_the_sessions_that_it_carried_and_no_othe
 
 async def test_without_a_leader_the_session_ends_immediately():
     wired = RecordedSessions()
-    wired.sessions.from_agent(HERE, Beat("s"))
+    wired.sessions.on_agent_message(HERE, Beat("s"))
     (ended,) = wired.to_agent
     assert isinstance(ended, SessionEnded)
 
@@ -140,5 +140,5 @@ async def test_without_a_leader_the_session_ends_immediately():
 async def test_a_relay_that_cannot_be_sent_ends_the_session():
     wired = RecordedSessions(connected=False)
     wired.sessions.on_leader_changed(LEADER)
-    wired.sessions.from_agent(HERE, register(HERE))
+    wired.sessions.on_agent_message(HERE, register(HERE))
     assert isinstance(wired.to_agent[0], SessionEnded)

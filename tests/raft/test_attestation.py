@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.raft.attestation import Attestation, attest, may_serve
+from swarmtui.raft.attestation import Attestation, attest, is_read_linearizable
 from swarmtui.raft.changes import AddLearner, AddVoter, Demote, Remove
 from swarmtui.raft.configuration import Member
 from swarmtui.raft.effects import Send
@@ -24,12 +24,12 @@ def attestations_from(cluster, *ids: str) -> list[Attestation]:
 
 
 def test_the_leader_and_a_voter_of_three_are_enough():
-    assert may_serve(9, [LEADER, WITNESS])
-    assert may_serve(9, [WITNESS, LEADER])
+    assert is_read_linearizable(9, [LEADER, WITNESS])
+    assert is_read_linearizable(9, [WITNESS, LEADER])
 
 
 def test_a_voter_with_a_lower_term_counts():
-    assert may_serve(9, [LEADER, Attestation("n2", 3)])
+    assert is_read_linearizable(9, [LEADER, Attestation("n2", 3)])
 
 
 @pytest.mark.parametrize(
@@ -58,19 +58,19 @@ def test_a_voter_with_a_lower_term_counts():
     ],
 )
 def test_insufficient_attestations_allow_no_read(applied, attestations):
-    assert not may_serve(applied, attestations)
+    assert not is_read_linearizable(applied, attestations)
 
 
 def test_the_leader_of_the_later_term_decides():
     later = Attestation("n2", 6, "n2", commit=12, quorum=("n1", "n2"))
-    assert may_serve(12, [LEADER, later])
+    assert is_read_linearizable(12, [LEADER, later])
 
 
 def test_all_of_the_quorum_must_have_answered():
     leader = Attestation("n1", 5, "n1", commit=9, quorum=("n1", "n2", "n3"))
-    assert not may_serve(9, [leader, WITNESS])
-    assert not may_serve(9, [leader, WITNESS, Attestation("n3", 6)])
-    assert may_serve(9, [leader, WITNESS, Attestation("n3", 5)])
+    assert not is_read_linearizable(9, [leader, WITNESS])
+    assert not is_read_linearizable(9, [leader, WITNESS, Attestation("n3", 6)])
+    assert is_read_linearizable(9, [leader, WITNESS, Attestation("n3", 5)])
 
 
 # ---- what members attest ----
@@ -157,10 +157,10 @@ def test_a_leader_allows_no_read_before_its_no_op_commits(make_cluster):
     cluster.feed("n1", CampaignAsked())
     assert cluster.leader == "n1"
     assert attestations_from(cluster, "n1", "n2")[0] == Attestation("n1", cluster.cores["n1"].term, "n1")
-    assert not may_serve(100, attestations_from(cluster, "n1", "n2"))
+    assert not is_read_linearizable(100, attestations_from(cluster, "n1", "n2"))
     cluster.carry_out = carry_out
     cluster.run(0.5)
-    assert may_serve(cluster.cores["n1"].applied, attestations_from(cluster, "n1", "n2"))
+    assert is_read_linearizable(cluster.cores["n1"].applied, attestations_from(cluster, "n1", "n2"))
 
 
 def test_a_deposed_leader_is_exposed_by_any_other_voter(led_by_n1):
@@ -172,8 +172,8 @@ def test_a_deposed_leader_is_exposed_by_any_other_voter(led_by_n1):
     assert old.role.kind == "leader"
     applied = cluster.cores[successor].applied
     for voter in ("n2", "n3"):
-        assert not may_serve(old.applied, attestations_from(cluster, "n1", voter))
-        assert may_serve(applied, attestations_from(cluster, successor, "n2", "n3"))
+        assert not is_read_linearizable(old.applied, attestations_from(cluster, "n1", voter))
+        assert is_read_linearizable(applied, attestations_from(cluster, successor, "n2", "n3"))
 
 
 def test_a_follower_that_lags_serves_nothing(led_by_n1):
@@ -181,5 +181,5 @@ def test_a_follower_that_lags_serves_nothing(led_by_n1):
     core = cluster.cores["n1"]
     cluster.cut = {("n1", "n3")}
     cluster.feed("n1", Proposed(7, core.term, (b"a",)))
-    assert not may_serve(cluster.cores["n3"].applied, attestations_from(cluster, "n1", "n3"))
-    assert may_serve(core.applied, attestations_from(cluster, "n1", "n3"))
+    assert not is_read_linearizable(cluster.cores["n3"].applied, attestations_from(cluster, "n1", "n3"))
+    assert is_read_linearizable(core.applied, attestations_from(cluster, "n1", "n3"))

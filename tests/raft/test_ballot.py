@@ -15,7 +15,7 @@ KNOWN = HardState(term=3, vote="n2", commit=5)
 def test_a_restored_ballot_is_durable_and_needs_no_write():
     ballot = Ballot(KNOWN, log_term=3)
     assert (ballot.term, ballot.vote) == (3, "n2")
-    assert ballot.is_durable(completed=0)
+    assert ballot.is_durable(durable_sequence=0)
     assert ballot.take_hard_state(commit=5) is None
 
 
@@ -23,9 +23,9 @@ def test_a_vote_is_durable_with_the_write_that_carries_it_and_stays_so():
     ballot = Ballot(KNOWN, log_term=3)
     ballot.change(4, "n3", sequence=8)
     assert ballot.take_hard_state(commit=5) == HardState(4, "n3", 5)
-    assert not ballot.is_durable(completed=7)
-    assert ballot.is_durable(completed=8)
-    assert ballot.is_durable(completed=9)
+    assert not ballot.is_durable(durable_sequence=7)
+    assert ballot.is_durable(durable_sequence=8)
+    assert ballot.is_durable(durable_sequence=9)
 
 
 def test_the_commit_index_alone_triggers_no_write():

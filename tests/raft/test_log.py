@@ -31,11 +31,11 @@ def test_completing_an_overwritten_write_makes_nothing_durable():
     log.truncate(1)
     log.append([entry(2, 3)])
     third = log.take_write(None, 0.0)
-    assert log.complete(first.sequence)
+    assert log.mark_durable(first.sequence)
     assert log.durable == 1
-    assert log.complete(second.sequence)
+    assert log.mark_durable(second.sequence)
     assert log.durable == 1
-    assert log.complete(third.sequence)
+    assert log.mark_durable(third.sequence)
     assert log.durable == 2
 
 
@@ -113,7 +113,7 @@ class LogAgainstModel(RuleBasedStateMachine):
             for item in write.entries:
                 assert item.index == max(self.disk, default=self.base[0]) + 1 or item.index - 1 <= self.base[0]
                 self.disk[item.index] = item
-        self.log.complete(done[-1].sequence)
+        self.log.mark_durable(done[-1].sequence)
 
     @rule(forward=st.integers(0, 4))
     def commit(self, forward):
@@ -159,7 +159,7 @@ class LogAgainstModel(RuleBasedStateMachine):
         for term in range(self.term + 2):
             for index in range(log.base, log.last + 2):
                 found = [i for i in range(log.base, min(index, log.last) + 1) if (log.term_at(i) or 0) <= term]
-                assert log.search(index, term) == max(found, default=log.base - 1)
+                assert log.last_possible_match(index, term) == max(found, default=log.base - 1)
 
 
 TestLogAgainstModel = LogAgainstModel.TestCase

@@ -27,12 +27,12 @@ def test_stack_follows_the_log():
     stack = Members(one, 0)
     stack.append([Entry(1, 1, EntryKind.NOOP), entry(2, two), entry(4, three)])
     assert (stack.index, stack.current) == (4, three)
-    assert [stack.at(index) for index in range(5)] == [one, one, two, two, three]
+    assert [stack.configuration_at(index) for index in range(5)] == [one, one, two, two, three]
     assert stack.truncate(3)
     assert (stack.index, stack.current) == (2, two)
     assert not stack.truncate(2)
     stack.compact(3)
-    assert stack.at(5) == two
+    assert stack.configuration_at(5) == two
     stack.restart_at(three, 9, [])
     assert (stack.index, stack.current) == (9, three)
 

@@ -14,7 +14,7 @@ quorums = st.builds(Quorum, ids, st.one_of(st.just(()), ids))
 
 
 def is_quorum(quorum: Quorum, chosen: set[str]) -> bool:
-    return all(2 * len(chosen & set(half)) > len(half) for half in quorum.halves)
+    return all(2 * len(chosen & set(half)) > len(half) for half in quorum.voter_sets)
 
 
 @given(quorums, st.dictionaries(st.sampled_from("abcdefgh"), st.integers(0, 9)))
@@ -33,7 +33,7 @@ def test_tally_is_won_by_a_quorum_and_lost_when_none_can_be_had(quorum, votes):
 
 @given(quorums, st.sets(st.sampled_from("abcdefgh")))
 def test_reached_agrees_with_the_oracle(quorum, chosen):
-    assert quorum.reached(chosen) == is_quorum(quorum, chosen)
+    assert quorum.is_reached_by(chosen) == is_quorum(quorum, chosen)
 
 
 def test_any_two_majorities_meet():

@@ -73,7 +73,7 @@ def test_every_reason_of_the_table_is_given_somewhere_and_is_one_line():
 def test_effects_and_steps_take_reasons_and_no_texts():
     for effect in (Refused, ReadRefused, RoleChanged, Expelled):
         assert get_type_hints(effect)["why"] is Why
-    for method in (RaftCore.become_follower, RaftCore.announce, RaftCore.drop):
+    for method in (RaftCore.become_follower, RaftCore.emit_role_changed, RaftCore.drop):
         assert inspect.signature(method).parameters["why"].annotation == "Why"
     for method in (RaftCore.begin_election, RaftCore.become_candidate, RaftCore.become_leader, Candidate.__init__):
         assert inspect.signature(method).parameters["cause"].annotation == "Why"

@@ -26,13 +26,13 @@ def test_a_survivor_starts_a_new_epoch_and_old_members_learn_of_their_removal():
 
 
 def test_an_epoch_that_does_not_remove_the_old_members_is_noticed(monkeypatch: pytest.MonkeyPatch):
-    plan_epoch = recovery.plan_epoch
+    plan_new_epoch = recovery.plan_new_epoch
 
     def forgiving(holding: recovery.LogSummary, member: recovery.Member) -> tuple[int, int, recovery.Configuration]:
-        index, term, configuration = plan_epoch(holding, member)
+        index, term, configuration = plan_new_epoch(holding, member)
         return index, term, attrs.evolve(configuration, removed=())
 
-    monkeypatch.setattr(recovery, "plan_epoch", forgiving)
+    monkeypatch.setattr(recovery, "plan_new_epoch", forgiving)
     with pytest.raises(SimulationFailure):
         for_each_seed(8)
 

@@ -17,7 +17,14 @@ from swarmtui.raft.inputs import CampaignAsked, Received, Written
 from swarmtui.raft.log import Restored
 from swarmtui.raft.messages import VoteRequest
 from swarmtui.raft.options import RaftOptions
-from swarmtui.storage.recovery import INDEXES_SKIPPED, TERMS_SKIPPED, NoSurvivor, begin_epoch, plan_epoch, summarize_log
+from swarmtui.storage.recovery import (
+    INDEXES_SKIPPED,
+    TERMS_SKIPPED,
+    NoSurvivor,
+    begin_epoch,
+    plan_new_epoch,
+    summarize_log,
+)
 from tests.storage.faults import PowerCutError, cut_at
 
 if TYPE_CHECKING:
@@ -160,11 +167,11 @@ def test_a_second_epoch_follows_the_first(survivor: Node) -> None:
 def test_a_removed_or_unknown_member_cannot_begin_an_epoch(survivor: Node) -> None:
     summary = summarize_log(survivor.storage.restored)
     with pytest.raises(NoSurvivor, match="n0 was removed from the cluster"):
-        plan_epoch(summary, Member("n0", "n0", "127.0.0.1:9"))
+        plan_new_epoch(summary, Member("n0", "n0", "127.0.0.1:9"))
     with pytest.raises(
         NoSurvivor, match="n9 is not a member of the configuration in its own log: voters n1 n2 n3 learners n4"
     ):
-        plan_epoch(summary, Member("n9", "n9", "127.0.0.1:9"))
+        plan_new_epoch(summary, Member("n9", "n9", "127.0.0.1:9"))
 
 
 def test_a_full_disk_leaves_the_old_state(survivor: Node) -> None:

@@ -241,10 +241,10 @@ def test_the_digest_includes_sessions(nonempty_log: Log) -> None:
 )
 def test_a_snapshot_with_a_bad_session_is_refused(nonempty_log: Log, row: object) -> None:
     chunks = list(nonempty_log.store.freeze().chunks())
-    from swarmtui.store.snapshot import _block
+    from swarmtui.store.snapshot import _encode_block
 
     with pytest.raises(MalformedSnapshot, match="sessions"):
-        Store().restore([chunks[0], _block("sessions", [row]), *chunks[1:]])
+        Store().restore([chunks[0], _encode_block("sessions", [row]), *chunks[1:]])
 
 
 # ---- any log, against an oracle ----

@@ -205,6 +205,6 @@ def test_equal_rows_are_shared_with_the_view() -> None:
     shards = filled(3)
     own = shards.freeze(1)
     theirs = [row("key-00000", 1), row("key-00001", 2), row("key-9", 1)]
-    taken = own.share_equal_rows([each.id for each in theirs], theirs)
+    taken = own.reuse_equal_rows([each.id for each in theirs], theirs)
     assert taken == theirs
     assert [mine is not other for mine, other in zip(taken, theirs, strict=True)] == [True, False, False]

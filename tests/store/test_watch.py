@@ -56,7 +56,7 @@ def test_a_refused_transaction_is_not_seen(log: Log) -> None:
 def test_the_owner_is_woken_once_and_sees_a_store_that_agrees(log: Log) -> None:
     watch = log.store.watch()
     woken: list[int] = []
-    watch.wake = lambda: woken.append(log.store.count(KeyValue))
+    watch.on_changes = lambda: woken.append(log.store.count(KeyValue))
     log.entry(Transaction((Put("a", b"1"),)), Transaction((Put("b", b"1"),)))
     log.do(Put("c", b"1"))
     assert woken == [2]
@@ -69,14 +69,14 @@ def test_a_callback_set_while_changes_are_queued_fires_at_once(log: Log) -> None
     watch = log.store.watch()
     log.do(Put("a", b"1"))
     woken: list[str] = []
-    watch.wake = lambda: woken.append("now")
+    watch.on_changes = lambda: woken.append("now")
     assert woken == ["now"]
 
 
 def test_a_watch_of_some_tables_is_not_woken_by_others(log: Log) -> None:
     watch = log.store.watch(tables=["node"])
     woken: list[str] = []
-    watch.wake = lambda: woken.append("now")
+    watch.on_changes = lambda: woken.append("now")
     log.do(Put("a", b"1"))
     assert woken == []
     log.do(Create(Node(id="n1", spec=NodeSpec("n1"))))
@@ -140,7 +140,7 @@ def test_the_history_holds_a_bounded_number_of_bytes(log: Log, monkeypatch: pyte
 def test_a_reader_that_cannot_follow_takes_one_resync_and_goes_on(log: Log) -> None:
     watch = log.store.watch(limit=3)
     woken: list[str] = []
-    watch.wake = lambda: woken.append("now")
+    watch.on_changes = lambda: woken.append("now")
     for key in "abcde":
         log.do(Put(key, b"1"))
     assert watch.take() == Resync(5, "4 changes were queued, the limit is 3")
@@ -152,7 +152,7 @@ def test_a_reader_that_cannot_follow_takes_one_resync_and_goes_on(log: Log) -> N
 def test_one_entry_with_too_many_changes_wakes_its_reader_too(log: Log) -> None:
     watch = log.store.watch(limit=3)
     woken: list[str] = []
-    watch.wake = lambda: woken.append("now")
+    watch.on_changes = lambda: woken.append("now")
     log.entry(*[Transaction((Put(key, b"1"),)) for key in "abcde"])
     assert woken == ["now"]
     assert isinstance(watch.take(), Resync)

@@ -87,7 +87,7 @@ class QuorumReads:
             return rows  # without an attestation, the source has confirmed or refused the read itself
         if (attestations := await _collect_attestations(requests)) is None:
             return None
-        if rows.may_be_served(attestations):
+        if rows.is_confirmed_by(attestations):
             return rows
         self._record_failure(source, attesters, rows.index, [rows.attestation, *attestations])
         return None

@@ -21,10 +21,10 @@ from swarmtui.objects.states import NodeRole
 from swarmtui.raft.configuration import Member
 from swarmtui.raft.entries import EntryKind
 from swarmtui.storage.directory import open_node_directory
-from swarmtui.storage.directory_age import OlderDirectory, Seen, accept_as_current, check_age
+from swarmtui.storage.directory_age import OlderDirectory, Seen, accept_as_current, check_not_restored
 from swarmtui.storage.errors import DirectoryInUse, DirectoryMissing, StorageError
 from swarmtui.storage.log import RaftStorage
-from swarmtui.storage.recovery import LogSummary, NoSurvivor, begin_epoch, plan_epoch, summarize_log
+from swarmtui.storage.recovery import LogSummary, NoSurvivor, begin_epoch, plan_new_epoch, summarize_log
 from swarmtui.store import Frozen, MalformedSnapshot, Store
 
 
@@ -99,7 +99,7 @@ def _older_copy_error(directory: Path, raft: Path, node: NodeEntry, holding: Log
     """Return why the node would refuse to start because its data is an older copy, or "" if it is not."""
     now = Seen(member=node.member_id, term=holding.term, commit=holding.commit)
     try:
-        check_age(directory, raft, now, holding.last_index)
+        check_not_restored(directory, raft, now, holding.last_index)
     except OlderDirectory as error:
         return str(error).partition(";")[0]
     return ""
@@ -135,7 +135,7 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
         with open_node_directory(own.directory):
             storage = RaftStorage.open(own.raft_path(node), node.member_id)
             try:
-                plan_epoch(summarize_log(storage.restored), member)  # raises NoSurvivor before the costly replay
+                plan_new_epoch(summarize_log(storage.restored), member)  # raises NoSurvivor before the costly replay
                 frozen = replay_log(storage)
 
                 def state(index: int, term: int) -> Iterable[bytes]:

@@ -93,14 +93,14 @@ class NodeHealthMonitor(Reconciler):
         if missing is None:
             return
         missing.probing = False
-        if refused and moment.now >= missing.trusted_from and self._refusal_means_down():
+        if refused and moment.now >= missing.trusted_from and self._refused_connection_means_down():
             why = f"its session ended ({missing.reason}) and" if missing.reason else "it has no session and"
             self._set_verdict(node_id, NodeState.DOWN, f"{why} it refuses connections")
             return
         missing.probe_at = max(moment.now + missing.pause_s, missing.trusted_from if refused else moment.now)
         missing.pause_s = min(missing.pause_s * 2, PROBE_MAX_S)
 
-    def _refusal_means_down(self) -> bool:
+    def _refused_connection_means_down(self) -> bool:
         cluster = get_cluster(self.store)
         return cluster.death_is_down and not cluster.shutting_down
 
@@ -123,7 +123,7 @@ class NodeHealthMonitor(Reconciler):
     def take_due_probes(self, now: float) -> list[tuple[str, str]]:
         """Return the ID and address of each node to probe now. The caller passes each result to `on_probe_result`."""
         due: list[tuple[str, str]] = []
-        if not self._refusal_means_down():
+        if not self._refused_connection_means_down():
             return due
         for node_id, missing in self._missing.items():
             node = self.store.get(Node, node_id)
@@ -158,7 +158,7 @@ class NodeHealthMonitor(Reconciler):
                 for missing in self._missing.values()
                 if missing.probe_at is not None and not missing.probing
             ]
-            if self._refusal_means_down()
+            if self._refused_connection_means_down()
             else []
         )
         times = [when for when in (own, self.silence.deadline, *probes) if when is not None]

@@ -13,7 +13,7 @@ import attrs
 
 from swarmtui.manager.leadership import SessionKey
 from swarmtui.manager.reconciler import ControlLoop, Decision, Moment
-from swarmtui.manager.shutdown import exit_as_shutdown, is_shutting_down
+from swarmtui.manager.shutdown import is_shutting_down, with_exit_as_shutdown
 from swarmtui.objects.dispatch import StatusReport
 from swarmtui.objects.operations import OPERATIONS_MAX, Advance, Verdict
 from swarmtui.objects.records import Task, TaskStatus
@@ -72,7 +72,7 @@ class Reports(ControlLoop):
         pending = _PendingReport(key, report.serial, 1)
         shutting_down = is_shutting_down(self.store)
         for task_id, reported in report.statuses:
-            status = exit_as_shutdown(reported) if shutting_down else reported
+            status = with_exit_as_shutdown(reported) if shutting_down else reported
             if not self._should_store(task_id, status, key.node_id):
                 continue
             pending.unstored += 1

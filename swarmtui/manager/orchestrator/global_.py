@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from swarmtui.manager.nodes import is_invalid, is_paused
+from swarmtui.manager.nodes import is_down_or_drained, is_paused
 from swarmtui.manager.orchestrator.replicated import Orchestrator
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
@@ -30,7 +30,7 @@ class GlobalOrchestrator(Orchestrator):
     name: ClassVar[str] = "global"
 
     def on_node_change(self, before: object, after: object, node_id: str) -> None:
-        if suitability_changed(before, after):
+        if node_change_affects_tasks(before, after):
             self.mark_dirty(service.id for service in self.store.all(Service) if isinstance(service.mode, GlobalMode))
 
     def decide_incrementally(self, key: str, moment: Moment) -> IncrementalDecision:
@@ -66,7 +66,7 @@ class GlobalOrchestrator(Orchestrator):
 
 def step_for_node(slots: Slots, slot: Slot, node: Node) -> Step | None:
     """Return the step that a node's slot needs, or None if the node already has a task and may keep it."""
-    if is_invalid(node) or not satisfies(node, slots.service.spec.task_template.placement):
+    if is_down_or_drained(node) or not satisfies(node, slots.service.spec.task_template.placement):
         return slots.vacate(slot)
     if is_paused(node):
         return Step(set_all_desired([task for task in slot.runnable if has_ended(task)], TaskState.SHUTDOWN))
@@ -75,14 +75,14 @@ def step_for_node(slots: Slots, slot: Slot, node: Node) -> Step | None:
     return None
 
 
-def suitability_changed(before: object, after: object) -> bool:
+def node_change_affects_tasks(before: object, after: object) -> bool:
     """Whether a change to a node may affect which global tasks it should run."""
     return not isinstance(before, Node) or not isinstance(after, Node) or _node_fields(before) != _node_fields(after)
 
 
 def _node_fields(node: Node) -> tuple[object, ...]:
     return (
-        is_invalid(node),
+        is_down_or_drained(node),
         node.spec.availability,
         node.spec.labels,
         node.role,

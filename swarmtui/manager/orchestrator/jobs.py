@@ -19,7 +19,7 @@ import attrs
 
 from swarmtui.manager.nodes import is_down
 from swarmtui.manager.orchestrator import timetable
-from swarmtui.manager.orchestrator.global_ import step_for_node, suitability_changed
+from swarmtui.manager.orchestrator.global_ import node_change_affects_tasks, step_for_node
 from swarmtui.manager.orchestrator.replicated import Orchestrator
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
@@ -38,7 +38,7 @@ class JobOrchestrator(Orchestrator):
     name: ClassVar[str] = "jobs"
 
     def on_node_change(self, before: object, after: object, node_id: str) -> None:
-        if suitability_changed(before, after) or is_down(self.store.get(Node, node_id)):
+        if node_change_affects_tasks(before, after) or is_down(self.store.get(Node, node_id)):
             self._mark_jobs_dirty()
 
     def rescan(self, moment: Moment) -> None:
@@ -66,11 +66,11 @@ class JobOrchestrator(Orchestrator):
             return self._write_status(service, final, f"run {status.iteration} finished: {run}")
         if is_busy and not status.is_running:
             return self._write_status(service, attrs.evolve(status, ended_at=0.0), f"run {status.iteration} resumed")
-        return self._follow_schedule(service, mode, moment) or self.to_decision(service, steps, UpdatePlan())
+        return self._start_run_if_due(service, mode, moment) or self.to_decision(service, steps, UpdatePlan())
 
     # ---- runs
 
-    def _follow_schedule(self, service: Service, mode: JobMode, moment: Moment) -> Decision | None:
+    def _start_run_if_due(self, service: Service, mode: JobMode, moment: Moment) -> Decision | None:
         status, text = job_status_of(service), ""
         if timetable.is_due(status, mode, moment.wall):
             if not status.is_running:
@@ -119,7 +119,7 @@ class JobOrchestrator(Orchestrator):
         tasks = list(self.store.tasks(service_id=service.id))
         takes_new_nodes = isinstance(mode, GlobalJobMode) and not mode.schedule
         current = status.iteration if status.is_running or takes_new_nodes else None
-        steps = [Step(set_desired(task, TaskState.REMOVE)) for task in tasks if _has_lost_its_slot(task, slots)]
+        steps = [Step(set_desired(task, TaskState.REMOVE)) for task in tasks if _is_surplus_task(task, slots)]
         if not steps:
             past = (task for task in tasks if task.job_iteration != current)
             steps = [Step(set_desired(task, TaskState.SHUTDOWN)) for task in past if _may_run(task, slots)]
@@ -151,7 +151,7 @@ def _replicated_steps(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -
     return steps
 
 
-def _has_lost_its_slot(task: Task, slots: Slots) -> bool:
+def _is_surplus_task(task: Task, slots: Slots) -> bool:
     """Whether the task must be removed because the job was scaled down or, for a global job, its node was removed."""
     mode = slots.service.mode
     if task.desired_state >= TaskState.REMOVE:

@@ -48,7 +48,7 @@ def drain_step(slots: Slots, slot: Slot) -> Step | None:
         return slots.restart(attrs.evolve(slot, runnable=successors))
     if outdated := [task for task in successors if not slots.matches_spec(task)]:
         return Step(set_all_desired(outdated, TaskState.SHUTDOWN))
-    return _hand_over(slots, old, successors[-1])
+    return _stop_old_once_new_is_healthy(slots, old, successors[-1])
 
 
 def _is_out_of_restarts(slots: Slots, slot: Slot, drained_at: int) -> bool:
@@ -62,7 +62,7 @@ def _is_out_of_restarts(slots: Slots, slot: Slot, drained_at: int) -> bool:
     )
 
 
-def _hand_over(slots: Slots, old: Task, new: Task) -> Step:
+def _stop_old_once_new_is_healthy(slots: Slots, old: Task, new: Task) -> Step:
     return _wait_until_healthy(slots, new) or Step(set_desired(old, TaskState.SHUTDOWN))
 
 
@@ -124,7 +124,7 @@ def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
             if (target := slots.node(move.node_id)) is not None and is_available(target):
                 waiting.append((slot, move))
         elif old is not new:
-            steps[slot.number] = _hand_over(slots, old, new)
+            steps[slot.number] = _stop_old_once_new_is_healthy(slots, old, new)
         elif (step := _wait_until_healthy(slots, new, config.delay_ns / SECOND_NS)) is not None:
             steps[slot.number] = step
     free = max(0, config.parallelism - len(steps)) if config.parallelism else len(waiting)

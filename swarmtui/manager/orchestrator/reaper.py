@@ -14,7 +14,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from swarmtui.manager.nodes import is_drained
-from swarmtui.manager.orchestrator.update_outcomes import deciding_task, monitored_tasks
+from swarmtui.manager.orchestrator.update_outcomes import first_task_with_outcome, monitored_tasks
 from swarmtui.manager.orchestrator.update_status import is_under_way
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, get_cluster
 from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, slot_key, slot_tasks
@@ -51,7 +51,7 @@ class Reaper(Reconciler):
                     self._mark_tasks_dirty(list(self.store.tasks(service_id=service.id)))
                 elif is_under_way(before) and not is_under_way(service):
                     self._mark_tasks_dirty(
-                        [task for task in self.store.tasks(service_id=service.id) if _is_past_task(task)]
+                        [task for task in self.store.tasks(service_id=service.id) if _is_history_task(task)]
                     )
             case Cluster() as cluster:
                 before = change.before
@@ -82,8 +82,8 @@ class Reaper(Reconciler):
         is_orphan = task.status.state is TaskState.ORPHANED and self.store.get(Service, task.service_id) is None
         return [task] if is_orphan or is_removable(task) else []
 
-    def _prunable_tasks(self, rest: str) -> list[Task]:
-        service_id, number, node_id = rest.split("|")
+    def _prunable_tasks(self, slot_key_text: str) -> list[Task]:
+        service_id, number, node_id = slot_key_text.split("|")
         slot: SlotKey = (service_id, int(number), node_id)
         service = self.store.get(Service, service_id)
         limit = self._history_limit(service)
@@ -92,7 +92,7 @@ class Reaper(Reconciler):
             return []
         by_age = sorted(tasks, key=creation_order)
         occupied = any(map(is_runnable, tasks))
-        history = [task for task in (by_age if occupied else by_age[:-1]) if _is_past_task(task)]
+        history = [task for task in (by_age if occupied else by_age[:-1]) if _is_history_task(task)]
         if service is not None and is_under_way(service):
             decides = self._task_that_decides_update(service, by_age)
             history = [task for task in history if task is not decides and not task.by_update]
@@ -105,13 +105,13 @@ class Reaper(Reconciler):
             history = [task for task in history if task not in tried]
         return history[: len(tasks) - limit]
 
-    def _task_that_decides_update(self, service: Service, by_age: list[Task]) -> Task | None:
+    def _task_that_decides_update(self, service: Service, oldest_first: list[Task]) -> Task | None:
         since = service.update_status.since if service.update_status is not None else 0
-        staying = [task for task in by_age if task.desired_state < TaskState.REMOVE]
+        staying = [task for task in oldest_first if task.desired_state < TaskState.REMOVE]
         monitored = monitored_tasks(
             staying, since, lambda task: matches_spec(task, service, self.store.get(Node, task.node_id))
         )
-        return deciding_task(monitored)
+        return first_task_with_outcome(monitored)
 
     def _history_limit(self, service: Service | None) -> int:
         limit = get_cluster(self.store).task_history_limit
@@ -126,14 +126,14 @@ def is_removable(task: Task) -> bool:
     )
 
 
-def _is_past_task(task: Task) -> bool:
+def _is_history_task(task: Task) -> bool:
     """Whether the task will never run again, and its orchestrator has already shut it down or removed it."""
     return not is_runnable(task) and (has_ended(task) or task.status.state < TaskState.ASSIGNED)
 
 
 def _may_need_pruning(before: object, task: Task) -> bool:
     """Whether the task is new or has just become a past task, so that its slot's history may need pruning."""
-    return not isinstance(before, Task) or (_is_past_task(task) and not _is_past_task(before))
+    return not isinstance(before, Task) or (_is_history_task(task) and not _is_history_task(before))
 
 
 def _max_attempts(service: Service) -> int:

@@ -101,7 +101,7 @@ class Releaser(Reconciler):
             return None
         if get_cluster(self.store).shutting_down:
             return None
-        others = self._retired_tasks(task)
+        others = self._non_runnable_slot_tasks(task)
         first_seen, not_before = self._first_seen_and_release_times(task, others, moment)
         if moment.now < not_before:
             self.requeue_at(key, not_before)
@@ -119,7 +119,7 @@ class Releaser(Reconciler):
     def _is_blocked(self, task: Task, moment: Moment) -> bool:
         """Whether an unmet dependency blocks the task. If so, arrange to recheck it when a dependency changes."""
         service = self.store.get(Service, task.service_id)
-        blocked_s, known = 0.0, self._dependency_view(moment)
+        blocked_s, known = 0.0, self._dependency_lookup(moment)
         missing = unmet_dependencies(service.spec.depends_on, known) if service is not None else ()
         if service is not None and missing:
             blocked_s = max(seconds_until_met(dependency, known) for dependency in missing)
@@ -129,7 +129,7 @@ class Releaser(Reconciler):
             self.requeue_at(task.id, moment.now + blocked_s)
         return blocked_s > 0
 
-    def _dependency_view(self, moment: Moment) -> RecordLookup:
+    def _dependency_lookup(self, moment: Moment) -> RecordLookup:
         store = self.store
         return RecordLookup(
             service=lambda name: store.by_name(Service, name),
@@ -138,7 +138,7 @@ class Releaser(Reconciler):
             wall=moment.wall,
         )
 
-    def _retired_tasks(self, task: Task) -> list[Task]:
+    def _non_runnable_slot_tasks(self, task: Task) -> list[Task]:
         """Return the slot's other tasks that are no longer meant to run, oldest first."""
         tasks = slot_tasks(self.store, slot_key(task))
         return sorted((other for other in tasks if other.id != task.id and not is_runnable(other)), key=creation_order)

@@ -12,7 +12,7 @@ from collections.abc import Callable, Generator, Iterable
 from itertools import chain, count
 from typing import ClassVar
 
-from swarmtui.manager.nodes import is_down, is_drained, is_invalid
+from swarmtui.manager.nodes import is_down, is_down_or_drained, is_drained
 from swarmtui.manager.orchestrator.moves import drain_step, rebalance
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan, Updater, idle_plan
@@ -58,7 +58,7 @@ class Orchestrator(Reconciler):
                 if (
                     _affects_slots(before, after)
                     or (_affects_update(before, after) and self._is_replacing_tasks(task.service_id))
-                    or self._may_end_a_move(task)
+                    or self._may_be_replacement_in_move(task)
                 ):
                     self.mark_dirty([task.service_id])
             case Service() as service:
@@ -79,7 +79,7 @@ class Orchestrator(Reconciler):
         may_have_late_nodes = isinstance(service.mode, GlobalMode) and service.update_status is not None
         return has_open_update(service) or service.restarted or may_have_late_nodes
 
-    def _may_end_a_move(self, task: Task) -> bool:
+    def _may_be_replacement_in_move(self, task: Task) -> bool:
         """Whether the task may be the replacement in a move (see `moves`), and is now running or has an error."""
         if task.status.state is not TaskState.RUNNING and not task.status.error:
             return False
@@ -88,7 +88,7 @@ class Orchestrator(Reconciler):
     def on_node_change(self, before: object, after: object, node_id: str) -> None:
         was = before if isinstance(before, Node) else None
         now = after if isinstance(after, Node) else None
-        if (is_invalid(now) or is_drained(was)) and _down_and_drain_state(was) != _down_and_drain_state(now):
+        if (is_down_or_drained(now) or is_drained(was)) and _down_and_drain_state(was) != _down_and_drain_state(now):
             self.mark_dirty(task.service_id for task in self.store.tasks(node_id=node_id))
 
     def rescan(self, moment: Moment) -> None:
@@ -176,7 +176,7 @@ class ReplicatedOrchestrator(Orchestrator):
         occupied = [slot for slot in grouped.values() if slot.occupied]
         kept, surplus = yield from _split_surplus(occupied, service.mode.replicas, slots)
         steps = [slots.remove(slot) for slot in surplus[:OPERATIONS_MAX]]
-        filled = _free_slots(grouped, service.mode.replicas - len(kept))
+        filled = _slots_to_fill(grouped, service.mode.replicas - len(kept))
         steps += [Step((Create(slots.next_task(slot)),)) for slot in filled.values()]
         vacant = (slot for slot in grouped.values() if slot.tasks and not slot.occupied)
         steps += [slots.remove(slot) for slot in vacant if slot.number not in filled]
@@ -206,12 +206,12 @@ class ReplicatedOrchestrator(Orchestrator):
         return Decision((service_id,), operations, more=len(tasks) > OPERATIONS_MAX)
 
 
-def _free_slots(grouped: dict[tuple[int, str], Slot], missing: int) -> dict[int, Slot]:
+def _slots_to_fill(grouped: dict[tuple[int, str], Slot], missing_count: int) -> dict[int, Slot]:
     """Return up to `missing` unoccupied slots. Stopped slots come first, because they have the service's volumes."""
     free: dict[int, Slot] = {}
     stopped = sorted(slot.number for slot in grouped.values() if slot.number and slot.tasks and not slot.occupied)
     numbers = chain(stopped, count(1))
-    while len(free) < min(missing, OPERATIONS_MAX):
+    while len(free) < min(missing_count, OPERATIONS_MAX):
         number = next(numbers)
         slot = grouped.get((number, "")) or Slot(number, "", (), (), (), None)
         if not slot.occupied:

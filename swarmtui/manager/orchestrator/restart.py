@@ -82,10 +82,10 @@ def may_restart(task: Task, cause: Cause, slot_tasks: Iterable[Task], service: S
         return True
     if task.status.state is TaskState.COMPLETE and (service.is_job or policy.condition is RestartCondition.ON_FAILURE):
         return False
-    return not policy.max_attempts or attempts_before(task, slot_tasks, service, cluster) < policy.max_attempts
+    return not policy.max_attempts or count_restart_attempts(task, slot_tasks, service, cluster) < policy.max_attempts
 
 
-def attempts_before(task: Task, slot_tasks: Iterable[Task], service: Service, cluster: Cluster) -> int:
+def count_restart_attempts(task: Task, slot_tasks: Iterable[Task], service: Service, cluster: Cluster) -> int:
     """Count the slot's restart attempts: earlier up-to-date tasks that exited within the restart policy's window."""
     policy = service.spec.task_template.restart_policy
     since, until = float("-inf"), float("inf")

@@ -12,7 +12,7 @@ from functools import cached_property
 import attrs
 
 from swarmtui.manager.nodes import is_down
-from swarmtui.manager.orchestrator.restart import Cause, attempts_before, delay_s, may_restart, restart_cause
+from swarmtui.manager.orchestrator.restart import Cause, count_restart_attempts, delay_s, may_restart, restart_cause
 from swarmtui.manager.reconciler import BATCH_SIZE, Moment, Narration
 from swarmtui.manager.tasks import (
     creation_order,
@@ -120,13 +120,13 @@ class Slots:
         self._grouped = slots.values()
         return slots
 
-    def _build_slot(self, key: tuple[int, str], found: list[Task]) -> Slot:
-        if len(found) > 1:
-            found.sort(key=creation_order)
-        elif is_runnable(found[0]):  # fast path for the usual case
-            only = (found[0],)
+    def _build_slot(self, key: tuple[int, str], tasks: list[Task]) -> Slot:
+        if len(tasks) > 1:
+            tasks.sort(key=creation_order)
+        elif is_runnable(tasks[0]):  # fast path for the usual case
+            only = (tasks[0],)
             return Slot(key[0], key[1], only, (), only, None)
-        staying = tuple(task for task in found if task.desired_state < TaskState.REMOVE)
+        staying = tuple(task for task in tasks if task.desired_state < TaskState.REMOVE)
         runnable = tuple(task for task in staying if is_runnable(task))
         finished = None
         if staying and not runnable:
@@ -134,7 +134,7 @@ class Slots:
             cause = restart_cause(newest, self.node(newest.node_id)) or Cause.STOPPED
             if not may_restart(newest, cause, staying, self.service, self.cluster):
                 finished = newest
-        leaving = tuple(task for task in found if task.desired_state >= TaskState.REMOVE)
+        leaving = tuple(task for task in tasks if task.desired_state >= TaskState.REMOVE)
         return Slot(key[0], key[1], staying, leaving, runnable, finished)
 
     def is_lost(self, task: Task) -> bool:
@@ -157,7 +157,7 @@ class Slots:
                 deadline = wait_until if deadline is None else min(deadline, wait_until)
                 continue
             operations += set_desired(task, TaskState.SHUTDOWN)
-            if replaced or (alive and not self._is_only_new_task(task, slot)):
+            if replaced or (alive and not self._is_only_up_to_date_task(task, slot)):
                 continue  # another task already fills the slot
             if not may_restart(task, cause, slot.tasks, self.service, self.cluster):
                 if not (self.service.is_job and task.status.state is TaskState.COMPLETE):
@@ -170,7 +170,7 @@ class Slots:
             replaced = True
         return Step(tuple(operations), tuple(narrations), deadline)
 
-    def _is_only_new_task(self, task: Task, slot: Slot) -> bool:
+    def _is_only_up_to_date_task(self, task: Task, slot: Slot) -> bool:
         """Whether this is the slot's only up-to-date runnable task. If so, it is retried even if an old task runs."""
         return self.matches_spec(task) and not any(
             self.matches_spec(other) for other in slot.runnable if other.id != task.id
@@ -214,7 +214,7 @@ class Slots:
         )
         task = attrs.evolve(task, data_owner=DataOwner.ANYONE if start_first or overlaps else self._data_owner)
         by_update = bool(slot.tasks) and self._is_replaced_by_update(slot.tasks[-1])
-        if self.skips_monitoring or not (by_update or self._is_updating):
+        if self.should_skip_monitoring or not (by_update or self._is_updating):
             return task
         return attrs.evolve(task, by_update=by_update, monitor_s=self._monitor_s)
 
@@ -230,7 +230,7 @@ class Slots:
         return not self.matches_spec(task) or (was_interrupted and self._is_updating)
 
     @cached_property
-    def skips_monitoring(self) -> bool:
+    def should_skip_monitoring(self) -> bool:
         """Whether new tasks skip the monitor period. They do in a restart, and on a node that missed an update."""
         service, status = self.service, self.service.update_status
         if is_only_restarted(service):
@@ -301,7 +301,7 @@ class Slots:
         return self._build_narration(f"{name} is not restarted ({why}): {why_ended(task)}", task, cause)
 
     def _attempts_before(self, task: Task, slot: Slot) -> int:
-        return attempts_before(task, slot.tasks, self.service, self.cluster)
+        return count_restart_attempts(task, slot.tasks, self.service, self.cluster)
 
     def _node_name(self, task: Task) -> str:
         node = self.node(task.node_id)

@@ -26,9 +26,9 @@ from swarmtui.manager.orchestrator.update_slots import (
     Stage,
     find_new_task,
     fits_no_node,
-    had_node,
     has_node,
     has_old_task,
+    has_or_had_node,
     is_failing,
     is_first_attempt,
     is_outdated,
@@ -43,7 +43,7 @@ from swarmtui.manager.orchestrator.update_status import (
     complete_update,
     is_under_way,
     pause_or_roll_back,
-    start_version,
+    update_start_version,
 )
 from swarmtui.manager.tasks import has_ended, set_all_desired
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
@@ -88,7 +88,7 @@ class Updater:
         """Drop the times recorded for a service. Call this only once the store shows that its update is over."""
         self._finished_at.pop(service_id, None)
 
-    def plan(self, slots: Slots, present: Iterable[Slot], restarting: Sequence[Slot]) -> UpdatePlan:
+    def plan(self, slots: Slots, occupied_slots: Iterable[Slot], restarting: Sequence[Slot]) -> UpdatePlan:
         """Plan the next steps of a service's update.
 
         `present` are the occupied slots, in update order. `restarting` are the slots in which a task is being created,
@@ -97,8 +97,8 @@ class Updater:
         service = slots.service
         if service.wants_no_tasks:
             return idle_plan(service)
-        rollout = _Rollout(slots, list(present), restarting, self._finished_at.setdefault(service.id, {}))
-        if slots.skips_monitoring:
+        rollout = _Rollout(slots, list(occupied_slots), restarting, self._finished_at.setdefault(service.id, {}))
+        if slots.should_skip_monitoring:
             if rollout.is_all_new:
                 self.forget(service.id)
             return rollout.plan_restart()
@@ -129,7 +129,7 @@ class _Rollout:
         self._finished = [
             (task, self._finish_time(task)) for task in self._tasks_created_by_update() if _has_started_or_ended(task)
         ]
-        self._is_proven = any(self._proves_new_version(task, when) for task, when in self._finished)
+        self._is_proven = any(self._is_healthy_new_task(task, when) for task, when in self._finished)
         self._steps: list[Step] = []
         self._busy: list[Slot] = []
         for slot, stage in taken:
@@ -151,8 +151,8 @@ class _Rollout:
         if self.is_all_new:
             return UpdatePlan(tuple(self._steps))
         slots = self._slots
-        busy = {slot for slot in self._busy if had_node(slots, slot)}
-        if self._bad_version_can_harm:
+        busy = {slot for slot in self._busy if has_or_had_node(slots, slot)}
+        if self._are_old_tasks_at_risk:
             busy |= {slot for slot in self._wanted if is_failing(slots, slot)}
         busy |= {slot for slot in self._restarting if any(map(slots.matches_spec, slot.runnable))}
         steps, deadline = self._start_replacements(len(busy))
@@ -178,7 +178,9 @@ class _Rollout:
     def outcomes(self) -> Outcomes:
         service = self._slots.service
         is_monitored = has_open_update(service) and self.config.failure_action is not FailureAction.CONTINUE
-        return collect_outcomes(self._slots, self._wanted, start_version(service)) if is_monitored else Outcomes()
+        return (
+            collect_outcomes(self._slots, self._wanted, update_start_version(service)) if is_monitored else Outcomes()
+        )
 
     # ---- steps
 
@@ -194,7 +196,7 @@ class _Rollout:
 
     def _start_replacements(self, busy: int) -> tuple[tuple[Step, ...], float | None]:
         """Start as many replacements as `parallelism` allows. Return all steps and the time to start more, if any."""
-        delayed = self._delay_deadlines()
+        delayed = self._update_delay_end_times()
         free = max(0, self.config.parallelism - busy - len(delayed)) if self.config.parallelism else len(self._next)
         # Tasks that wait for a dependency are replaced at once, regardless of `parallelism`. They are not running yet,
         # and would otherwise start with the old version.
@@ -207,33 +209,33 @@ class _Rollout:
     # ---- pace
 
     @property
-    def _bad_version_can_harm(self) -> bool:
+    def _are_old_tasks_at_risk(self) -> bool:
         """Whether a bad version could still do harm: old tasks are still running, and failures are not ignored."""
         is_risky = any(not has_ended(task) for slot in self._next for task in slot.runnable)
         return is_risky and self.config.failure_action is not FailureAction.CONTINUE
 
-    def _delay_deadlines(self) -> list[float]:
+    def _update_delay_end_times(self) -> list[float]:
         """Return when the update delay ends for each recently replaced slot. Until then, the slot counts as busy.
 
         Until one new task has proved healthy, the delay is at least `HEALTHY_AFTER_S`. Otherwise a version that crashes
         at once would replace every slot before its failure is noticed.
         """
         delay_s = self.config.delay_ns / SECOND_NS
-        if self._bad_version_can_harm and not self._is_proven:
+        if self._are_old_tasks_at_risk and not self._is_proven:
             delay_s = max(delay_s, HEALTHY_AFTER_S)
         return [when + delay_s for _, when in self._finished if when + delay_s > self._slots.moment.now]
 
     def _tasks_created_by_update(self) -> list[Task]:
         """Return the tasks that this update or restart has created to replace outdated ones."""
-        service, since = self._slots.service, start_version(self._slots.service)
+        service, since = self._slots.service, update_start_version(self._slots.service)
         tasks = (task for slot in self._wanted for task in slot.tasks)
         if is_under_way(service):
             return [task for task in tasks if task.by_update and task.spec_version > since]
-        if self._slots.skips_monitoring and not self.is_all_new:
+        if self._slots.should_skip_monitoring and not self.is_all_new:
             return [task for task in tasks if self._slots.matches_spec(task)]
         return []
 
-    def _proves_new_version(self, task: Task, finished_at: float) -> bool:
+    def _is_healthy_new_task(self, task: Task, finished_at: float) -> bool:
         slots = self._slots
         is_checked = enabled_health_check(task.spec.container_spec) is not None
         is_healthy = is_checked or finished_at + HEALTHY_AFTER_S <= slots.moment.now
@@ -266,9 +268,9 @@ def _task_that_fails_update(status: UpdateStatus, config: UpdateConfig, failed: 
     return max(failed, key=lambda task: task.status.timestamp)
 
 
-def _must_wait_for_slots(pending: Sequence[Slot], spare: int, wanted: int) -> bool:
+def _must_wait_for_slots(pending: Sequence[Slot], unplaced_max: int, wanted: int) -> bool:
     """Whether the update must wait for the pending slots. Up to `spare` slots may lack a node, but not all slots."""
-    return bool(pending) and (len(pending) > min(spare, wanted - 1) or not all(map(fits_no_node, pending)))
+    return bool(pending) and (len(pending) > min(unplaced_max, wanted - 1) or not all(map(fits_no_node, pending)))
 
 
 def _has_recovered(slots: Slots, slot: Slot) -> bool:

@@ -52,20 +52,20 @@ def task_outcome(task: Task) -> Outcome:
     return Outcome.FAILED if ended_by_itself(task) or fails_health_check(task) else Outcome.PENDING
 
 
-def monitored_tasks(by_age: Sequence[Task], since: int, matches_spec: Callable[[Task], bool]) -> list[Task]:
+def monitored_tasks(oldest_first: Sequence[Task], since: int, matches_spec: Callable[[Task], bool]) -> list[Task]:
     """Return the slot's tasks that count for the update that began at version `since`.
 
     These are the up-to-date, monitored tasks that were running at that version or created later.
     """
 
-    def counts(task: Task) -> bool:
+    def belongs_to_update(task: Task) -> bool:
         is_alive = is_runnable(task) and not has_ended(task)
-        return task.spec_version > since or is_alive or (task is by_age[-1] and task.version > since)
+        return task.spec_version > since or is_alive or (task is oldest_first[-1] and task.version > since)
 
-    return [task for task in by_age if task.monitor_s and counts(task) and matches_spec(task)]
+    return [task for task in oldest_first if task.monitor_s and belongs_to_update(task) and matches_spec(task)]
 
 
-def deciding_task(monitored: Sequence[Task]) -> Task | None:
+def first_task_with_outcome(monitored: Sequence[Task]) -> Task | None:
     return next((task for task in monitored if task_outcome(task) is not Outcome.PENDING), None)
 
 
@@ -74,17 +74,17 @@ def collect_outcomes(slots: Slots, wanted: Sequence[Slot], since: int) -> Outcom
     failed: list[Task] = []
     for slot in wanted:
         monitored = monitored_tasks(slot.tasks, since, slots.matches_spec)
-        if (decides := deciding_task(monitored)) is not None:
+        if (decides := first_task_with_outcome(monitored)) is not None:
             if task_outcome(decides) is Outcome.FAILED:
                 failed.append(decides)
-        elif monitored and _is_lost_for_good(slots, slot, monitored[-1]):
+        elif monitored and _is_lost_without_replacement(slots, slot, monitored[-1]):
             failed.append(monitored[-1])
         elif monitored or not slot.occupied or any(map(has_ended, slot.runnable)):
             pending.append(slot)
     return Outcomes(pending, failed)
 
 
-def _is_lost_for_good(slots: Slots, slot: Slot, task: Task) -> bool:
+def _is_lost_without_replacement(slots: Slots, slot: Slot, task: Task) -> bool:
     if task is not slot.tasks[-1] or any(map(slots.matches_spec, slot.runnable)):
         return False
     cause = restart_cause(task, slots.node(task.node_id)) or Cause.STOPPED

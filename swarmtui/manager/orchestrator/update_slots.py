@@ -17,7 +17,7 @@ from collections.abc import Sequence
 from swarmtui.manager.orchestrator.restart import may_restart, restart_cause
 from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_outcomes import Outcome, task_outcome
-from swarmtui.manager.orchestrator.update_status import is_under_way, start_version
+from swarmtui.manager.orchestrator.update_status import is_under_way, update_start_version
 from swarmtui.manager.reconciler import Narration
 from swarmtui.manager.tasks import ended_by_itself, has_ended, is_runnable, set_all_desired, task_name
 from swarmtui.objects.health import fails_health_check, is_unhealthy
@@ -76,7 +76,7 @@ def is_failing(slots: Slots, slot: Slot) -> bool:
     return any(task_outcome(task) is Outcome.FAILED for task in tried)
 
 
-def had_node(slots: Slots, slot: Slot) -> bool:
+def has_or_had_node(slots: Slots, slot: Slot) -> bool:
     """Whether the slot has a node, or had one before its task was replaced."""
     last_old = next((task for task in reversed(slot.tasks) if not slots.matches_spec(task)), None)
     return has_node(slot) or (last_old is not None and bool(last_old.node_id))
@@ -159,7 +159,7 @@ def _is_out_of_restarts(slots: Slots, slot: Slot) -> bool:
 def _needs_retry(slots: Slots, slot: Slot) -> bool:
     """Whether a resumed update must retry this slot, because its new task failed and was not restarted."""
     last = slot.tasks[-1]
-    if not is_under_way(slots.service) or last.version > start_version(slots.service):
+    if not is_under_way(slots.service) or last.version > update_start_version(slots.service):
         return False
     has_failed = bool(last.monitor_s) and task_outcome(last) is not Outcome.PASSED
     return has_failed and slots.matches_spec(last) and not any(map(slots.matches_spec, slot.runnable))

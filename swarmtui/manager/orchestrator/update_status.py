@@ -40,7 +40,7 @@ def is_under_way(service: Service) -> bool:
     return service.update_status is not None and service.update_status.state.is_under_way
 
 
-def start_version(service: Service) -> int:
+def update_start_version(service: Service) -> int:
     """Return the store version at which the update began. An update that supersedes another inherits its start."""
     status = service.update_status
     has_begun = status is not None and status.state.is_under_way and (status.slots > 0 or status.placed is not None)
@@ -60,7 +60,7 @@ def begin_update(slots: Slots, status: UpdateStatus | None, outdated: int, place
     if not status.state.is_rollback:
         status = attrs.evolve(status, started_at=slots.moment.wall)
     counted = attrs.evolve(
-        status, tasks=tasks_digest(service.spec), since=start_version(service), slots=outdated, placed=placed
+        status, tasks=tasks_digest(service.spec), since=update_start_version(service), slots=outdated, placed=placed
     )
     return attrs.evolve(service, update_status=counted)
 

@@ -79,9 +79,9 @@ class Compaction:
         due_bytes = max(LOG_BYTES_MIN if enough else LOG_BYTES_MAX, self._last_bytes)
         if log_bytes < due_bytes:
             return False  # the common case, which must be cheap because it runs for every entry
-        return log_bytes >= due_bytes * (1 + self._stagger_margin())
+        return log_bytes >= due_bytes * (1 + self._snapshot_delay_fraction())
 
-    def _stagger_margin(self) -> float:
+    def _snapshot_delay_fraction(self) -> float:
         """Return the fraction by which this manager delays its snapshots, so that managers take turns."""
         core = self._consensus.core
         ids = sorted(core.members.ids)
@@ -94,12 +94,12 @@ class Compaction:
 
     def release(self, frozen: Frozen) -> None:
         """Free a frozen state in the background, and return its memory to the system."""
-        self._worker.begin(_ignore_result, _run_steps_and_trim, throttled(frozen.release_incrementally()))
+        self._worker.begin(_ignore_result, _run_steps_and_trim_heap, throttled(frozen.release_incrementally()))
 
-    def free_discarded(self, dropped: list[Entry]) -> None:
+    def free_discarded(self, dropped_entries: list[Entry]) -> None:
         """Free the disk space of discarded log segments and snapshots, and the dropped entries, in the background."""
         self._worker.begin(_ignore_result, _run_steps, throttled(self._snapshots.discarded.free()))
-        self._worker.begin(_ignore_result, _run_steps, throttled(_free_entries(dropped)))
+        self._worker.begin(_ignore_result, _run_steps, throttled(_free_entries(dropped_entries)))
 
     async def run(self) -> None:
         """Take snapshots when they are due or requested, until cancelled."""
@@ -153,7 +153,7 @@ def _run_steps(steps: Iterator[None]) -> None:
         continue
 
 
-def _run_steps_and_trim(steps: Iterator[None]) -> None:
+def _run_steps_and_trim_heap(steps: Iterator[None]) -> None:
     _run_steps(steps)
     trim_heap()
 

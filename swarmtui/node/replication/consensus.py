@@ -107,9 +107,9 @@ class Consensus:
         if not self._is_writing:
             self._wakeup.set()
 
-    def _feed_read(self, asked: ReadAsked) -> None:
+    def _feed_read(self, request: ReadAsked) -> None:
         self._no_block_until = NODE_CLOCK.now() + NO_BLOCK_AFTER_READ_S
-        self.feed(asked)
+        self.feed(request)
 
     def feed_and_step(self, *inputs: Input) -> None:
         """Feed inputs to the core and run `step` at once, which may raise."""
@@ -140,9 +140,9 @@ class Consensus:
         """
         return self.core.role.kind is Role.LEADER and self.core.log.oldest_write_at is not None
 
-    def _may_block(self) -> bool:
+    def _may_block_on_disk(self) -> bool:
         """Whether the event loop may block on a disk write: at most one call is pending, and no read was recent."""
-        return self.proposals.calls <= 1 and self.core.now >= self._no_block_until
+        return self.proposals.pending_call_count <= 1 and self.core.now >= self._no_block_until
 
     def status(self) -> Status:
         """Return the core's status, with members identified by node ID and the timer in real seconds."""
@@ -238,11 +238,11 @@ class Consensus:
         effects = self._drain()
         if effects:
             self._carry_out(effects, wiring)
-        while (written := wiring.begin_disk(self._may_block)) is not None:  # the write finished while blocking
+        while (written := wiring.begin_disk(self._may_block_on_disk)) is not None:  # the write finished while blocking
             self.core.feed(written, NODE_CLOCK.now())
             self._carry_out(self._drain(), wiring)
         if self._to_apply:
-            self._apply_slice(wiring)
+            self._apply_next_entries(wiring)
             if self.core.has_effects:
                 self._carry_out(self._drain(), wiring)
             if self._to_apply:
@@ -256,7 +256,7 @@ class Consensus:
     def _drain(self) -> list[Effect]:
         """Take the core's effects, and notify `reads`, so that later reads wait for a new quorum confirmation."""
         effects = self.core.drain()
-        self.reads.close_ticket()
+        self.reads.start_new_batch()
         return effects
 
     def _carry_out(self, effects: Sequence[Effect], wiring: Wiring) -> None:
@@ -270,16 +270,16 @@ class Consensus:
                 case Apply(entries):
                     self._to_apply.extend(entries)
                 case Accepted():
-                    if not self._requests.settle(effect):
+                    if not self._requests.on_response(effect):
                         self.proposals.on_accepted(effect)
                 case Refused():
-                    if not self._requests.settle(effect):
+                    if not self._requests.on_response(effect):
                         self._raft_events.refused("write", effect.why)
                         self.proposals.on_refused(effect)
                 case ReadReady() | ReadRefused():
                     if isinstance(effect, ReadRefused):
                         self._raft_events.refused("read", effect.why)
-                    self.reads.settle(effect)
+                    self.reads.on_response(effect)
                 case RoleChanged():
                     effect.leader = node_of(effect.leader)
                     wiring.role_changed(effect)
@@ -293,7 +293,7 @@ class Consensus:
                 case _:
                     wiring.disk(effect)
 
-    def _apply_slice(self, wiring: Wiring) -> None:
+    def _apply_next_entries(self, wiring: Wiring) -> None:
         store, index, size_bytes = self.store, 0, 0
         until = trio.current_time() + APPLY_SLICE_S
         for _ in range(min(APPLY_SLICE_ENTRIES, len(self._to_apply))):

@@ -99,7 +99,7 @@ class Disk:
             self._no_block_until = now + BLOCK_MAX_S + NO_BLOCK_AFTER_SLOW_S
             return None
         try:
-            is_written = self._check_result(writes, result)
+            is_written = self._handle_write_result(writes, result)
         except Exception as error:  # a disk failure, which `run` raises
             self._fail(error)
             return None
@@ -117,19 +117,19 @@ class Disk:
             writes.append(self._queue.popleft())  # type: ignore[arg-type]
         return writes
 
-    def _begin_queued(self) -> None:
+    def _start_queued_writes(self) -> None:
         """Start the effects that were queued while the disk was busy."""
         writes = self._take_writes()
         if writes:
             self._worker.begin(partial(self._on_write_done, writes), self._storage.write_many, writes)
 
-    def _check_result(self, writes: list[Write], result: Outcome[None]) -> bool:
+    def _handle_write_result(self, writes: list[Write], result: Outcome[None]) -> bool:
         """Return whether the Writes are durable. After a temporary error, `run` retries them and the queue waits."""
         try:
             result.unwrap()
         except DiskRefuses as refusal:
             self._refused = writes
-            self._set_refusal(str(refusal))
+            self._set_temporary_error(str(refusal))
             self._wakeup.set()
             return False
         self._busy = False
@@ -137,8 +137,8 @@ class Disk:
 
     def _on_write_done(self, writes: list[Write], result: Outcome[None]) -> None:
         try:
-            if self._check_result(writes, result):
-                self._begin_queued()  # keep the disk busy while the core handles the result
+            if self._handle_write_result(writes, result):
+                self._start_queued_writes()  # keep the disk busy while the core handles the result
                 self._on_written(Written(writes[-1].sequence))
         except Exception as error:  # an error of the disk or the core, which `run` raises
             self._fail(error)
@@ -160,7 +160,7 @@ class Disk:
             else:
                 await self._carry_out(self._queue.popleft())
             self._busy = False
-            self._begin_queued()
+            self._start_queued_writes()
 
     async def run_with_retries(self, work: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
         """Run `work` on the disk thread, and retry it after each temporary error."""
@@ -169,19 +169,19 @@ class Disk:
             try:
                 result = await self._worker.run(work, *arguments)
             except DiskRefuses as refusal:
-                self._set_refusal(str(refusal))
+                self._set_temporary_error(str(refusal))
             else:
-                self._set_refusal("")
+                self._set_temporary_error("")
                 return result
             await trio.sleep(pause_s)
             pause_s = min(2 * pause_s, RETRY_MAX_S)
 
-    def forget_refusal(self) -> None:
+    def clear_temporary_error(self) -> None:
         """Forget the last temporary error, which may be out of date. It is reported again if it recurs."""
         if not self._busy:
             self.refusal = ""
 
-    def _set_refusal(self, refusal: str) -> None:
+    def _set_temporary_error(self, refusal: str) -> None:
         if refusal != self.refusal:
             self._on_refusal(refusal or "the disk accepts writes again")
         self.refusal = refusal
@@ -194,9 +194,9 @@ class Disk:
                     await self._worker.run(self._storage.compact, effect.index)
                     await self._worker.run(self._snapshots.discard_older)
                 except DiskRefuses as refusal:  # the next compaction removes the files
-                    self._set_refusal(str(refusal))
+                    self._set_temporary_error(str(refusal))
                 else:
-                    self._set_refusal("")
+                    self._set_temporary_error("")
                 self._discarded(effect.forgotten)
             case ReadChunk():
                 try:
@@ -210,10 +210,10 @@ class Disk:
                         self._snapshots.receive, effect.mark, effect.offset, effect.data
                     )
                 except DiskRefuses as refusal:  # the leader resends the chunk; retrying here would delay votes
-                    self._set_refusal(str(refusal))
+                    self._set_temporary_error(str(refusal))
                     outcome, next_offset = ChunkOutcome.STORED, effect.offset
                 else:
-                    self._set_refusal("")
+                    self._set_temporary_error("")
                 self._feed(ChunkWritten(effect.mark, next_offset, outcome))
             case InstallSnapshot():
                 await self.run_with_retries(self._storage.install, effect.mark, effect.kept)

@@ -32,7 +32,7 @@ class LeaderRequests:
         self._waiting[self._ticket] = callback
         return self._ticket
 
-    def settle(self, effect: Accepted | Refused) -> bool:
+    def on_response(self, effect: Accepted | Refused) -> bool:
         """Pass the core's response to the request's callback. Return False if no request has this ticket."""
         callback = self._waiting.pop(effect.ticket, None)
         if callback is None:

@@ -92,7 +92,7 @@ class Peers:
             peer.connection.post(Channel.RAFT, message)
             self.outgoing.add(peer.connection)
 
-    def send_agent(self, node_id: str, message: AgentMessage) -> bool:
+    def send_agent_message(self, node_id: str, message: AgentMessage) -> bool:
         peer = self._peers.get(node_id)
         if peer is None or peer.connection is None:
             return False
@@ -110,7 +110,7 @@ class Peers:
     def connected(self) -> list[str]:
         return [peer.node_id for peer in self._peers.values() if peer.connection is not None]
 
-    def heard_within(self, seconds: float) -> list[str]:
+    def peers_heard_within(self, seconds: float) -> list[str]:
         """Return the IDs of the peers from which data arrived in the last `seconds`."""
         since = trio.current_time() - seconds
         connections = ((peer.node_id, peer.connection) for peer in self._peers.values() if peer.connection is not None)
@@ -125,7 +125,11 @@ class Peers:
         now = trio.current_time()
         if peer.connection is not None:
             race = now - peer.since < RACE_WINDOW_S
-            if race and self._wins_race(node_id, peer.dialled_here) and not self._wins_race(node_id, dialled_here):
+            if (
+                race
+                and self._wins_dial_race(node_id, peer.dialled_here)
+                and not self._wins_dial_race(node_id, dialled_here)
+            ):
                 await connection.aclose("these nodes are already connected")
                 return
             peer.scope.cancel()
@@ -145,11 +149,11 @@ class Peers:
         peer.connection = None
         self._events.disconnected(peer.node_id)
 
-    def _wins_race(self, peer_id: str, dialled_here: bool) -> bool:
+    def _wins_dial_race(self, peer_id: str, dialled_here: bool) -> bool:
         """Whether to keep this connection when both sides dialled at once. The lower node ID's dial wins."""
         return dialled_here == (self._node_id < peer_id)
 
-    def set_wanted(self, members: Mapping[str, str]) -> None:
+    def set_peers_to_dial(self, members: Mapping[str, str]) -> None:
         """Set the peers to keep dialling, as addresses by node ID."""
         wanted = {node_id: address for node_id, address in members.items() if node_id != self._node_id}
         if wanted != self._wanted:

@@ -114,7 +114,7 @@ class Proposals:
         return self._count
 
     @property
-    def calls(self) -> int:
+    def pending_call_count(self) -> int:
         """The number of undecided calls."""
         return len(self._calls)
 
@@ -230,12 +230,12 @@ class Proposals:
         found = self._appended.pop(index, None)
         if found is None:
             return
-        self._decide_entry(found, index, term, results)
+        self._resolve_entry_calls(found, index, term, results)
         if self._displaced:
             for earlier in self._displaced.pop(index, ()):
-                self._decide_entry(earlier, index, term, results)
+                self._resolve_entry_calls(earlier, index, term, results)
 
-    def _decide_entry(self, appended: _AppendedEntry, index: int, term: int, results: Sequence[Result]) -> None:
+    def _resolve_entry_calls(self, appended: _AppendedEntry, index: int, term: int, results: Sequence[Result]) -> None:
         """Deliver the results if the proposed entry was applied, or else refuse its calls as overwritten."""
         proposed_term, slices = appended
         if proposed_term != term or len(results) != sum([call_slice.count for call_slice in slices]):
@@ -247,7 +247,7 @@ class Proposals:
         begin = 0
         for call_slice in slices:
             end = begin + call_slice.count
-            self._decide_slice(call_slice, outcomes[begin:end])
+            self._record_outcomes(call_slice, outcomes[begin:end])
             begin = end
 
     def on_snapshot_installed(self, index: int) -> None:
@@ -293,9 +293,9 @@ class Proposals:
             self._fail_slice(call_slice, outcome)
 
     def _fail_slice(self, call_slice: _CallSlice, outcome: Outcome) -> None:
-        self._decide_slice(call_slice, [outcome] * call_slice.count)
+        self._record_outcomes(call_slice, [outcome] * call_slice.count)
 
-    def _decide_slice(self, call_slice: _CallSlice, outcomes: Sequence[Outcome]) -> None:
+    def _record_outcomes(self, call_slice: _CallSlice, outcomes: Sequence[Outcome]) -> None:
         """Record the outcomes of a slice, unless its call has already been decided by a timeout."""
         call = call_slice.call
         if call.undecided:

@@ -53,19 +53,19 @@ class Reads:
         self._open_batch = self._waiting[self._ticket] = [callback]
         self._feed(ReadAsked(self._ticket))
 
-    def close_ticket(self) -> None:
+    def start_new_batch(self) -> None:
         """Make later reads use a new ticket (request ID). The quorum check for the current one may have begun."""
         self._open_batch = None
 
-    def settle(self, effect: ReadReady | ReadRefused) -> None:
-        self._finish_ticket(effect.ticket, "" if isinstance(effect, ReadReady) else effect.reason)
+    def on_response(self, effect: ReadReady | ReadRefused) -> None:
+        self._answer_batch(effect.ticket, "" if isinstance(effect, ReadReady) else effect.reason)
 
     def abandon(self, why: str) -> None:
         """Fail all pending reads, because the driver is stopping."""
         self._open_batch = None
         for ticket in list(self._waiting):
-            self._finish_ticket(ticket, why)
+            self._answer_batch(ticket, why)
 
-    def _finish_ticket(self, ticket: int, reason: str) -> None:
+    def _answer_batch(self, ticket: int, reason: str) -> None:
         for callback in self._waiting.pop(ticket, ()):
             callback(reason)

@@ -61,7 +61,7 @@ class WriteRouter:
         while True:
             left_s = deadline - NODE_CLOCK.now()
             await self._wait_if_leader_reported_dead(call)
-            outcomes = await self._attempt(call, left_s)
+            outcomes = await self._propose_once(call, left_s)
             if isinstance(outcomes, tuple):
                 return Proposed(outcomes)
             reason = outcomes or reason
@@ -78,17 +78,17 @@ class WriteRouter:
                 while self._consensus.leader_id == call.lost:
                     await self._consensus.wait_for_leader_change()
 
-    async def _attempt(self, call: Propose, left_s: float) -> tuple[Outcome, ...] | str:
+    async def _propose_once(self, call: Propose, timeout_s: float) -> tuple[Outcome, ...] | str:
         """Propose or forward the call once. Return its outcomes, or the reason why it should be retried."""
         leader, term = self._consensus.leader_id, self._consensus.core.term
         if leader == self._node_id:
-            outcomes = await self._consensus.proposals.submit_encoded(call.bundle, term, left_s)
+            outcomes = await self._consensus.proposals.submit_encoded(call.bundle, term, timeout_s)
             return self._outcomes_or_retry_reason(self._with_quorum_counts(outcomes))
         if call.forwarded or not leader:
             return "no leader is known"
         try:
-            proposal = Propose(call.bundle, left_s, forwarded=True)
-            answer = await self._forward(leader, proposal, left_s * NODE_CLOCK.factor)  # in real seconds
+            proposal = Propose(call.bundle, timeout_s, forwarded=True)
+            answer = await self._forward(leader, proposal, timeout_s * NODE_CLOCK.factor)  # in real seconds
         except NotSent as error:
             return str(error)
         except Lost as error:

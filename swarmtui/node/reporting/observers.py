@@ -75,7 +75,7 @@ class Observers:
         for notify in self._mark_listeners:
             notify()
 
-    def mark_at(self, event: Event) -> Mark | None:
+    def mark_saved_for(self, event: Event) -> Mark | None:
         """Return the Raft state summary that was saved for this event, if any."""
         mark = self._event_marks.get(event.seq)
         return None if mark is None else attrs.evolve(mark, time=event.time)
@@ -117,7 +117,7 @@ class Observers:
             while True:
                 batch = self.events_after(seq, report_gap=call.after_seq >= 0)
                 for event in batch:
-                    if mark is not None and event.time > mark.time and (then := self.mark_at(event)) is not None:
+                    if mark is not None and event.time > mark.time and (then := self.mark_saved_for(event)) is not None:
                         yield then
                     yield event
                     seq = event.seq
@@ -164,7 +164,7 @@ class Observers:
         wakeup = Wakeup()
         tables = frozenset(call.tables)
         watch = store.watch(after=call.after or None, tables=tables)
-        watch.wake = wakeup.set
+        watch.on_changes = wakeup.set
         self._watchers.add(wakeup)
         sent_at = trio.current_time()
         try:

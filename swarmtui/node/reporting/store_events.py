@@ -27,7 +27,7 @@ async def report_store_changes(store: Store, events: Events, term: int) -> None:
     """Report each change of the store as an event, until cancelled."""
     wakeup = Wakeup()
     watch = store.watch(tables=[cls.TABLE for cls in _DESCRIBERS])
-    watch.wake = wakeup.set
+    watch.on_changes = wakeup.set
     try:
         while True:
             changes = watch.take()

@@ -284,7 +284,7 @@ def test_the_manager_recovers_from_missed_store_changes(cluster: MiniCluster) ->
     cluster.programs["web"] = Program(ends=2.0, code=1)
     cluster.service(replicas=5)
     cluster.run(1.0)
-    cluster.manager._watch.miss(cluster.store.index, "as if")
+    cluster.manager._watch.force_resync(cluster.store.index, "as if")
     cluster.scale("web", 7)
     cluster.run(0.5)
     assert len(cluster.running()) == 7
