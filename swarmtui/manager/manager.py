@@ -101,7 +101,6 @@ class Manager:
             yield None
 
     def _deliver_changes(self, moment: Moment) -> None:
-        """Pass the store's new changes to the loops that watch their tables."""
         changes = self._watch.take()
         if isinstance(changes, Resync):
             self._schedule_rescan()
@@ -115,7 +114,6 @@ class Manager:
                 self.dispatcher.on_change(change)
 
     def on_outcome(self, batch: Batch, verdict: Verdict | None, moment: Moment) -> None:
-        """Handle the outcome of a batch (see `ControlLoop.on_outcome`)."""
         self._deliver_changes(moment)
         self._narrations += batch.driver.on_outcome(batch, verdict, moment)
 

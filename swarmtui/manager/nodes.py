@@ -1,8 +1,7 @@
 """Checks a node's state for the orchestrators, and marks tasks as ORPHANED when their node stays down.
 
-An *invalid* node is removed, Down or drained, and the orchestrators restart its tasks elsewhere. If the node returns,
-its agent learns that the old tasks should be shut down and stops them. A paused, unknown or disconnected node keeps its
-tasks.
+If a node is removed, Down or drained, the orchestrators restart its tasks elsewhere. If the node returns, its agent
+stops the old tasks. A paused, unknown or disconnected node keeps its tasks.
 """
 
 from __future__ import annotations

@@ -169,7 +169,6 @@ class RoleManager(Reconciler):
         return None
 
     def _sync_name_and_address(self, node: Node, membership: Membership, moment: Moment) -> None:
-        """Request a change if the member's name or address differs from the node's."""
         wanted = attrs.evolve(membership, name=node.name, address=node.status.address or membership.address)
         if wanted != membership:
             self._request(node.id, MoveMember(wanted), moment)

@@ -52,7 +52,7 @@ class ManagerAddresses:
         return SessionEnded(session, reason, term=term, index=index, managers=self._announced)
 
     def addresses_to_dial(self, membership: Members | None) -> dict[str, str]:
-        """Return the addresses to dial, keyed by node ID: the Raft members, or all managers if this node is not one."""
+        """Return addresses by node ID. A Raft member dials the other members; any other node, all known managers."""
         if membership is None:
             return dict(self._announced)
         logged = membership.addresses()

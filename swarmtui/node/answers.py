@@ -1,7 +1,7 @@
 """Handles client calls, one method each. Authorization has already been checked.
 
-Reads are served from this node's own store, after confirming with a quorum as far as their `Consistency` requires. In a
-quorum read the client does the confirming, using this manager's attestation (`raft.attestation`).
+Reads are served from this node's own store, after a quorum check if their `Consistency` requires one. In a quorum read
+the client checks the quorum itself, using this manager's attestation (`raft.attestation`).
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ from swarmtui.wire.rpc import CallRejected
 from swarmtui.wire.rules import NO_QUORUM, NOT_A_MANAGER
 from swarmtui.wire.task_calls import EnterTask, SignalTask, TaskOutput
 
-REACHABLE_WITHIN_S = 1.5  # a silent peer counts as reachable this long, or for two election timeouts if longer
+REACHABLE_WITHIN_S = 1.5  # a peer is unreachable after this much silence (at least two election timeouts)
 
 
 @attrs.define
@@ -283,7 +283,7 @@ class Answers:
         return attestation
 
     def _build_key_rows_answer(self, call: GetKeys, refusal: str) -> KeyRows:
-        """Return as many rows as fit in an answer, or a refusal if `why` gives a reason."""
+        """Return as many rows as fit in an answer, or no rows if `refusal` gives a reason to refuse the read."""
         store = self._require_manager().consensus.store
         rows = [] if refusal else store.key_rows(call.keys)
         sizes = [0 if row is None else len(row.value) for row in rows]

@@ -16,7 +16,7 @@ from swarmtui.storage.journal import Journal, Timed
 from swarmtui.wire.node_calls import Mark
 
 WRITE_DELAY_S = 0.05  # the delay after an event, so that journal writes do not slow down an election
-MANAGER_INTERVAL_S, WORKER_INTERVAL_S = 0.5, 2.0  # between Raft state summaries; long pauses replay as outages
+MANAGER_INTERVAL_S, WORKER_INTERVAL_S = 0.5, 2.0  # between summaries; a longer gap would look like an outage
 LOG_LINES_MAX = 12  # only the newest entries are journalled, which bounds the cost under load
 
 

@@ -128,7 +128,7 @@ class ConsensusMembers:
         if set(current.voter_ids) <= set(leaving):
             return f"{core.name(leaving[0])} is the last manager of the swarm"
         if current.is_joint:
-            return ""  # the removal will wait for the change in progress
+            return ""  # not an obstacle: the removal waits until the current change is done
         try:
             wanted = next_configuration(current, [Remove(id) for id in leaving])
         except InvalidChange as error:

@@ -233,7 +233,7 @@ class ManagerSide:
             core.options = attrs.evolve(
                 core.options, heartbeat_s=heartbeat_s, early_pre_vote=early, commit_notice_s=notice_s
             )
-            self.consensus.feed(Tick())  # recompute the next deadline in real time
+            self.consensus.feed(Tick())  # make the driver reset its timer for the new slow-motion factor
             self._on_status_change()
 
         with NODE_CLOCK.watched(adjust_options):

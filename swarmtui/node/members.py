@@ -64,7 +64,6 @@ def current_memberships(core: RaftCore) -> Memberships:
 
 
 def to_raft_change(request: MembershipRequest) -> Change:
-    """Convert a request of the role manager to a Raft configuration change."""
     member = Member(request.membership.id, request.membership.name, request.membership.address)
     match request:
         case AddMember():

@@ -41,7 +41,7 @@ class RoleSwitch:
         self.side: ManagerSide | None = None
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Follow the node's role until cancelled. An exception from the manager propagates and must end the process."""
+        """Start and stop the manager as the role changes, until cancelled. Any exception must end the process."""
         async with open_disk_worker("log") as log_worker, open_disk_worker("snapshots") as snapshot_worker:
             # Start these threads even on a worker, because the system might refuse new threads at promotion.
             while True:

@@ -22,7 +22,6 @@ class Wakeup:
         return self._event.is_set()
 
     def clear(self) -> None:
-        """Discard a pending signal."""
         if self._event.is_set():
             self._event = trio.Event()
 

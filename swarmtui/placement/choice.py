@@ -21,7 +21,7 @@ def spread_keys(task: Task) -> list[str]:
 def choose_nodes(
     count: int, sample: Task, nodes: Sequence[NodeUsage], now: float, on_chosen: Callable[[NodeUsage], None]
 ) -> None:
-    """Choose nodes for up to `count` copies of `sample`. `put` is called with each choice and must update its usage."""
+    """Choose nodes for up to `count` copies of `sample`. `on_chosen` must add a task to the chosen node's usage."""
     version = service_version(sample)
     place(
         count,

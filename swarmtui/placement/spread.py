@@ -53,7 +53,7 @@ class _Branch(Generic[N]):
     total: int
 
     def best_rank(self, fits: Callable[[N], bool]) -> Rank | None:
-        """Return the rank of the node that `take` would return, or None if none fits. Full branches are dropped."""
+        """Return the rank of the node that `take_best_node` would choose, or None. Full branches are dropped."""
         child = self._choose_child(fits)
         return None if child is None else child.best_rank(fits)
 
@@ -87,8 +87,8 @@ def place(
     """Place up to `count` identical tasks and return how many found a node.
 
     Each function in `levels` groups the nodes by one placement preference, such as their zone. Tasks are balanced
-    across the groups by `load(node)`, the service's task count on a node; nodes that do not fit count too. `put(node)`
-    assigns one task, and later calls of `fits` and `rank` must take that task into account.
+    across the groups by `load(node)`, the service's task count on a node. A group's load includes its full or
+    unsuitable nodes. `put(node)` assigns one task, which later calls of `fits` and `rank` must reflect.
     """
     root = _build_tree(list(enumerate(nodes)), levels, rank, load)
     for placed in range(count):

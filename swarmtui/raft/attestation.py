@@ -51,13 +51,13 @@ class Attestation:
 
 
 def attest(core: RaftCore, queried_ids: Collection[str]) -> Attestation:
-    """Return this node's attestation. `asked` lists the members queried with it; only voters count."""
+    """Return this node's attestation. `queried_ids` are all members that the client asked; only voters count."""
     quorum = core.quorum_among(queried_ids)
     return Attestation(core.node_id, core.ballot.term, core.role.leader, core.log.commit if quorum else 0, quorum)
 
 
 def is_read_linearizable(read_index: int, attestations: Collection[Attestation]) -> bool:
-    """Return whether a value read at index `applied` is linearizable.
+    """Return whether a value read at `read_index` is linearizable.
 
     The value must be read atomically with its member's attestation, and all attestations must be given after the read
     began.

@@ -45,7 +45,7 @@ class Ballot:
         self._sequence = sequence
 
     def is_durable(self, durable_sequence: int) -> bool:
-        """Return whether the term and vote are durable. `completed` is the last durable Write's sequence number."""
+        """Return whether the term and vote are durable, given the sequence number of the last durable Write."""
         return durable_sequence >= self._sequence
 
     def take_hard_state(self, commit: int) -> HardState | None:

@@ -91,7 +91,6 @@ Change = AddLearner | AddVoter | Demote | Remove | Move
 
 
 def affected_member_id(change: Change) -> str:
-    """Return the id of the member that `change` affects."""
     return change.id if isinstance(change, Demote | Remove) else change.member.id
 
 

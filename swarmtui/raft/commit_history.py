@@ -15,7 +15,7 @@ class CommitHistory:
         self._commits: deque[tuple[int, int, tuple[str, ...]]] = deque(maxlen=COMMITS_KEPT)
 
     def record_commit(self, old_commit: int, new_commit: int, matches: Mapping[str, int]) -> None:
-        """Record the commit of entries (after, index]. `held` is each member's matchIndex."""
+        """Record the commit of entries (old_commit, new_commit]. `matches` has each member's matchIndex."""
         self._commits.append(
             (old_commit, new_commit, tuple([id for id, last in matches.items() if last >= new_commit]))
         )

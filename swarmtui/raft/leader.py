@@ -43,7 +43,7 @@ class Leader:
         self.membership = LeaderMembership(core, self.replication, self.transfer, self.reads, self.first_index)
         self.heartbeat_at = core.now + core.options.heartbeat_s
         self.contact_check_at = core.now + core.options.silence_s
-        self.is_unheard = False  # whether "hears no majority" is the last contact report
+        self.is_unheard = False  # whether the latest report said that contact with a majority was lost
         self.notice_at: float | None = None
         self.notice_commit = 0
         self.on_members_changed()
@@ -108,7 +108,7 @@ class Leader:
         """Step down and return False if no quorum has replied within an election timeout (etcd's CheckQuorum)."""
         core, patience_s = self.core, self.core.options.election_timeout_s
         heard_at = self.quorum_heard_at()
-        if core.now < heard_at + patience_s:  # same expression as the deadline, so that rounding cannot differ
+        if core.now < heard_at + patience_s:  # computed as in `deadline`, so that both round the same way
             self._report_contact(heard_at)
             return True
         core.become_follower(core.ballot.term, "", self._lost_quorum_reason(patience_s))
@@ -303,7 +303,7 @@ class Leader:
         return self.core.log.commit >= self.first_index
 
     def quorum_among(self, queried_ids: Collection[str]) -> tuple[str, ...]:
-        """Return the voters among `asked` and this node, or () if they cannot confirm a read (see `attestation`)."""
+        """Return the voters among `queried_ids` and this node, or () if they cannot confirm a read (`attestation`)."""
         members, id = self.core.members, self.core.node_id
         found = tuple([voter for voter in members.voters if voter in queried_ids or voter == id])
         return found if self.may_read and members.quorum.is_reached_by(found) else ()

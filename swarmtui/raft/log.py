@@ -123,7 +123,6 @@ class Log:
         return tuple(self._entries[start : max(start + 1, bisect.bisect_right(self._ends, limit, lo=start))])
 
     def bytes_after(self, index: int) -> int:
-        """Return the total size of the entries after `index`."""
         position = index - self.base
         if not self._entries or position >= len(self._entries):
             return 0
@@ -230,7 +229,6 @@ class Log:
 
     @property
     def next_sequence(self) -> int:
-        """The sequence number of the next Write."""
         return self.sequence + 1
 
     @property

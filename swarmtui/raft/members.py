@@ -67,7 +67,6 @@ class Members:
         self._refresh_cache()
 
     def configuration_at(self, index: int) -> Configuration:
-        """Return the configuration in effect at `index`."""
         return self.entry_at(index)[1]
 
     def entry_at(self, index: int) -> tuple[int, Configuration]:

@@ -252,7 +252,7 @@ class LeaderMembership:
                 heard_at = catch_up.began_at if progress.heard_at is None else progress.heard_at
                 if now - heard_at >= patience_s:
                     self._pause_catch_up(peer, catch_up, Why("catch-up/silent", patience_ms=round(patience_s * 1000)))
-        for peer in list(self.catching_up):  # an idle log brings no replies, so check for finished rounds here
+        for peer in list(self.catching_up):  # without new entries matchIndex stays the same, so check rounds here
             if peer in self.catching_up:
                 self.on_match(peer, self.replication.progress[peer].match)
         self.advance()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import attrs
 
-SILENCE_LEAST_S = 0.5  # lower bound of `silence_s`, since a busy machine may reply this late
+SILENCE_LEAST_S = 0.5  # the minimum of `silence_s`, because a busy but healthy peer can take this long to reply
 CANDIDACY_PATIENCE_MAX_S = 0.1
 
 
@@ -40,7 +40,7 @@ class RaftOptions:
 
     @property
     def election_overdue_after_s(self) -> float:
-        """How long a node refuses other candidates' pre-votes after voting."""
+        """The time allowed for an election. Until it is over, a node that has voted refuses other pre-votes."""
         return min(CANDIDACY_PATIENCE_MAX_S, self.election_timeout_s)
 
     def __attrs_post_init__(self) -> None:

@@ -39,21 +39,21 @@ class Quorum:
         return (self.voters, self.outgoing) if self.outgoing else (self.voters,)
 
     def count_text(self, ids: Collection[str]) -> str:
-        """Format how many voters of each half are in `ids`: `2 of 5`, or `1 of 3 and 2 of 5`."""
+        """Format how many voters of each set are in `ids`: `2 of 5`, or `1 of 3 and 2 of 5`."""
         return " and ".join(f"{sum(id in ids for id in half)} of {len(half)}" for half in self.voter_sets)
 
     @property
     def majority_text(self) -> str:
-        """The majority of each half as text: `3`, or `2 and 3`."""
+        """The size of a majority as text: `3`, or `2 and 3` in a joint configuration."""
         return " and ".join(str(majority(len(half))) for half in self.voter_sets)
 
     def majority_value(self, values: Mapping[str, Number], default: Number) -> Number:
-        """Return the highest value that a majority of each half has reached. Missing voters count as `floor`."""
+        """Return the highest value that a majority of each voter set has reached. Missing voters have `default`."""
         value = _majority_value(self.voters, values, default)
         return min(value, _majority_value(self.outgoing, values, default)) if self.outgoing else value
 
     def is_reached_by(self, ids: Collection[str]) -> bool:
-        """Return whether `ids` includes a majority of each half."""
+        """Return whether `ids` includes a majority of `voters` and, in a joint configuration, of `outgoing`."""
         return _has_majority(self.voters, ids) and (not self.outgoing or _has_majority(self.outgoing, ids))
 
     def tally(self, votes: Mapping[str, bool]) -> Tally:

@@ -102,7 +102,7 @@ class Replication:
         previous = progress.match if progress.state is SNAPSHOT else progress.next - 1
         term = log.term_at(previous)
         if term is None:
-            previous, term = 0, 0  # matches every log and verifies nothing
+            previous, term = 0, 0  # every log matches at index 0, so the peer accepts this but confirms no entry
         self._send_append(peer, progress, previous, term, ())
 
     def heartbeat(self, round_number: int) -> None:

@@ -128,7 +128,6 @@ class RaftState(ABC):
         return self.node_id in self.members.voters
 
     def entries(self, first: int, last: int) -> list[Entry]:
-        """Return the entries in [first, last] that are in memory."""
         return self.log.between(first, last)
 
     def term_at(self, index: int) -> int | None:

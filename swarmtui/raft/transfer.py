@@ -26,7 +26,6 @@ class Transfer:
         self.asked = False
 
     def on_request(self, ticket: int, target: str) -> None:
-        """Start a requested transfer, or refuse it."""
         core = self.core
         if self.target:
             why = Why("transfer/again", heir=core.name(self.target))

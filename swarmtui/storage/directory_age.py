@@ -61,7 +61,7 @@ def check_not_restored(
 ) -> int:
     """Return the manager's start count, or raise OlderDirectory if its directory was restored. May raise OSError.
 
-    `now` has the recovered term and commit index, and `last` is the last index of the recovered log.
+    `recovered` has the term and commit index of the recovered log, and `last_index` is the index of its last entry.
     """
     inner = _read_marker(raft_dir / SEEN_FILE, recovered.member, files)
     outer = _read_marker(outer_marker_path(node_directory), recovered.member, files)
@@ -78,7 +78,7 @@ def accept_as_current(node_directory: Path) -> None:
 
 
 def record_start(node_directory: Path, raft_dir: Path, recovered: Seen, last_index: int, files: FileOps = REAL) -> Seen:
-    """Run `check_age`, then durably increment the start count: first inside the directory, then outside."""
+    """Run `check_not_restored`, then durably increment the start count: first inside the directory, then outside."""
     seen = attrs.evolve(
         recovered, starts=check_not_restored(node_directory, raft_dir, recovered, last_index, files) + 1
     )

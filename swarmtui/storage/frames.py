@@ -156,7 +156,7 @@ def _next_sector(offset: int) -> int:
 
 
 def _find_later_header(data: bytes, start: int, number: int, seed: int) -> int | None:
-    """Return the offset of a valid header with a higher frame number, or None. User data cannot pass for a header."""
+    """Return the offset of a valid header with a higher frame number, or None. User data never looks like one."""
     position = data.find(_MAGIC, start)
     while position >= 0:
         if position % ALIGNMENT == 0 and len(data) - position >= HEAD_BYTES:

@@ -241,7 +241,6 @@ class RaftStorage:
         return self.files.is_writable(self.path)
 
     def tail_free_fraction(self) -> float:
-        """Return the fraction of the newest segment that is still free."""
         return 0 if self._tail is None else 1 - self._tail.offset / self._tail.size
 
     @property

@@ -101,7 +101,7 @@ def _decode_record(body: bytes, position: int) -> tuple[Record, int]:
     if flags & ~_KNOWN:
         raise MalformedRecord(f"unknown flags {flags:#x}")
     indexes: dict[Flag, int] = {}
-    if flags & _ANY_INDEX:  # rarely true, so one test skips the loop for most records
+    if flags & _ANY_INDEX:  # most records have no index fields, so they skip the loop
         for flag in _INDEXED:
             if flags & flag:
                 indexes[flag] = _INDEX.unpack_from(body, position)[0]
@@ -149,7 +149,7 @@ class Image:
         return self.base + len(self.entries)
 
     def replay(self, record: Record, is_first_record: bool) -> None:
-        """Replay a record. `begins` marks the first record of the oldest segment. Raises MalformedRecord."""
+        """Replay a record. `is_first_record` is true at the start of the oldest segment. Raises MalformedRecord."""
         if record.opening is not None:
             if is_first_record:
                 self.base = record.opening

@@ -43,7 +43,7 @@ def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
 
 
 def describe(transaction: Transaction, store: Store | None = None, omitted_operations: int = 0) -> str:
-    """Describe a transaction's writes, or its guards if it has none. `more` counts operations left undecoded."""
+    """Describe a transaction's writes, or else its preconditions. `omitted_operations` were not decoded."""
     writes: list[Operation] = [operation for operation in transaction.operations if not isinstance(operation, Require)]
     shown = writes or list(transaction.operations)
     try:

@@ -4,11 +4,11 @@ A client picks a random session ID and gives each request a serial number. The s
 the client acknowledges it (`lowest`), and answers a duplicate with that result. Sessions are replicated state: only log
 entries change them and snapshots include them, so they survive leader changes and restarts.
 
-**Opening.** The first request to arrive opens its session, whatever its serial. But a request of an expired session
-must not reopen it, or it could be applied twice. So every request carries `since`, a log index that the client had seen
-when it created the session. The table keeps `floor`, the highest `since` of any expired session. Only a `since` above
-the floor opens a session. If the first attempt at a request is refused, the client knows that it was not applied, and
-starts a new session.
+**Opening.** A request with an unknown session ID opens that session, whatever its serial. An expired session must stay
+closed, because its results are gone and a retry would be applied twice. To tell new sessions from expired ones, each
+request carries `since`, a log index that the client had seen when it created the session. `floor` is the highest
+`since` of any expired session, and a session opens only if its `since` is higher. Otherwise the request is refused. If
+that was its first attempt, it was never applied, so the client resends it in a new session.
 
 **Expiry** depends only on the log: the clock is the highest timestamp in any entry so far. A session expires after
 SESSION_IDLE_S without use. Above SESSIONS_MAX or RESULTS_MAX, the least recently used expire early. A session that

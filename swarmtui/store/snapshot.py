@@ -129,7 +129,7 @@ def _key_blocks(rows: Mapping[str, KeyValue]) -> Iterator[list[KeyValue]]:
 def read_snapshot(chunks: Iterable[bytes], reuse_from: Frozen | None = None) -> Frozen:
     """Parse the output of `Frozen.chunks`, in any thread. Raises MalformedSnapshot.
 
-    If `beside` has an equal `kv` row, the result reuses that object. A lagging follower already has most of the
+    If `reuse_from` has an equal `kv` row, the result reuses that object. A lagging follower already has most of the
     leader's keys, and would otherwise hold each of them twice.
     """
     blocks = _decode_blocks(chunks)

@@ -256,7 +256,6 @@ class KeyTable(Table[KeyValue]):
         return tuple(chain.from_iterable(self._leased.values()))
 
     def index_leased_keys(self, keys: Iterable[str]) -> None:
-        """Add these loaded keys to the index of leases."""
         for key in keys:
             self._leased.setdefault(self.shards[key].lease, set()).add(key)
 

@@ -62,7 +62,7 @@ class Watch:
         self._waiting: list[Change] = []
         self._bytes = 0  # total size of the queued changes' entries
         self._resync: Resync | None = None
-        self._notified = False  # `wake` was called since the last `take`
+        self._notified = False  # `on_changes` was called since the last `take`
 
     def __len__(self) -> int:
         return len(self._waiting)

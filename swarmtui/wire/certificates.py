@@ -28,7 +28,7 @@ from swarmtui.wire.roles import NotCertified as NotCertified
 from swarmtui.wire.roles import PeerRole
 
 NO_CHECK_TIME = 0x200000  # OpenSSL's X509_V_FLAG_NO_CHECK_TIME, which the ssl module does not export
-KEY_EXCHANGE = "prime256v1"  # the certificates' curve; a system's default can cost ten times as much
+KEY_EXCHANGE = "prime256v1"  # the certificates' curve; the system's default curve can be ten times slower
 READ_ATTEMPTS_MAX = 5  # attempts to read a certificate file that is being replaced
 MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 
@@ -53,12 +53,11 @@ class Identity:
 
     @property
     def accepts_connections(self) -> bool:
-        """Whether this peer accepts connections."""
         return self.is_node or self.role is PeerRole.HOST
 
     @property
     def is_node_or_task(self) -> bool:
-        """Whether this is a node or a task on a node. Link faults apply only to these peers."""
+        """Whether this is a node or a task. Link faults apply only to these peers."""
         return self.is_node or self.role is PeerRole.TASK
 
     def __str__(self) -> str:

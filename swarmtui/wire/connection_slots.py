@@ -26,7 +26,7 @@ from swarmtui.wire.rules import TOO_MANY
 SLOTS_MAX = 2048  # on a node; a connection takes about 50 kB
 HOST_SLOTS_MAX = 256  # the host needs its descriptors for published ports
 IDLE_S = 1.0  # a connection is idle after this long without input, if it has no call in progress
-LATE_COMERS = 32  # a busy connection is evicted only if it is among this many newest of its identity
+LATE_COMERS = 32  # only this many of an identity's newest connections may be evicted while busy
 
 
 def slot_limit_for(role: PeerRole) -> int:

@@ -116,7 +116,7 @@ async def _connect(address: str) -> trio.SocketStream:
         socket = trio.socket.socket(family, kind, protocol)
     except OSError as error:
         raise DialFailed(f"{address}: {error.strerror or error}") from None
-    for option in keepalive_options():  # not on the listening side, where clients may stop reading for a long time
+    for option in keepalive_options():  # only the dialling side sets these, because clients may stop reading for long
         with suppress(OSError):  # without the option, an outage is only noticed later
             socket.setsockopt(*option)
     try:

@@ -86,7 +86,7 @@ class FaultReport:
     traffic: TrafficRule | None = None  # the effect on traffic between tasks; `nodes` is empty if it names services
     held: int = 0  # the number of connections between tasks that this cut is blocking
     bypasses: tuple[Bypass, ...] = ()  # connections seen to escape the fault; short ones may be missed
-    gaps: tuple[str, ...] = ()  # descriptions of other traffic that escapes the fault, one sentence each
+    gaps: tuple[str, ...] = ()  # one sentence per kind of traffic that the fault cannot intercept
     stops_timers: bool = False
 
     @property

@@ -22,7 +22,7 @@ class GetKeys:
     """Read up to KEYS_PER_CALL_MAX keys linearizably in one call. Answered by KeyRows.
 
     If `asked` lists node IDs, this is a quorum read: the manager answers immediately without confirming its state, and
-    the client confirms the rows by sending `Attest` to the other nodes (see `KeyRows.may_be_served`).
+    the client confirms the rows by sending `Attest` to the other nodes (see `KeyRows.is_confirmed_by`).
     """
 
     keys: tuple[str, ...]

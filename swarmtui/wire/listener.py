@@ -53,7 +53,7 @@ class ListenerLimits:
 
     handshakes_max: int = 0  # 0: as many as the descriptor limit allows
     handshake_timeout_s: float = HANDSHAKE_TIMEOUT_S
-    connections_max: int = 0  # not counting nodes and the host; 0: as computed by `slots_for`
+    connections_max: int = 0  # not counting nodes and the host; 0: as computed by `slot_limit_for`
 
 
 @attrs.define(eq=False)

@@ -55,7 +55,7 @@ class _RunningCall:
             self._credit_added.set()
 
     async def use_credit(self) -> None:
-        """Wait until the caller has room for one more item."""
+        """Wait until the caller has room for one more item, and use up that room."""
         while self.credit <= 0:
             self._credit_added = trio.Event()
             await self._credit_added.wait()

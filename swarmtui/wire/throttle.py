@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import trio
 
-WORK_MAX = 128  # messages per pass of the event loop; every BYTES_PER_UNIT bytes count as a message too
+WORK_MAX = 128  # units per pass of the event loop; one unit is a message or BYTES_PER_UNIT bytes
 BYTES_PER_UNIT = 256
 
 

@@ -65,7 +65,6 @@ class NodeHealthMonitor(Reconciler):
     # ---- inputs
 
     def on_registered(self, register: Register, moment: Moment) -> None:
-        """Record that a node opened a session."""
         node_id = register.node_id
         self._registered[node_id] = register
         self._missing.pop(node_id, None)

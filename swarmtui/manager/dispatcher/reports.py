@@ -129,7 +129,7 @@ class Reports(ControlLoop):
             waiting = self._waiting.pop(task_id)
             task = self.store.get(Task, task_id)
             if task is not None and _is_newer_status(waiting.status, task.status):
-                if task.status.passed_monitor:  # keep the flag, which an agent forgets when it restarts
+                if task.status.passed_monitor:  # a restarted agent no longer reports `passed_monitor`, so keep it
                     waiting.status = attrs.evolve(waiting.status, passed_monitor=True)
                 batch[task_id] = waiting
             else:

@@ -79,7 +79,6 @@ class Enforcer(Reconciler):
 
 
 def _is_placed_and_live(task: Task) -> bool:
-    """Whether the task is assigned, has not ended and is meant to keep running."""
     is_wanted = TaskState.ASSIGNED <= task.desired_state <= TaskState.COMPLETE
     return is_wanted and TaskState.ASSIGNED <= task.status.state < TaskState.COMPLETE
 

@@ -60,7 +60,7 @@ class GlobalOrchestrator(Orchestrator):
         steps += [slots.remove(slot) for slot in grouped.values() if slot.node_id not in nodes]
         placement = service.spec.task_template.placement
         if not present and not restarting and any(satisfies(node, placement) for node in nodes.values()):
-            return self.to_decision(service, steps, UpdatePlan())  # updates wait for a suitable node
+            return self.to_decision(service, steps, UpdatePlan())  # postpone any update until a suitable node exists
         return self.to_decision(service, steps, self._updater.plan(slots, present, restarting))
 
 

@@ -132,7 +132,7 @@ def _is_history_task(task: Task) -> bool:
 
 
 def _may_need_pruning(before: object, task: Task) -> bool:
-    """Whether the task is new or has just become a past task, so that its slot's history may need pruning."""
+    """Whether the task is new or has just become part of its slot's history, which may then need pruning."""
     return not isinstance(before, Task) or (_is_history_task(task) and not _is_history_task(before))
 
 

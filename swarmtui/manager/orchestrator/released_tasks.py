@@ -77,7 +77,6 @@ class Releaser(Reconciler):
             self.mark_dirty(waiting)
 
     def _recheck_dependents(self, name: str) -> None:
-        """Recheck the tasks that are waiting for this service."""
         self.mark_dirty(self._blocked_by.pop(name, ()))
 
     def _forget(self, task_id: str, slot: SlotKey) -> None:

@@ -207,7 +207,7 @@ class ReplicatedOrchestrator(Orchestrator):
 
 
 def _slots_to_fill(grouped: dict[tuple[int, str], Slot], missing_count: int) -> dict[int, Slot]:
-    """Return up to `missing` unoccupied slots. Stopped slots come first, because they have the service's volumes."""
+    """Return up to `missing_count` unoccupied slots. Stopped slots come first, because they have the volumes."""
     free: dict[int, Slot] = {}
     stopped = sorted(slot.number for slot in grouped.values() if slot.number and slot.tasks and not slot.occupied)
     numbers = chain(stopped, count(1))

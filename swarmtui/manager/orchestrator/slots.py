@@ -221,7 +221,7 @@ class Slots:
     @cached_property
     def _data_owner(self) -> DataOwner:
         spec = self.service.spec
-        if spec.update_config.order is UpdateOrder.START_FIRST:  # with start-first, old and new task share the data
+        if spec.update_config.order is UpdateOrder.START_FIRST:  # the old and new tasks overlap, so they share the data
             return DataOwner.ANYONE
         return DataOwner.SERVICE if has_one_task(spec) else DataOwner.SLOT
 
@@ -231,7 +231,7 @@ class Slots:
 
     @cached_property
     def should_skip_monitoring(self) -> bool:
-        """Whether new tasks skip the monitor period. They do in a restart, and on a node that missed an update."""
+        """Whether new tasks skip the monitor period. That applies to restarts, and to nodes that missed an update."""
         service, status = self.service, self.service.update_status
         if is_only_restarted(service):
             return True

@@ -91,7 +91,7 @@ class Updater:
     def plan(self, slots: Slots, occupied_slots: Iterable[Slot], restarting: Sequence[Slot]) -> UpdatePlan:
         """Plan the next steps of a service's update.
 
-        `present` are the occupied slots, in update order. `restarting` are the slots in which a task is being created,
+        `occupied_slots` are in update order. `restarting` are the slots in which a task is being created,
         restarted or moved. Neither includes slots that are being removed.
         """
         service = slots.service
@@ -210,7 +210,7 @@ class _Rollout:
 
     @property
     def _are_old_tasks_at_risk(self) -> bool:
-        """Whether a bad version could still do harm: old tasks are still running, and failures are not ignored."""
+        """Whether working tasks need protection from a bad version: some still run, and failures are not ignored."""
         is_risky = any(not has_ended(task) for slot in self._next for task in slot.runnable)
         return is_risky and self.config.failure_action is not FailureAction.CONTINUE
 
@@ -269,7 +269,7 @@ def _task_that_fails_update(status: UpdateStatus, config: UpdateConfig, failed: 
 
 
 def _must_wait_for_slots(pending: Sequence[Slot], unplaced_max: int, wanted: int) -> bool:
-    """Whether the update must wait for the pending slots. Up to `spare` slots may lack a node, but not all slots."""
+    """Whether the update must wait for the pending slots. `unplaced_max` slots may lack a node, but never all."""
     return bool(pending) and (len(pending) > min(unplaced_max, wanted - 1) or not all(map(fits_no_node, pending)))
 
 

@@ -105,7 +105,6 @@ def is_first_attempt(slots: Slots, slot: Slot) -> bool:
 
 
 def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> Step:
-    """Return the step that replaces the slot's outdated tasks with a new one."""
     start_first = config.order is UpdateOrder.START_FIRST and not waits_for_dependency(slots, slot)
     task = slots.next_task(slot, start_first=start_first)
     old = _current_tasks(slot)

@@ -81,7 +81,7 @@ def complete_update(slots: Slots) -> Service | None:
 
 
 def pause_or_roll_back(failed: Task, slots: Slots, status: UpdateStatus, config: UpdateConfig) -> Service:
-    """Return the service with its failed update paused or rolling back."""
+    """Return the service record that pauses or rolls back its failed update."""
     service = slots.service
     name = task_name(failed, slots.node(failed.node_id))
     why = f"due to failure or early termination of task {name}: {why_failed(slots, failed)}"

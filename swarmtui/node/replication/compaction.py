@@ -1,9 +1,9 @@
 """Decides when a snapshot is due and takes it in the background.
 
-A snapshot is due once the log has grown by 64 MiB, or by 32 MiB (about etcd's 100,000 entries) and `snapshot_every`
-transactions. The growth must also exceed the last snapshot's size. If the user set `snapshot_every`, that count alone
-is enough. Each manager adds a different margin to the size limits, so that the managers do not all slow down for a
-snapshot at the same time.
+If the user set `snapshot_every`, a snapshot is due after that many transactions. It is also due when the log has grown
+by more than both the last snapshot's size and a size limit. That limit is 64 MiB, and drops to 32 MiB (about etcd's
+100,000 entries) after `snapshot_every` transactions. Each manager adds a different margin to the size limit, so that
+the managers do not all slow down for a snapshot at the same time.
 
 The store is frozen, which is cheap, and then encoded and written on a separate thread, so that neither the event loop
 nor the log's thread waits. Afterwards the core decides which entries to drop. The replaced files, rows and entries are
@@ -176,7 +176,7 @@ def _ignore_result(result: Outcome[None]) -> None:
 
 
 def trim_heap() -> None:
-    """Return freed memory to the system. After a snapshot, the C library might otherwise keep a store's worth.
+    """Return freed memory to the system. After a snapshot, the C library may retain as much as the whole store.
 
     Call this in a background thread. It locks the heap, which delays allocations over 1 kB by about 0.15 ms per MB.
     """

@@ -63,8 +63,8 @@ APPLY_SLICE_ENTRIES = 64
 APPLY_SLICE_BYTES = 256 * 1024
 APPLY_SLICE_S = 0.01
 
-TIMER_IMMINENT_S = 0.01  # moving the timer is costly, so it is postponed only when it is due this soon
-NO_BLOCK_AFTER_READ_S = 0.01  # after a read, the event loop does not block on the disk for this long
+TIMER_IMMINENT_S = 0.01  # resetting the timer is costly, so it is postponed only if it would fire within this time
+NO_BLOCK_AFTER_READ_S = 0.01  # the period after each read in which the event loop must not block on the disk
 
 
 class Consensus:

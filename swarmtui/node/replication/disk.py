@@ -32,7 +32,7 @@ Arguments = TypeVarTuple("Arguments")
 
 RETRY_FIRST_S, RETRY_MAX_S = 0.01, 1.0  # the retry delay doubles between these limits
 BLOCK_MAX_S = 0.002  # the longest that the event loop blocks on a write; about ten times a fast disk's latency
-NO_BLOCK_AFTER_SLOW_S = 10 * BLOCK_MAX_S  # after a slow write, do not block for this long; caps stalls at 10 %
+NO_BLOCK_AFTER_SLOW_S = 10 * BLOCK_MAX_S  # the period without blocking after a slow write; caps stalls at 10 %
 
 MayBlock = Callable[[], bool]
 """A callback that returns whether the event loop is idle and may block on a write."""
@@ -118,7 +118,6 @@ class Disk:
         return writes
 
     def _start_queued_writes(self) -> None:
-        """Start the effects that were queued while the disk was busy."""
         writes = self._take_writes()
         if writes:
             self._worker.begin(partial(self._on_write_done, writes), self._storage.write_many, writes)

@@ -154,7 +154,7 @@ class Peers:
         return dialled_here == (self._node_id < peer_id)
 
     def set_peers_to_dial(self, members: Mapping[str, str]) -> None:
-        """Set the peers to keep dialling, as addresses by node ID."""
+        """Set the peers to keep dialling. `members` maps their node IDs to their addresses."""
         wanted = {node_id: address for node_id, address in members.items() if node_id != self._node_id}
         if wanted != self._wanted:
             self._wanted = wanted

@@ -115,16 +115,13 @@ class Proposals:
 
     @property
     def pending_call_count(self) -> int:
-        """The number of undecided calls."""
         return len(self._calls)
 
     @property
     def has_unflushed(self) -> bool:
-        """Whether there is something to flush."""
         return bool(self._open)
 
     async def wait_until_all_decided(self) -> None:
-        """Wait until every call is decided."""
         while self._count:
             await self._all_decided.wait()
 

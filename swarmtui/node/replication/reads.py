@@ -54,7 +54,7 @@ class Reads:
         self._feed(ReadAsked(self._ticket))
 
     def start_new_batch(self) -> None:
-        """Make later reads use a new ticket (request ID). The quorum check for the current one may have begun."""
+        """Give later reads a new ticket (request ID), because they cannot join a quorum check that has begun."""
         self._open_batch = None
 
     def on_response(self, effect: ReadReady | ReadRefused) -> None:

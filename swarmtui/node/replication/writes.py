@@ -105,7 +105,7 @@ class WriteRouter:
 
     def _with_quorum_counts(self, outcomes: tuple[Outcome, ...]) -> tuple[Outcome, ...]:
         """Add the counts of reachable and needed managers to a leader's no-quorum refusals."""
-        if outcomes[0].rule != NO_QUORUM:  # this refusal applies to a whole call
+        if outcomes[0].rule != NO_QUORUM:  # NO_QUORUM refuses all of a call's transactions or none
             return outcomes
         status = self._consensus.status()
         found = self._no_quorum_outcome(len(set(self._reachable()) & set(status.configuration.voter_ids)))

@@ -76,7 +76,6 @@ class Observers:
             notify()
 
     def mark_saved_for(self, event: Event) -> Mark | None:
-        """Return the Raft state summary that was saved for this event, if any."""
         mark = self._event_marks.get(event.seq)
         return None if mark is None else attrs.evolve(mark, time=event.time)
 
