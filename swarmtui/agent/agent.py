@@ -98,7 +98,7 @@ class Agent:
         self._leader_session = LeaderSession(
             node, description or describe_node(node), connect, self._reports, self._apply_assignment, narrate
         )
-        self._secrets = TaskSecrets(self._tasks_directory, self._leader_session.request_value)
+        self._secrets = TaskSecrets(self._tasks_directory, self._leader_session.request_secret_or_config)
         self._leader_session.on_value = self._secrets.on_response
 
     # ---- called by the node ----
@@ -159,9 +159,9 @@ class Agent:
         return TaskSurroundings(found.environment, found.directory, found.socket, found.is_terminal, found.reads)
 
     @property
-    def is_behind(self) -> bool:
+    def has_unreported_statuses(self) -> bool:
         """Whether this node has task statuses that the leader may not have received."""
-        return not (self._leader_session.is_open and self._reports.is_settled)
+        return not (self._leader_session.is_open and self._reports.is_all_acknowledged)
 
     def output(
         self, task_id: str, tail: int = 1000, follow: bool = False, since: float = 0.0

@@ -58,7 +58,7 @@ class TaskHealth:
             if self._failures >= self._timing.retries:
                 self.state = HealthState.UNHEALTHY
 
-    def extend_start_period(self, lost_s: float, now: float) -> None:
-        """Extend the start period by `lost_s`, the time spent paused, and make the next probe due now."""
-        self._start_deadline += lost_s
+    def extend_start_period(self, paused_s: float, now: float) -> None:
+        """Extend the start period by `paused_s`, the time spent paused, and make the next probe due now."""
+        self._start_deadline += paused_s
         self.next_probe_at = now

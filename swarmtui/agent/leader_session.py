@@ -73,7 +73,7 @@ class LeaderSession:
         """Wake the task that sends status reports."""
         self._woken.set()
 
-    async def request_value(self, task_id: str, id: str) -> None:
+    async def request_secret_or_config(self, task_id: str, id: str) -> None:
         """Request a secret or config from the leader, if connected. The response is passed to `on_value`."""
         if self.is_open and self._current is not None:
             session, name = self._current
@@ -89,7 +89,7 @@ class LeaderSession:
 
         A `reason` that starts with "stopping" tells the leader that the node was stopped gracefully.
         """
-        while not self._reports.is_settled:
+        while not self._reports.is_all_acknowledged:
             self._settled = trio.Event()
             await self._settled.wait()
         self._leaving = reason
@@ -174,7 +174,7 @@ class LeaderSession:
                 case ReportReceived():
                     self._reports.acknowledge(message.serial)
                     self.wake()  # Another report may be sent now.
-                    if self._reports.is_settled:
+                    if self._reports.is_all_acknowledged:
                         self._settled.set()
                 case Beat():
                     self._echoes_heartbeats = True
@@ -204,7 +204,7 @@ class LeaderSession:
 
     async def _send_reports(self, session: AgentSession, name: str, _: Registered) -> str:
         while True:
-            if self._leaving and self._reports.is_settled:
+            if self._leaving and self._reports.is_all_acknowledged:
                 await session.send(SessionEnded(name, self._leaving))
                 return self._leaving
             report = self._reports.next_report(NODE_CLOCK.now())

@@ -79,7 +79,7 @@ class Reports:
         return any(self.statuses[task_id].state >= TaskState.RUNNING for task_id in self._unsent)
 
     @property
-    def is_settled(self) -> bool:
+    def is_all_acknowledged(self) -> bool:
         """Whether all statuses have been sent and acknowledged."""
         return not self._unsent and not self._in_flight
 

@@ -36,7 +36,7 @@ from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, He
 from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import RestartCondition, TaskState
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 from swarmtui.util.threads import run_in_thread
 
 HEALTH_REPORT_INTERVAL_S = 2.0  # minimum time between reports of a starting task's failed health checks
@@ -126,7 +126,7 @@ class TaskRunner:
         except Exception as error:  # A bug must fail only this task, not crash each node that it is assigned to.
             LOG.exception("task %s", self.task.id)
             await self._kill_workload()
-            await self._finish(TaskState.FAILED, error=f"task: internal error: {leading_error(error)!r}")
+            await self._finish(TaskState.FAILED, error=f"task: internal error: {primary_error(error)!r}")
         finally:
             if self._workload is not None:
                 self._workload.release()
@@ -192,7 +192,7 @@ class TaskRunner:
             if check is not None:
                 nursery.start_soon(self._stop_when_unhealthy, workload, health_timing(check))
             if self.task.monitor_s:
-                nursery.start_soon(self._report_when_monitor_passes)
+                nursery.start_soon(self._report_after_monitor_period)
             ended = await workload.wait()
             self._nursery = None
             nursery.cancel_scope.cancel()
@@ -230,7 +230,7 @@ class TaskRunner:
         self._unhealthy = health.failure
         await self._stop(workload)
 
-    async def _report_when_monitor_passes(self) -> None:
+    async def _report_after_monitor_period(self) -> None:
         """Report when the task has been healthy for its monitor period.
 
         This counts short sleeps instead of reading the clock, so that time during which the node was frozen is not

@@ -25,7 +25,7 @@ from swarmtui.commands.framework.output import Line
 from swarmtui.commands.options.share import share_address
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.terminal import Terminal
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 
 if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
@@ -94,7 +94,7 @@ def _record_or_replay(request: MakeRecording | OpenReplay, terminal: Terminal, s
 
         trio.run(record, request, terminal)
     except Exception as group:
-        return terminal.report(leading_error(group))
+        return terminal.report(primary_error(group))
     return DONE
 
 
@@ -108,7 +108,7 @@ def _observe_docker(request: OpenDockerConsole | MakeDockerRecording, terminal: 
 
         trio.run(record_docker, request, terminal)
     except Exception as group:
-        return terminal.report(leading_error(group))
+        return terminal.report(primary_error(group))
     return DONE
 
 
@@ -118,4 +118,4 @@ def _open_lesson(context: Context, request: OpenLesson, terminal: Terminal, shar
     try:
         return open_lesson(context, request, share)
     except BaseException as group:
-        return terminal.report(leading_error(group))
+        return terminal.report(primary_error(group))

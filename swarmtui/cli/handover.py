@@ -25,10 +25,10 @@ from _socket import AF_UNIX, SCM_RIGHTS, SOCK_STREAM, SOL_SOCKET, socket
 from swarmtui.platforms.linux_calls import open_path
 from swarmtui.util.local_sockets import (
     STARTING,
-    fingerprint,
+    installed_code_hash,
     interpreter_hash,
-    is_own_user,
-    is_warm_enabled,
+    is_peer_same_user,
+    is_warm_process_enabled,
     socket_paths,
 )
 
@@ -46,7 +46,7 @@ NOT_BEGUN = b"?"  # the fork did not get our descriptors, because of a limit or 
 
 def hand_over(argv: list[str]) -> int | None:
     """Run a command in a warm process and return its exit code, or None if this process must run it."""
-    if not is_warm_enabled() or not (sys.stdin and sys.stdout and sys.stderr) or _is_being_debugged():
+    if not is_warm_process_enabled() or not (sys.stdin and sys.stdout and sys.stderr) or _is_being_debugged():
         return None
     try:
         paths = _warm_sockets()
@@ -86,9 +86,9 @@ def _request_fork(path: str, argv: list[str], deadline: float) -> tuple[socket, 
     try:
         connection.settimeout(max(0.001, deadline - time.monotonic()))
         connection.connect(path)
-        if is_own_user(connection):
+        if is_peer_same_user(connection):
             _send_request(connection, argv)
-            files = fingerprint()  # computed while the warm process prepares the fork
+            files = installed_code_hash()  # computed while the warm process prepares the fork
             connection.settimeout(max(0.001, deadline - time.monotonic()))
             answer = connection.recv(ANSWER_BYTES_MAX)
             if answer == STARTING:

@@ -31,7 +31,7 @@ from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED
 from swarmtui.interpreter.grammar import Parsed
 from swarmtui.interpreter.help_text import group_help
 from swarmtui.interpreter.terminal import Terminal, shell_terminal
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 
 if TYPE_CHECKING:
     from swarmtui.commands.framework.machine_api import Machine
@@ -107,7 +107,7 @@ def _run_in_trio(
         execute_function = _execute_until_closed if command.name in FOLLOWING else _execute
         trio.run(execute_function, command, context, arguments, when_done)
     except BaseException as group:
-        error = leading_error(group)
+        error = primary_error(group)
         if isinstance(error, KeyboardInterrupt):
             terminal.fail(f"interrupted; {context.interrupted}" if context.interrupted else "")
             return INTERRUPTED

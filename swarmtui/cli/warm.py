@@ -23,7 +23,7 @@ from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.codec import converter
 from swarmtui.objects.manifest import Manifest
 from swarmtui.util.descriptors import nonblocking_pipe
-from swarmtui.util.local_sockets import is_own_user
+from swarmtui.util.local_sockets import is_peer_same_user
 from swarmtui.wire import codec
 from swarmtui.wire.certificates import NotCertified, preload_credentials
 
@@ -108,7 +108,7 @@ class Server:
         return ready
 
     def _dispatch(self, connection: socket.socket) -> None:
-        if not is_own_user(connection):
+        if not is_peer_same_user(connection):
             connection.close()
             return
         try:

@@ -90,10 +90,10 @@ def read_manifest(directory: Path) -> Manifest:
         raise NoCluster(str(error)) from None
 
 
-def original_of(directory: Path) -> Path | None:
+def find_copy_source(directory: Path) -> Path | None:
     """Return the `.swarmtui/` that this one was copied from, or None if it is not a copy. Raises NoCluster."""
     manifest = read_manifest(directory)
-    return directory_identity.original_of(directory, manifest, _registered_directory(manifest.id))
+    return directory_identity.find_copy_source(directory, manifest, _registered_directory(manifest.id))
 
 
 def find_cluster(
@@ -104,7 +104,7 @@ def find_cluster(
     With `stopped_default`, the default cluster is found even if it is not running.
     """
     found = _find(selector, start, stopped_default)
-    original = original_of(found)
+    original = find_copy_source(found)
     if original is not None:
         raise CopiedCluster(found, original)
     return found

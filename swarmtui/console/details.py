@@ -13,7 +13,7 @@ from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.panes.columns import format_usage
 from swarmtui.console.panes.task_list import task_look
 from swarmtui.objects.records import Service
-from swarmtui.util.durations import clock_text, elapsed
+from swarmtui.util.durations import clock_text, format_age
 
 LINE_WIDTH = 70  # in characters; longer text is wrapped
 
@@ -36,7 +36,7 @@ def _target_lines(target: Target, picture: Picture, utc: bool, is_shared: bool) 
 
 def _node_lines(node: NodeRow, picture: Picture) -> list[str]:
     look = LOOKS[node.condition]
-    since = f" for {elapsed(picture.now - node.since)}" if node.since is not None else ""
+    since = f" for {format_age(picture.now - node.since)}" if node.since is not None else ""
     fields = [
         ("state", f"{look.glyph} {look.word}{since}"),
         ("why", node.reason),
@@ -108,7 +108,9 @@ def _spec_lines(service: Service, hides_values: bool) -> list[str]:
 
 def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, str]]:
     glyph, word, _ = task_look(task)
-    since = f" for {elapsed(picture.now - task.since)}, since {clock_text(task.since, utc=utc)}" if task.since else ""
+    since = (
+        f" for {format_age(picture.now - task.since)}, since {clock_text(task.since, utc=utc)}" if task.since else ""
+    )
     return [
         ("state", f"{glyph} {word}{since}"),
         ("desired", task.desired.word.lower()),

@@ -132,11 +132,11 @@ def reissue_credentials(layout: Layout, role: str, now: float | None = None) -> 
         try:
             replace_file(certificate, pem)
         except OSError:  # a full or read-only disk must not lock the user out
-            return _load_unsaved(pem, authority)
+            return _load_credentials_from_pem(pem, authority)
     return load_credentials(certificate, authority)
 
 
-def _load_unsaved(pem: bytes, authority: Path) -> Credentials:
+def _load_credentials_from_pem(pem: bytes, authority: Path) -> Credentials:
     """Load an unsaved certificate through a temporary file, because OpenSSL only reads from files."""
     with tempfile.TemporaryDirectory() as private:
         file = Path(private) / "own.pem"

@@ -25,20 +25,20 @@ from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.objects.manifest import Manifest
 
 
-def original_of(directory: Path, manifest: Manifest, noted: Path | None = None) -> Path | None:
-    """Return the `.swarmtui/` that this one was copied from, if any. `noted` is the path that `up` last recorded."""
+def find_copy_source(directory: Path, manifest: Manifest, recorded_path: Path | None = None) -> Path | None:
+    """Return the `.swarmtui/` that this one was copied from, if any. `recorded_path` is where `up` last saw it."""
     if not Layout(directory).nodes.is_dir():
         return None  # this is a task's credentials directory, not a cluster's directory
-    is_at_home = bool(manifest.home) and is_same_directory(Path(manifest.home), directory)
-    for other in _previous_cluster_directories(manifest, noted):
-        if not is_same_directory(directory, other) and _holds_original_cluster(other, manifest.id, is_at_home):
+    is_unmoved = bool(manifest.home) and is_same_directory(Path(manifest.home), directory)
+    for other in _previous_cluster_directories(manifest, recorded_path):
+        if not is_same_directory(directory, other) and _holds_original_cluster(other, manifest.id, is_unmoved):
             return other
     info = read_info(Layout(directory))
     served = served_directory(info) if info is not None else None
     if (
         served is not None
         and not is_same_directory(directory, served)
-        and _holds_original_cluster(served, manifest.id, is_at_home=False)
+        and _holds_original_cluster(served, manifest.id, is_ours_unmoved=False)
     ):
         return served
     return None
@@ -57,15 +57,15 @@ def user_name(uid: int) -> str:
         return f"user {uid}"
 
 
-def _previous_cluster_directories(manifest: Manifest, noted: Path | None) -> Iterator[Path]:
+def _previous_cluster_directories(manifest: Manifest, recorded_path: Path | None) -> Iterator[Path]:
     """Yield the directories in which the cluster may last have been started."""
-    if noted is not None:
-        yield noted
+    if recorded_path is not None:
+        yield recorded_path
     if manifest.home:
         yield Path(manifest.home)
 
 
-def _holds_original_cluster(other: Path, cluster_id: str, is_at_home: bool) -> bool:
+def _holds_original_cluster(other: Path, cluster_id: str, is_ours_unmoved: bool) -> bool:
     """Whether `other` holds this cluster and is not itself a copy of the directory being checked."""
     try:
         if not Layout(other).nodes.is_dir():
@@ -76,4 +76,4 @@ def _holds_original_cluster(other: Path, cluster_id: str, is_at_home: bool) -> b
     except UnreadableCluster:
         return False
     is_copy = bool(theirs.home) and not is_same_directory(Path(theirs.home), other)
-    return theirs.id == cluster_id and not (is_at_home and is_copy)
+    return theirs.id == cluster_id and not (is_ours_unmoved and is_copy)

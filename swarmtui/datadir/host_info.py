@@ -3,7 +3,7 @@
 The file may be stale, or copied from another directory. It is therefore trusted only if its process is alive and holds
 this directory's `host.lock`. Since a user may delete the lock, having the directory on the command line also counts.
 
-Before changing the directory, check `is_held`. A host takes the lock first, so this also detects a starting host.
+Before changing the directory, check `is_locked`. A host takes the lock first, so this also detects a starting host.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class HostInfo:
     version: str = __version__  # the swarmtui version that the host runs
 
     @classmethod
-    def at(cls, address: str, process: ProcessName, lock: int, command_socket: str = "") -> HostInfo:
+    def for_process(cls, address: str, process: ProcessName, lock: int, command_socket: str = "") -> HostInfo:
         return cls(address=address, lock=lock, command_socket=command_socket, **attrs.asdict(process))
 
     @property
@@ -58,7 +58,7 @@ def read_info(layout: Layout) -> HostInfo | None:
     try:
         fields = json.loads(layout.host_info.read_bytes())
         process = ProcessName.read(fields, layout.directory)
-        info = HostInfo.at(
+        info = HostInfo.for_process(
             str(fields["address"]), process, int(fields.get("lock", 0)), str(fields.get("command_socket", ""))
         )
         # Two early releases wrote no version, so it is inferred from the keys in the file.
@@ -74,14 +74,14 @@ def running_host(directory: Path) -> HostInfo | None:
     if info is None or info.process.find() is None:
         return None
     if not info.lock:  # an older version did not record the lock
-        return info if is_held(directory) else None
+        return info if is_locked(directory) else None
     if info.lock == lock_inode(directory):
         return info
     served = served_directory(info)
     return info if served is not None and is_same_directory(served, directory) else None
 
 
-def directory_in_title(arguments: list[str]) -> Path | None:
+def parse_host_directory(arguments: list[str]) -> Path | None:
     """Return the directory in a host's command line or process title, or None for any other command."""
     if arguments[-2:-1] == ["swarmtui.host"]:  # on macOS the host keeps its original command line
         return Path(arguments[-1])
@@ -101,7 +101,7 @@ def served_directory(info: HostInfo) -> Path | None:
         return None
     if not arguments:
         return None
-    served = directory_in_title(arguments) or Path(arguments[-1])
+    served = parse_host_directory(arguments) or Path(arguments[-1])
     seen = Path(f"/proc/{info.pid}/root{served}")
     is_accessible = os.path.exists(seen)  # false if the host is in another user namespace
     return seen if is_accessible and not is_same_directory(seen, served) else served
@@ -122,7 +122,7 @@ def lock_inode(directory: Path) -> int:
         return 0
 
 
-def is_held(directory: Path) -> bool:
+def is_locked(directory: Path) -> bool:
     """Whether a host holds the directory's lock, even if it cannot be reached."""
     try:
         lock = os.open(directory / LOCK_NAME, os.O_RDONLY | os.O_CLOEXEC)

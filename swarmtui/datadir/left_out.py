@@ -25,7 +25,7 @@ LEFT_OUT_NAME, IN_PROJECT_NAME = "left-out", "in-project"
 DIGESTS_NAME = "file-digests"
 
 
-def leave_out(directory: Path, names: Collection[str], in_project: Collection[str] | None = None) -> None:
+def record_left_out(directory: Path, names: Collection[str], in_project: Collection[str] | None = None) -> None:
     """Record the services that must not start: `names`, and the project's services missing from `in_project`."""
     _write(directory / LEFT_OUT_NAME, names or None)
     _write(directory / IN_PROJECT_NAME, in_project)
@@ -33,7 +33,7 @@ def leave_out(directory: Path, names: Collection[str], in_project: Collection[st
 
 def transactions_to_stop(directory: Path, services: Collection[Service]) -> list[Transaction]:
     running = (service for service in unwanted_services(directory, services) if not service.stopped)
-    return [Transaction((Update(left_out(service), version=service.version),)) for service in running]
+    return [Transaction((Update(mark_left_out(service), version=service.version),)) for service in running]
 
 
 def record_expected_digests(directory: Path, digests: Collection[str] | None) -> None:
@@ -62,7 +62,7 @@ def removed_services(directory: Path, services: Iterable[Service]) -> list[Servi
     return [] if names is None else [one for one in services if is_from_project(one) and one.name not in names]
 
 
-def left_out(service: Service) -> Service:
+def mark_left_out(service: Service) -> Service:
     return attrs.evolve(apply_stop(service), left_out=True)
 
 

@@ -60,7 +60,7 @@ class ProcessName:
         return now if now is not None and now.start_ticks and _command_line_mentions(pid, directory) else name
 
     @property
-    def began(self) -> float:
+    def start_sort_key(self) -> float:
         """A sort key that orders processes by start time, within one boot."""
         return self.start_ticks or self.start_time
 

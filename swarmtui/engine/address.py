@@ -63,11 +63,11 @@ def unreachable_text(address: str, reason: object) -> str:
 def _podman_sockets(environment: Mapping[str, str]) -> list[str]:
     """Return the possible paths of Podman's socket, the usual one for this system first."""
 
-    def below(variable: str, path: str) -> list[str]:
+    def paths_under(variable: str, path: str) -> list[str]:
         return [os.path.join(environment[variable], path)] if environment.get(variable) else []
 
-    native = [*below("XDG_RUNTIME_DIR", PODMAN_SOCKET), f"/run/{PODMAN_SOCKET}"]
-    machine = [*below("TMPDIR", PODMAN_MACHINE_SOCKET), *below("HOME", PODMAN_MACHINE_LINK)]
+    native = [*paths_under("XDG_RUNTIME_DIR", PODMAN_SOCKET), f"/run/{PODMAN_SOCKET}"]
+    machine = [*paths_under("TMPDIR", PODMAN_MACHINE_SOCKET), *paths_under("HOME", PODMAN_MACHINE_LINK)]
     return machine + native if IS_MACOS else native + machine
 
 

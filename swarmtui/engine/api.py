@@ -128,7 +128,7 @@ class Engine:
             if error.status != 304:
                 raise
 
-    async def unpack(self, id: str, archive: IO[bytes]) -> None:
+    async def extract_archive(self, id: str, archive: IO[bytes]) -> None:
         """Extract a tar archive at the container's root. Replacing a directory with a file is refused."""
         query = {"path": "/", "noOverwriteDirNonDir": "true"}
         response = await self._send("PUT", f"/containers/{id}/archive", query, archive)
@@ -164,12 +164,12 @@ class Engine:
     async def signal(self, id: str, name: str) -> None:
         await self._request("POST", f"/containers/{id}/kill", {"signal": name})
 
-    async def signals(self, id: str, started_at: str = "") -> list[str]:
+    async def received_signals(self, id: str, started_at: str = "") -> list[str]:
         """Return the signals that a stopped container received since `started_at`, as far as the engine remembers.
 
         This reads up to the `die` event instead of up to a time, because the engine's clock may be minutes off ours.
         """
-        query = {"since": _to_since(started_at), "filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
+        query = {"since": _unix_time(started_at), "filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
         found = []
         with trio.move_on_after(EVENTS_TIMEOUT_S), suppress(EngineRefused):
             async with (
@@ -220,7 +220,7 @@ class Engine:
 
     async def logs(self, id: str, since: str, *, is_terminal: bool = False) -> Output:
         """Like `output`, but from the time `since`. The engine refuses this if the logging driver keeps nothing."""
-        query = {"follow": "1", "stdout": "1", "stderr": "1", "since": _to_since(since)}
+        query = {"follow": "1", "stdout": "1", "stderr": "1", "since": _unix_time(since)}
         response = await self._send("GET", f"/containers/{id}/logs", query, may_block=True)
         return Output(response, read_chunks(response), is_terminal)
 
@@ -423,7 +423,7 @@ def _encode_body(body: Mapping[str, Any] | IO[bytes] | None) -> tuple[bytes | As
     return pieces(), body.seek(0, os.SEEK_END), "application/x-tar"
 
 
-def _to_since(time: str) -> str:
+def _unix_time(time: str) -> str:
     """Convert a time from a container's `State` to the format of the `since` parameter."""
     return f"{max(0.0, datetime.fromisoformat(time).timestamp()) if time else 0.0:.6f}"
 

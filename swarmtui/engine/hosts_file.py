@@ -30,7 +30,7 @@ _LINE_MARKER = b" # processes of this project"
 _DEFAULT_ENTRIES = b"127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n"
 
 
-def local_bridge(network: Mapping[str, Any]) -> str:
+def local_bridge_address(network: Mapping[str, Any]) -> str:
     """Return this machine's address on an engine's network, such as "172.18.0.1/16".
 
     Return "" if the bridge is not a local interface, as with a rootless engine or one in a virtual machine. The same
@@ -62,7 +62,7 @@ def read_bridges(directory: Path, stack: str) -> list[ipaddress.IPv4Interface]:
         return []
 
 
-async def wait_until_forwarded(directory: Path, gateway: str, stack: str) -> None:
+async def wait_for_bridge_listener(directory: Path, gateway: str, stack: str) -> None:
     """Wait until the host forwards connections from `gateway` to process tasks. Return at once if no host is running.
 
     A container may connect to a process as soon as it starts, so the forwarding must be ready first.
@@ -107,7 +107,7 @@ class HostsFile:
         self.path.chmod(0o644)  # the container may run as any user
         self.update()
 
-    async def follow(self) -> None:
+    async def keep_updated(self) -> None:
         """Keep the file up to date until cancelled."""
         while True:
             await trio.sleep(UPDATE_INTERVAL_S)

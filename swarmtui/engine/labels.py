@@ -42,7 +42,7 @@ def owner_from_labels(labels: Mapping[str, str] | None, manifest: Manifest) -> O
     return Owner.COMPOSE if labels.get(COMPOSE_PROJECT) == manifest.compose_project else Owner.UNKNOWN
 
 
-def own_name(name: str, manifest: Manifest) -> str:
+def name_with_id(name: str, manifest: Manifest) -> str:
     """Return a volume's or network's name prefixed with the cluster's name and ID, which makes it unique."""
     return f"{manifest.name}-{manifest.id[:8]}_{name}"
 

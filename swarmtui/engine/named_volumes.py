@@ -27,7 +27,7 @@ from swarmtui.engine.labels import (
     COMPOSE_VOLUME,
     Owner,
     compose_name,
-    own_name,
+    name_with_id,
     owner_from_labels,
 )
 from swarmtui.objects.manifest import Manifest
@@ -57,7 +57,7 @@ async def find_volume(engine: Engine, mount: Mount, manifest: Manifest) -> Named
     """Return the volume that the mount would get now. Raises EngineAway or EngineRefused."""
     if mount.external:
         return NamedVolume(mount.source, await volume_owner(engine, mount.source, manifest))
-    with_id = own_name(mount.source, manifest)
+    with_id = name_with_id(mount.source, manifest)
     if owner := await volume_owner(engine, with_id, manifest):
         return NamedVolume(with_id, owner)
     if manifest.compose_project:

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from swarmtui.engine.api import Engine, EngineRefused
-from swarmtui.engine.labels import CLUSTER, COMPOSE_NETWORK, COMPOSE_PROJECT, compose_name, network_labels, own_name
+from swarmtui.engine.labels import CLUSTER, COMPOSE_NETWORK, COMPOSE_PROJECT, compose_name, name_with_id, network_labels
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import NetworkSpec
 from swarmtui.objects.stacks import prefix_of
@@ -98,7 +98,7 @@ async def networks_named(engine: Engine, name: str) -> list[dict[str, Any]]:
 
 def preferred_name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
     """Return Compose's name for one of the project's networks, or "" if the network must use `network_name`."""
-    is_projects = not spec.external and network_name(spec, manifest, stack) == own_name(spec.key, manifest)
+    is_projects = not spec.external and network_name(spec, manifest, stack) == name_with_id(spec.key, manifest)
     return compose_name(spec.key, manifest) if manifest.uses_compose_names and is_projects else ""
 
 
@@ -107,7 +107,7 @@ def without_empty_values(fields: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def network_name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
-    return spec.name or own_name(prefix_of(stack) + spec.key, manifest)
+    return spec.name or name_with_id(prefix_of(stack) + spec.key, manifest)
 
 
 def _settings_digest(spec: NetworkSpec) -> str:

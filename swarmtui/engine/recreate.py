@@ -33,5 +33,5 @@ def request_new_volumes(directory: Path, service: str) -> None:
     replace_file(directory / VOLUMES_DIRECTORY_NAME / service, new_id().encode())
 
 
-def volumes_token(directory: Path, service: str) -> str:
+def new_volumes_token(directory: Path, service: str) -> str:
     return read_text_or_empty(directory / VOLUMES_DIRECTORY_NAME / service)

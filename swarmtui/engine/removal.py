@@ -23,9 +23,9 @@ async def remove_containers(
         raise ValueError("the cluster label is required")
     engine, errors = Engine(address), list[Exception]()
 
-    async def remove(how: Callable[[str], Awaitable[None]], id: str) -> None:
+    async def remove(remove_by_id: Callable[[str], Awaitable[None]], id: str) -> None:
         try:
-            await how(id)
+            await remove_by_id(id)
         except (EngineAway, EngineRefused) as error:
             errors.append(error)
 

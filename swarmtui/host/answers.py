@@ -70,7 +70,7 @@ class CallHandlers:
             case host_calls.SetPace():
                 return self._run_operation(lambda: power.set_pace(call))
             case host_calls.HoldPace():
-                return self._hold_pace(call)
+                return self._renew_slow_motion(call)
             case host_calls.Heal():
                 return self._run_operation(lambda: power.heal(call))
             case host_calls.Undo():
@@ -108,8 +108,8 @@ class CallHandlers:
         except (NodeChangeRefused, InvalidFault, PowerRefused) as error:
             return Done(refused=str(error))
 
-    async def _hold_pace(self, call: host_calls.HoldPace) -> Done:
-        return Done(refused="" if self._host.power.hold_pace(call.holder) else "slow motion has already ended")
+    async def _renew_slow_motion(self, call: host_calls.HoldPace) -> Done:
+        return Done(refused="" if self._host.power.renew_slow_motion(call.holder) else "slow motion has already ended")
 
     async def _drain(self, node_id: str, task_id: str) -> Done:
         if not self._host.is_shutting_down:  # `down` does not wait for clients

@@ -164,7 +164,9 @@ class BridgePorts:
                 except OSError:
                     await trio.sleep(ACCEPT_RETRY_S)
 
-    async def _forward(self, client: trio.SocketStream, bridge: ipaddress.IPv4Interface, port: int, to: str) -> None:
+    async def _forward(
+        self, client: trio.SocketStream, bridge: ipaddress.IPv4Interface, port: int, address: str
+    ) -> None:
         self._free_slots -= 1
         try:
             with client.socket, contextlib.suppress(*BROKEN):
@@ -172,7 +174,7 @@ class BridgePorts:
                 if self._free_slots >= 0 and ipaddress.ip_address(client.socket.getpeername()[0]) in bridge.network:
                     with self._proxy.accept(client, is_from_container=True) as connection:
                         if not await self._ports.forward_from_bridge(connection, port):
-                            await self._forward_to_program(connection, to, port)
+                            await self._forward_to_program(connection, address, port)
         finally:
             self._free_slots += 1
 

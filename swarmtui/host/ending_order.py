@@ -26,13 +26,13 @@ StopTasks = Callable[[str, Iterable[str]], Awaitable[None]]
 async def stop_dependents(
     view: Callable[[], View],
     changed: Callable[[], trio.Event],
-    usable: Callable[[str], bool],
+    is_node_running: Callable[[str], bool],
     stop: StopTasks,
     on_ended: Callable[[str], object] = lambda service: None,
 ) -> bool:
     """Stop all services that depend on others, dependents first, and return whether they exited within the timeout.
 
-    `usable(node_id)` returns whether a node is running. `on_ended` is called with the name of each stopped service.
+    `is_node_running(node_id)` checks one node. `on_ended` is called with the name of each stopped service.
     """
     depends_on = dependency_graph(service.spec for service in view().services.values())
     # Rank the services instead of walking the graph, so that a dependency cycle cannot block the shutdown.
@@ -42,7 +42,7 @@ async def stop_dependents(
     with trio.move_on_after(STOP_TIMEOUT_S) as limit:
         async with trio.open_nursery() as nursery:
             while waiting or stopping:
-                change, living = changed(), _running_tasks(view(), usable)
+                change, living = changed(), _running_tasks(view(), is_node_running)
                 for name in stopping - living.keys():
                     stopping.remove(name)
                     on_ended(name)
@@ -60,10 +60,10 @@ async def stop_dependents(
     return not limit.cancelled_caught
 
 
-def _running_tasks(view: View, usable: Callable[[str], bool]) -> dict[str, list[Task]]:
+def _running_tasks(view: View, is_node_running: Callable[[str], bool]) -> dict[str, list[Task]]:
     found = defaultdict(list)
     for task in view.tasks.values():
-        if _is_running(task) and usable(task.node_id):
+        if _is_running(task) and is_node_running(task.node_id):
             found[task.service_name].append(task)
     return found
 

@@ -84,9 +84,9 @@ class Fault:
         if not self.wires:
             return self.between_services
         if self.kind is FaultKind.PARTITION:
-            return TrafficRule(_node_sides(self.groups))
+            return TrafficRule(_groups_to_rule_sides(self.groups))
         first = self.wires[0]
-        sides = _node_sides([[first.source], [first.target]])
+        sides = _groups_to_rule_sides([[first.source], [first.target]])
         if self.kind is FaultKind.CUT:
             return TrafficRule(sides, one_way=not first.cut_in)
         return TrafficRule(sides, Delay(first.delay_ms, first.jitter_ms), one_way=len(self.wires) == 1)
@@ -95,7 +95,7 @@ class Fault:
     def until(self) -> float | None:
         return None if self.limit_s is None else self.since + self.limit_s
 
-    def without(self, healed: Iterable[str]) -> Fault | None:
+    def without_nodes(self, healed: Iterable[str]) -> Fault | None:
         """Return what remains of this fault after healing these nodes, or None if nothing remains."""
         gone = set(healed)
         if not gone & set(self.nodes):
@@ -114,7 +114,7 @@ class Fault:
         rule = self.between_services
         if rule is None:
             return self
-        gone = [end for end in healed if _is_on_a_side(rule, end)]
+        gone = [end for end in healed if _is_affected_by_rule(rule, end)]
         if not gone:
             return self
         sides = tuple(tuple(end for end in side if not any(one.includes(end) for one in gone)) for side in rule.sides)
@@ -185,7 +185,7 @@ class FaultTable:
         text = f"cut {source} {target}" + (" --one-way" if one_way else "")
         return self._add_fault(FaultKind.CUT, text, now, for_s, self._in_node_order({source, target}), wires)
 
-    def link(
+    def add_delay_and_loss(
         self,
         source: str,
         target: str,
@@ -210,7 +210,7 @@ class FaultTable:
 
     def add_traffic_fault(self, rule: TrafficRule, now: float, for_s: float | None = None) -> FaultTable:
         """Add a partition, network cut or delay between services or slots."""
-        _check_sides(rule)
+        _validate_traffic_rule(rule)
         sides = [" ".join(map(self._format_end, side)) or "other tasks" for side in rule.sides]
         one_way = ["--one-way"] * rule.one_way
         if rule.has_rest:
@@ -246,7 +246,7 @@ class FaultTable:
             self._check_node(name)
         if not healed:
             return attrs.evolve(self, faults=())
-        left = (fault.without(healed) for fault in self.faults)
+        left = (fault.without_nodes(healed) for fault in self.faults)
         return attrs.evolve(self, faults=tuple(fault for fault in left if fault is not None))
 
     def heal_services(self, healed: Sequence[End], services: Collection[str]) -> FaultTable:
@@ -293,22 +293,22 @@ class FaultTable:
         return any(fault.stops_timers for fault in self.faults)
 
     @property
-    def deadline(self) -> float | None:
+    def next_expiry(self) -> float | None:
         return min((fault.until for fault in self.faults if fault.until is not None), default=None)
 
-    def ended_faults(self, after: FaultTable) -> list[Fault]:
-        """Return the faults that are in this table but not in `after`."""
-        kept = {fault.id for fault in after.faults}
+    def ended_faults(self, new_table: FaultTable) -> list[Fault]:
+        """Return the faults that are in this table but not in `new_table`."""
+        kept = {fault.id for fault in new_table.faults}
         return [fault for fault in self.faults if fault.id not in kept]
 
-    def begun_faults(self, after: FaultTable) -> list[Fault]:
-        """Return the faults that are in `after` but not in this table."""
-        return after.ended_faults(self)
+    def begun_faults(self, new_table: FaultTable) -> list[Fault]:
+        """Return the faults that are in `new_table` but not in this table."""
+        return new_table.ended_faults(self)
 
-    def changed_faults(self, after: FaultTable) -> list[Fault]:
-        """Return the faults of `after` that exist in both tables but differ."""
+    def changed_faults(self, new_table: FaultTable) -> list[Fault]:
+        """Return the faults of `new_table` that exist in both tables but differ."""
         own = {fault.id: fault for fault in self.faults}
-        return [fault for fault in after.faults if fault.id in own and fault != own[fault.id]]
+        return [fault for fault in new_table.faults if fault.id in own and fault != own[fault.id]]
 
     def reports(self) -> tuple[FaultReport, ...]:
         return tuple(
@@ -327,7 +327,7 @@ class FaultTable:
             for f in self.faults
         )
 
-    def links(self, ids: Mapping[str, str]) -> dict[str, tuple[LinkFault, ...]]:
+    def link_faults_by_node(self, ids: Mapping[str, str]) -> dict[str, tuple[LinkFault, ...]]:
         """Return the link faults that each node must enforce, by node ID. `ids` maps node names to IDs.
 
         Faults on one link are merged and get the latest deadline. The host sends an update whenever one expires.
@@ -397,11 +397,11 @@ class FaultTable:
         return [self._in_node_order(group) for group in whole]
 
 
-def _node_sides(groups: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
+def _groups_to_rule_sides(groups: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
     return tuple(tuple(End(EndKind.NODE, name) for name in group) for group in groups)
 
 
-def _is_on_a_side(rule: TrafficRule, end: End) -> bool:
+def _is_affected_by_rule(rule: TrafficRule, end: End) -> bool:
     """Whether the rule puts any task of this service or slot on one of its sides."""
     named = [one for side in rule.sides for one in side]
     if any(end.includes(one) for one in named):
@@ -410,7 +410,7 @@ def _is_on_a_side(rule: TrafficRule, end: End) -> bool:
     return not is_healed and (rule.has_rest or any(one.includes(end) for one in named))
 
 
-def _check_sides(rule: TrafficRule) -> None:
+def _validate_traffic_rule(rule: TrafficRule) -> None:
     ends = [end for side in rule.sides for end in side]
     if rule.is_between_nodes:
         raise InvalidFault("one fault names either nodes, or services and tasks")
@@ -440,15 +440,15 @@ def _cut_both_ways(one: str, other: str) -> list[Wire]:
     return [Wire(one, other, cut_out=True, cut_in=True), Wire(other, one, cut_out=True, cut_in=True)]
 
 
-def _merge_link_fault(known: LinkFault | None, wire: Wire, target_id: str, until: float | None) -> LinkFault:
-    if known is None:
-        known = LinkFault(target_id, until=until)
-    elif known.until is not None:
-        known = attrs.evolve(known, until=None if until is None else max(known.until, until))
-    known = attrs.evolve(known, cut_out=known.cut_out or wire.cut_out, cut_in=known.cut_in or wire.cut_in)
+def _merge_link_fault(existing: LinkFault | None, wire: Wire, target_id: str, until: float | None) -> LinkFault:
+    if existing is None:
+        existing = LinkFault(target_id, until=until)
+    elif existing.until is not None:
+        existing = attrs.evolve(existing, until=None if until is None else max(existing.until, until))
+    existing = attrs.evolve(existing, cut_out=existing.cut_out or wire.cut_out, cut_in=existing.cut_in or wire.cut_in)
     if wire.delays_or_drops:
-        return attrs.evolve(known, delay_ms=wire.delay_ms, jitter_ms=wire.jitter_ms, loss=wire.loss)
-    return known
+        return attrs.evolve(existing, delay_ms=wire.delay_ms, jitter_ms=wire.jitter_ms, loss=wire.loss)
+    return existing
 
 
 def _check_time_limit(for_s: float | None) -> None:

@@ -52,9 +52,9 @@ class View:
         if not change.more:
             parts, self._parts = self._parts, []
             for part in parts:
-                self._apply_part(part)
+                self._apply_change_part(part)
 
-    def _apply_part(self, change: RecordsChanged) -> None:
+    def _apply_change_part(self, change: RecordsChanged) -> None:
         if change.reset:
             self.services, self.tasks, self.nodes = {}, {}, {}
         self.index = change.index

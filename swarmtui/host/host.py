@@ -197,7 +197,7 @@ class Host:
             pid=os.getpid(),
             nodes=tuple(supervisor.report() for supervisor in self.power.supervisors.values()),
             faults=self.power.faults(),
-            links={id: faults for id, faults in self.power.links().items() if faults},
+            links={id: faults for id, faults in self.power.link_faults_by_node().items() if faults},
             published=self.ports.report(),
             directory=str(self.layout.directory),
             version=__version__,

@@ -37,15 +37,15 @@ def read_processes(layout: Layout) -> dict[str, ProcessName]:
         return {}
 
 
-async def kill_leftovers(ran: Iterable[ProcessName], cluster_id: str, report: Callable[[str], object]) -> None:
-    """Kill the node processes in `ran`, their descendants and all of the cluster's tasks. Report each kill."""
-    nodes = [process for name in ran if (process := name.find()) is not None]
+async def kill_leftovers(old_nodes: Iterable[ProcessName], cluster_id: str, report: Callable[[str], object]) -> None:
+    """Kill the node processes in `old_nodes`, their descendants and all of the cluster's tasks. Report each kill."""
+    nodes = [process for name in old_nodes if (process := name.find()) is not None]
     trees = [process for node in nodes for process in processes.descendants(node)]
     for process in [*reversed(trees), *nodes]:
-        processes.send(process, signal.SIGCONT)
+        processes.send_signal(process, signal.SIGCONT)
     await processes.wait_ended(nodes, EXIT_TIMEOUT_S)
     for process in [*nodes, *trees]:
-        if processes.send(process, signal.SIGKILL):
+        if processes.send_signal(process, signal.SIGKILL):
             report(f"killing process {process.pid}, left over from the last run")
     for pid in await kill_marked(cluster_id):
         report(f"killing task process {pid}, left over from the last run")

@@ -61,12 +61,12 @@ def trim_node_log(log: Path) -> str:
     return ""
 
 
-def _save_tail(log: Path, beside: Path) -> None:
+def _save_tail(log: Path, tail_path: Path) -> None:
     try:
-        with log.open("rb") as source, beside.open("wb") as target:
+        with log.open("rb") as source, tail_path.open("wb") as target:
             source.seek(-NODE_LOG_BYTES_MAX, os.SEEK_END)
             for _ in range(NODE_LOG_BYTES_MAX // CHUNK_BYTES):
                 target.write(source.read(CHUNK_BYTES))
     except OSError:  # on a full disk, freeing space matters more than keeping old lines
         with contextlib.suppress(OSError):
-            beside.unlink(missing_ok=True)
+            tail_path.unlink(missing_ok=True)

@@ -63,7 +63,7 @@ class NodeControl:
         self._table = table
         self._make_supervisor = make_supervisor
         self._nursery: trio.Nursery | None = None
-        self._scopes: dict[str, trio.CancelScope] = {}  # the cancel scope of each `_push_links`, by node name
+        self._scopes: dict[str, trio.CancelScope] = {}  # the cancel scope of each `_push_link_faults`, by node name
         self._calls = calls
         self._tasks = tasks
         tasks.set_faults(table.faults)
@@ -95,9 +95,9 @@ class NodeControl:
             self.wake_waiters()  # sends the new deadlines to the nodes
         return now
 
-    def links(self) -> dict[str, tuple[LinkFault, ...]]:
+    def link_faults_by_node(self) -> dict[str, tuple[LinkFault, ...]]:
         """Return the link faults that each node must enforce, by node ID."""
-        return self._table.links(self._ids)
+        return self._table.link_faults_by_node(self._ids)
 
     def startup_faults(self, node_id: str) -> SetLinkFaults:
         """Return the link faults and pace that a starting node must enforce, and record them as sent."""
@@ -105,7 +105,7 @@ class NodeControl:
         return state
 
     def _wanted_link_faults(self) -> dict[str, SetLinkFaults]:
-        return {id: SetLinkFaults(links, self._pacing.stretch) for id, links in self.links().items()}
+        return {id: SetLinkFaults(links, self._pacing.stretch) for id, links in self.link_faults_by_node().items()}
 
     def power_state(self, node_id: str) -> host_calls.Power | None:
         """Return a node's power state, or None if it is not on this machine."""
@@ -121,7 +121,7 @@ class NodeControl:
         self._set_table(self._table.with_nodes(self._ids))
         supervisor = self.supervisors[node.name] = self._make_supervisor(node, self.startup_faults)
         if self._nursery is not None:
-            self._nursery.start_soon(self._push_links, supervisor)
+            self._nursery.start_soon(self._push_link_faults, supervisor)
         return supervisor
 
     def remove_node(self, node: NodeEntry) -> None:
@@ -185,7 +185,7 @@ class NodeControl:
         if call.cut:
             table = self._table.cut(call.source, call.target, now, one_way=call.one_way, for_s=call.for_s)
         else:
-            table = self._table.link(
+            table = self._table.add_delay_and_loss(
                 call.source,
                 call.target,
                 now,
@@ -219,7 +219,7 @@ class NodeControl:
             return f"pace stop: timers stand still{limit}, and messages still arrive; pace 1 ends it"
         return f"pace {pace:g}: timers and delays take {pace:g} times as long{limit}; pace 1 ends it"
 
-    def hold_pace(self, holder: str) -> bool:
+    def renew_slow_motion(self, holder: str) -> bool:
         return self._pacing.renew(holder)
 
     def end_slow_motion(self, why: str) -> None:
@@ -260,10 +260,10 @@ class NodeControl:
             self._nursery = nursery
             nursery.start_soon(self._pacing.run)
             for supervisor in self.supervisors.values():
-                nursery.start_soon(self._push_links, supervisor)
+                nursery.start_soon(self._push_link_faults, supervisor)
             while True:
                 changed = self._changed
-                now, deadline = self._now(), self._table.deadline
+                now, deadline = self._now(), self._table.next_expiry
                 with trio.move_on_after(float("inf") if deadline is None else max(0.0, deadline - now)):
                     await changed.wait()
                     continue
@@ -278,15 +278,15 @@ class NodeControl:
 
     async def _push_pace(self) -> None:
         self.wake_waiters()
-        await self._wait_confirmed()
+        await self._wait_until_nodes_confirm()
 
-    async def _push_links(self, supervisor: NodeSupervisor) -> None:
+    async def _push_link_faults(self, supervisor: NodeSupervisor) -> None:
         """Send one node its link faults and pace whenever they change, retrying until it confirms them."""
         node = supervisor.node
         with trio.CancelScope() as self._scopes[node.name]:
             while True:
                 changed = self._changed
-                wanted = SetLinkFaults(self.links()[node.id], self._pacing.stretch)
+                wanted = SetLinkFaults(self.link_faults_by_node()[node.id], self._pacing.stretch)
                 if supervisor.power is not host_calls.Power.RUNNING or self._confirmed[node.id] == wanted:
                     await changed.wait()
                     continue
@@ -334,7 +334,7 @@ class NodeControl:
 
     async def _begin_fault(self, table: FaultTable) -> str:
         self._set_table(table)
-        await self._wait_confirmed()
+        await self._wait_until_nodes_confirm()
         await self._tasks.wait_settled()
         return table.faults[-1].text
 
@@ -349,7 +349,7 @@ class NodeControl:
         powered = {name for fault in ended if fault.kind.is_power for name in fault.nodes}
         refused = await self._power_on(name for name in self.supervisors if name in powered)
         await self._pacing.wait_reached()
-        await self._wait_confirmed()
+        await self._wait_until_nodes_confirm()
         await self._tasks.wait_settled()
         return list(refused.values())
 
@@ -366,7 +366,7 @@ class NodeControl:
                 nursery.start_soon(start, name)
         return refused
 
-    async def _wait_confirmed(self) -> None:
+    async def _wait_until_nodes_confirm(self) -> None:
         """Wait until every running node has confirmed its link faults and pace, for at most PUSH_TIMEOUT_S."""
         with trio.move_on_after(PUSH_TIMEOUT_S):
             while True:
@@ -388,8 +388,8 @@ class NodeControl:
         return supervisor
 
 
-def _format_result(what: str, ended: Sequence[str], refused: Sequence[str]) -> str:
+def _format_result(verb: str, ended: Sequence[str], refused: Sequence[str]) -> str:
     """Format the response to `heal` or `undo`: the faults that ended, and the nodes that failed to start."""
     if not ended:
-        return "; ".join([f"nothing was {what}", *sorted(refused)]) if refused else "nothing is broken"
-    return "; ".join([f"{what}: {', '.join(ended)}", *sorted(refused)])
+        return "; ".join([f"nothing was {verb}", *sorted(refused)]) if refused else "nothing is broken"
+    return "; ".join([f"{verb}: {', '.join(ended)}", *sorted(refused)])

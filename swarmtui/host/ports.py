@@ -96,13 +96,13 @@ class PublishedPorts:
         listened = {port: self._port_report(one) for port, one in self._published.items()}
         return tuple(port for _, port in sorted({**self._refused, **listened}.items()))
 
-    def _port_report(self, one: _Published) -> PublishedPort:
-        targets = self._usable_targets(one)
-        trouble = one.full if one.listening else one.problem
+    def _port_report(self, published: _Published) -> PublishedPort:
+        targets = self._usable_targets(published)
+        trouble = published.full if published.listening else published.problem
         trouble = trouble or next(
-            (_not_listening_message(target) for target in targets if target.task.id == one.unresponsive_task), ""
+            (_not_listening_message(target) for target in targets if target.task.id == published.unresponsive_task), ""
         )
-        return PublishedPort(one.port, one.service.name, len(targets), one.listening, trouble)
+        return PublishedPort(published.port, published.service.name, len(targets), published.listening, trouble)
 
     def _usable_targets(self, published: _Published) -> list[Target]:
         own = (task for task in self._view().tasks.values() if task.service_id == published.service.id)
@@ -120,10 +120,10 @@ class PublishedPorts:
             if not self._usable(node_id):
                 for scope in scopes:
                     scope.cancel()
-        self._drained = set(filter(self._is_alive, self._drained))
-        self._listening = set(filter(self._is_alive, self._listening))
+        self._drained = set(filter(self._is_task_alive, self._drained))
+        self._listening = set(filter(self._is_task_alive, self._listening))
 
-    def _is_alive(self, key: _TaskKey) -> bool:
+    def _is_task_alive(self, key: _TaskKey) -> bool:
         task = self._view().tasks.get(key[1])
         return task is not None and not task.status.state.is_terminal
 
@@ -291,7 +291,7 @@ class PublishedPorts:
         with trio.CancelScope() as scope:
             self._forwarded.setdefault(key, set()).add(scope)  # before dialling, so that `drain` sees it
             try:
-                if (backend := await _dial(target.port)) is not None:
+                if (backend := await _connect_to_local_port(target.port)) is not None:
                     async with backend:
                         if is_accepted := await self._is_listening(target, backend):
                             published.unresponsive_task = ""
@@ -343,7 +343,7 @@ def _not_listening_message(target: Target) -> str:
     return f"connections are closed because nothing listens on port {target.port} of {task.name}{hint}"
 
 
-async def _dial(port: int) -> trio.SocketStream | None:
+async def _connect_to_local_port(port: int) -> trio.SocketStream | None:
     with trio.move_on_after(CONNECT_TIMEOUT_S):
         return await loopback.connect(port)
     return None

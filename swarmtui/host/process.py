@@ -18,7 +18,7 @@ from swarmtui.host.forking.spawning import ForkServer, forking_spawner, interpre
 from swarmtui.host.host import Host
 from swarmtui.host.log import HostLog
 from swarmtui.host.provision.node_directories import reconcile_manifest
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.certificates import NotCertified
 
 
@@ -38,7 +38,7 @@ def serve_directory(directory: Path, command: Callable[[Path], Sequence[str]], c
         events = EventRing(on_event=log.event)
         trio.run(_run, Host(directory, manifest, events, spawn=spawn, fork_server=fork_server))
     except BaseException as error:
-        log.write(_fatal_error_message(leading_error(error), error, directory))
+        log.write(_fatal_error_message(primary_error(error), error, directory))
         return 1
     return 0
 

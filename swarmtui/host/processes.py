@@ -38,7 +38,7 @@ def children(process: psutil.Process) -> list[psutil.Process]:
         return []
 
 
-def send(process: psutil.Process, number: signal.Signals) -> bool:
+def send_signal(process: psutil.Process, number: signal.Signals) -> bool:
     """Send a signal. Return False if the process is gone or its pid was reused."""
     try:
         process.send_signal(number)
@@ -50,18 +50,18 @@ def send(process: psutil.Process, number: signal.Signals) -> bool:
 async def freeze(node: psutil.Process, marked: Marked) -> list[psutil.Process]:
     """Send SIGSTOP to the node and then to all its processes. Return the stopped processes in order."""
     stopped: list[psutil.Process] = [node]
-    send(node, signal.SIGSTOP)
+    send_signal(node, signal.SIGSTOP)
     for _ in range(FREEZE_ROUNDS_MAX):
         found = descendants(node)
         fresh = [process for process in found if process not in stopped]
         if not fresh:
             break
         for process in fresh:
-            send(process, signal.SIGSTOP)
+            send_signal(process, signal.SIGSTOP)
         stopped += fresh
     for process in await run_in_thread(marked):
         if process not in stopped:
-            send(process, signal.SIGSTOP)
+            send_signal(process, signal.SIGSTOP)
             stopped.append(process)
     return stopped
 
@@ -71,7 +71,7 @@ async def thaw(node: psutil.Process, marked: Marked) -> None:
     found = descendants(node)
     strays = [process for process in await run_in_thread(marked) if process not in found]
     for process in [*reversed(strays), *reversed(found), node]:
-        send(process, signal.SIGCONT)
+        send_signal(process, signal.SIGCONT)
 
 
 async def crash(node: psutil.Process) -> None:
@@ -82,16 +82,16 @@ async def crash(node: psutil.Process) -> None:
     """
     found = descendants(node)
     launchers = [process for process in found if process in children(node)]
-    send(node, signal.SIGKILL)
+    send_signal(node, signal.SIGKILL)
     for process in found:
         if process not in launchers:
-            send(process, signal.SIGKILL)
+            send_signal(process, signal.SIGKILL)
     for launcher in launchers:
-        send(launcher, signal.SIGCONT)
+        send_signal(launcher, signal.SIGCONT)
     await wait_ended(launchers, LAUNCHER_EXIT_TIMEOUT_S)
     for launcher in launchers:
         for process in [*descendants(launcher), launcher]:
-            send(process, signal.SIGKILL)
+            send_signal(process, signal.SIGKILL)
 
 
 async def wait_ended(processes: Sequence[psutil.Process], limit_s: float) -> None:

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 import trio
 
 from swarmtui.host.events import EventRing
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 
 FIRST_RETRY_S = 0.25  # the first retry delay, which doubles after each failure
 RETRY_MAX_S = 30.0
@@ -26,7 +26,7 @@ async def retry_with_backoff(what: str, work: Callable[[], Awaitable[object]], e
             await work()
         except* Exception as group:  # a cancellation in the same group still propagates
             _log_traceback(group)
-            failed = leading_error(group)
+            failed = primary_error(group)
         if failed is None:
             return
         if trio.current_time() - began > RETRY_MAX_S:

@@ -69,7 +69,7 @@ class PresenceFiles:
 
     def publish(self, address: str, process: ProcessName, command_socket: str) -> None:
         """Publish the host's address in `host.json`. Raises OSError, after which `restore_missing` retries."""
-        self._info = HostInfo.at(address, process, self._lock, command_socket)
+        self._info = HostInfo.for_process(address, process, self._lock, command_socket)
         write_info(self._layout, self._info)
 
     def restore_missing(self, manifest: Manifest) -> None:

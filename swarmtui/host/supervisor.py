@@ -136,7 +136,7 @@ class NodeSupervisor:
         finally:
             self._nursery = None
             if self._run is not None:
-                processes.send(self._run.root, signal.SIGKILL)
+                processes.send_signal(self._run.root, signal.SIGKILL)
 
     async def start(self) -> None:
         """Start the node, or resume it if it is paused. Raises PowerRefused."""
@@ -324,8 +324,8 @@ class NodeSupervisor:
         run = self._run  # Read this after the search, so that a run started meanwhile is spared.
         for process in found:
             name = ProcessName.of(process.pid)
-            if name is not None and (run is None or name.began < run.name.began):
-                processes.send(process, signal.SIGKILL)
+            if name is not None and (run is None or name.start_sort_key < run.name.start_sort_key):
+                processes.send_signal(process, signal.SIGKILL)
 
     def trim_log(self) -> None:
         """Truncate the node's log if it is too long. The node appends to it, so it can keep writing."""

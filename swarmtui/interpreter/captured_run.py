@@ -28,7 +28,7 @@ from swarmtui.interpreter.execution import internal_error_text, run_connected, w
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
 from swarmtui.interpreter.terminal import Terminal
 from swarmtui.util.errors import ExpectedError
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 
 if TYPE_CHECKING:
     from swarmtui.docker_swarm.client import DockerSwarm
@@ -144,7 +144,7 @@ async def _capture(
         try:
             await run(command, parsed.arguments, terminal)
         except Exception as group:
-            reason = leading_error(group)
+            reason = primary_error(group)
             code = reason.exit_code if isinstance(reason, ExpectedError) else 1
             terminal.fail(str(reason) if isinstance(reason, ExpectedError) else internal_error_text(reason))
     if limit.cancelled_caught:

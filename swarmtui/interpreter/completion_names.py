@@ -71,12 +71,12 @@ def _fetch_names_blocking(cluster: str, kind: str, typed: str) -> list[Completio
     import trio
 
     from swarmtui.util.errors import ExpectedError
-    from swarmtui.util.exception_groups import leading_error
+    from swarmtui.util.exception_groups import primary_error
 
     try:
         return trio.run(_connect_and_fetch, cluster, kind, typed)
     except Exception as group:
-        if not isinstance(leading_error(group), ExpectedError):
+        if not isinstance(primary_error(group), ExpectedError):
             raise
         return []
 

@@ -18,7 +18,7 @@ from swarmtui.commands.machine.last_run import LastRun
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
-from swarmtui.datadir.host_info import is_held
+from swarmtui.datadir.host_info import is_locked
 from swarmtui.engine.leftovers import node_engines
 
 _TEARDOWN = ("stop", "rm")
@@ -26,7 +26,7 @@ _TEARDOWN = ("stop", "rm")
 
 async def run_without_cluster(context: Context, command: Command, arguments: Arguments, directory: Path) -> bool:
     """Run a command on a stopped cluster. Return False, having done nothing, if it needs a running one."""
-    if command.words not in _HANDLERS or is_held(directory):
+    if command.words not in _HANDLERS or is_locked(directory):
         return False
     if (run := LastRun.load(directory)) is not None:
         await _HANDLERS[command.words](attrs.evolve(context, swarm_reader=run), arguments, run)

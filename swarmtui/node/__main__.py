@@ -33,7 +33,7 @@ def main(arguments: list[str]) -> int:
 
     from swarmtui.node.run import CannotStart, run
     from swarmtui.storage.errors import DISK_FAILED_STATUS, UNUSABLE_STATUS, DiskFailure
-    from swarmtui.util.exception_groups import leading_error
+    from swarmtui.util.exception_groups import primary_error
 
     logging.basicConfig(format="%(asctime)s %(levelname)s %(name)s %(message)s", level=logging.INFO, stream=sys.stderr)
     gc.freeze()
@@ -44,7 +44,7 @@ def main(arguments: list[str]) -> int:
         print(error, file=sys.stderr)
         return UNUSABLE_STATUS
     except BaseException as error:
-        cause = leading_error(error)
+        cause = primary_error(error)
         if isinstance(cause, DiskFailure):
             print(cause, file=sys.stderr)
             return DISK_FAILED_STATUS

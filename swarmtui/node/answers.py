@@ -168,7 +168,7 @@ class Answers:
             started_at=self.started_at,
             election_timeout_s=self.election_timeout_s,
             pace=NODE_CLOCK.factor,
-            is_behind=self.agent.is_behind,
+            is_behind=self.agent.has_unreported_statuses,
         )
         return base if manager is None else self._manager_report(base, manager)
 

@@ -40,7 +40,7 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.storage.directory import NodeDirectory
 from swarmtui.storage.errors import StorageError
 from swarmtui.stretched_clock import NODE_CLOCK
-from swarmtui.util.durations import elapsed
+from swarmtui.util.durations import format_age
 from swarmtui.wire import dial as wire_dial
 from swarmtui.wire import rpc
 from swarmtui.wire.certificates import Credentials, NotCertified, load_credentials
@@ -176,7 +176,7 @@ class Node:
                 self._on_gap(late_s)
 
     def _on_gap(self, seconds: float) -> None:
-        gap_text = f"gap {elapsed(round(seconds))}: this node was paused or its machine slept"
+        gap_text = f"gap {format_age(round(seconds))}: this node was paused or its machine slept"
         self.events.emit("gap", gap_text, data={"seconds": round(seconds, 3)})
         self.agent.on_gap()
         if self._manager_side is not None:

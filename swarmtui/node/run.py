@@ -26,7 +26,7 @@ from swarmtui.storage.directory_age import OlderDirectory
 from swarmtui.storage.errors import Damaged, DirectoryInUse, DirectoryMissing, ForeignDirectory, NewerFormat
 from swarmtui.storage.journal import Journal
 from swarmtui.store import MalformedSnapshot
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.certificates import NotCertified
 from swarmtui.wire.codec import prepare
 
@@ -64,7 +64,7 @@ def run(directory: Path, launcher: LauncherLink) -> None:
         with open_node_directory(directory) as opened:
             trio.run(_run, opened, launcher, handover, restrict_keyboard_interrupt_to_checkpoints=True)
     except BaseException as error:
-        cause = leading_error(error)
+        cause = primary_error(error)
         if isinstance(cause, UNUSABLE):
             raise CannotStart(str(cause)) from None
         if isinstance(cause, OSError):

@@ -34,14 +34,14 @@ class Ends(NamedTuple):
     remote: Address | None
 
 
-def find_owners(sockets: Collection[Ends], likely: Sequence[int] = ()) -> dict[Ends, int]:
+def find_socket_owners(sockets: Collection[Ends], likely_pids: Sequence[int] = ()) -> dict[Ends, int]:
     """Map each open socket to its owner's pid, or to HIDDEN if this user cannot inspect the owner.
 
-    The `likely` pids are searched first, then the newest. Without `sock_diag`, HIDDEN sockets are omitted.
+    The `likely_pids` are searched first, then the newest. Without `sock_diag`, HIDDEN sockets are omitted.
     """
     if not _has_sock_diag():
-        return _search_connections(set(sockets), likely)
-    owners = _search_descriptors(sockets, likely)
+        return _search_connections(set(sockets), likely_pids)
+    owners = _search_descriptors(sockets, likely_pids)
     if unsure := [ends for ends, pid in owners.items() if pid is None]:
         time.sleep(CLOSING_S)
         again = _search_descriptors(unsure, ())
@@ -52,7 +52,7 @@ def find_owners(sockets: Collection[Ends], likely: Sequence[int] = ()) -> dict[E
 def sockets_by_process(processes: Iterable[int]) -> dict[int, list[Ends] | None]:
     """Return each process's listening and connected sockets, or None for one that this user cannot inspect."""
     table = sock_diag.open_sockets() if _has_sock_diag() else None
-    by_name = {_link_target(one): Ends(one.local, None if one.is_listening else one.remote) for one in table or ()}
+    by_name = {_fd_link(one): Ends(one.local, None if one.is_listening else one.remote) for one in table or ()}
     found: dict[int, list[Ends] | None] = {}
     for pid in processes:
         try:
@@ -76,7 +76,7 @@ def _has_sock_diag() -> bool:
     return False
 
 
-def _search_descriptors(sockets: Iterable[Ends], likely: Sequence[int]) -> dict[Ends, int | None]:
+def _search_descriptors(sockets: Iterable[Ends], likely_pids: Sequence[int]) -> dict[Ends, int | None]:
     """Find the sockets' owners by inode. The owner is None if a socket is open but was found in no process."""
     owners: dict[Ends, int | None] = {}
     wanted: dict[str, Ends] = {}
@@ -85,8 +85,8 @@ def _search_descriptors(sockets: Iterable[Ends], likely: Sequence[int]) -> dict[
         if found and found.inode and os.geteuid() not in (0, found.uid):
             owners[ends] = HIDDEN
         elif found and found.inode:
-            wanted[_link_target(found)] = ends
-    for pid in _search_order(likely) if wanted else ():
+            wanted[_fd_link(found)] = ends
+    for pid in _search_order(likely_pids) if wanted else ():
         with suppress(OSError):
             owners |= {wanted.pop(name): pid for name in linux_open_files(pid) if name in wanted}
         if not wanted:
@@ -97,9 +97,9 @@ def _search_descriptors(sockets: Iterable[Ends], likely: Sequence[int]) -> dict[
     return owners
 
 
-def _search_connections(wanted: set[Ends], likely: Sequence[int]) -> dict[Ends, int]:
+def _search_connections(wanted: set[Ends], likely_pids: Sequence[int]) -> dict[Ends, int]:
     owners: dict[Ends, int] = {}
-    for pid in _search_order(likely):
+    for pid in _search_order(likely_pids):
         with suppress(*UNREADABLE):
             owners |= dict.fromkeys(wanted.intersection(_connections(pid)) - owners.keys(), pid)
         if len(owners) == len(wanted):
@@ -107,9 +107,9 @@ def _search_connections(wanted: set[Ends], likely: Sequence[int]) -> dict[Ends, 
     return owners
 
 
-def _search_order(likely: Sequence[int]) -> Iterator[int]:
-    yield from likely
-    yield from (pid for pid in pids() if pid not in likely)
+def _search_order(likely_pids: Sequence[int]) -> Iterator[int]:
+    yield from likely_pids
+    yield from (pid for pid in pids() if pid not in likely_pids)
 
 
 def _connections(pid: int, states: Collection[str] = ()) -> list[Ends]:
@@ -123,5 +123,5 @@ def _unmap_ipv4(address: Address) -> Address:
     return address[0].removeprefix("::ffff:"), address[1]
 
 
-def _link_target(found: sock_diag.Socket) -> str:
-    return f"socket:[{found.inode}]"
+def _fd_link(tcp_socket: sock_diag.Socket) -> str:
+    return f"socket:[{tcp_socket.inode}]"

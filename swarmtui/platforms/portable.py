@@ -56,11 +56,11 @@ def is_same_user(pid: int) -> bool:
         return False
 
 
-def anonymous_bytes(process: Process) -> int:
+def anonymous_memory_bytes(process: Process) -> int:
     return process.resident_bytes
 
 
-def proportional_bytes(process: Process) -> int:
+def pss_memory_bytes(process: Process) -> int:
     return process.resident_bytes
 
 

@@ -16,7 +16,7 @@ def check_before_bind(host: str, port: int) -> None:
     With SO_REUSEADDR, macOS lets a socket bind 127.0.0.1 beside another program's listener on 0.0.0.0, and the new
     socket takes over that program's local traffic. Linux refuses such a bind.
     """
-    if sys.platform != "linux" and port and accepts(host, port):
+    if sys.platform != "linux" and port and accepts_connections(host, port):
         raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
 
 
@@ -34,7 +34,7 @@ def bind_error(host: str, port: int, protocol: str = "tcp") -> int:
     return 0
 
 
-def accepts(host: str, port: int) -> bool:
+def accepts_connections(host: str, port: int) -> bool:
     try:
         socket.create_connection((host, port), CONNECT_TIMEOUT_S).close()
     except OSError:

@@ -28,12 +28,12 @@ class Table(dict[int, Process]):
     vanished = 0
 
 
-def with_descendants(tops: list[Process], table: Table) -> list[Process]:
+def with_descendants(roots: list[Process], table: Table) -> list[Process]:
     """Return these processes and all their descendants."""
     children: dict[int, list[Process]] = {}
     for process in table.values():
         children.setdefault(process.parent, []).append(process)
-    found = {process.pid: process for process in tops}
+    found = {process.pid: process for process in roots}
     pending = list(found)
     while pending:
         for child in children.get(pending.pop(), ()):

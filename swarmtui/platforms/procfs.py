@@ -44,20 +44,20 @@ def is_same_user(pid: int) -> bool:
         return False
 
 
-def anonymous_bytes(process: Process) -> int:
+def anonymous_memory_bytes(process: Process) -> int:
     """Return the memory that counts against a limit. Cached file pages are excluded, as a cgroup reclaims them."""
-    kilobytes = _sum_fields(process, "smaps_rollup", b"Pss_Anon:", b"Pss_Shmem:", b"SwapPss:")
-    return 1024 * (kilobytes or _sum_fields(process, "status", b"RssAnon:", b"RssShmem:", b"VmSwap:"))
+    kilobytes = _sum_proc_file_fields(process, "smaps_rollup", b"Pss_Anon:", b"Pss_Shmem:", b"SwapPss:")
+    return 1024 * (kilobytes or _sum_proc_file_fields(process, "status", b"RssAnon:", b"RssShmem:", b"VmSwap:"))
 
 
-def proportional_bytes(process: Process) -> int:
+def pss_memory_bytes(process: Process) -> int:
     """Return the resident memory, with shared pages divided among the processes that share them."""
-    return 1024 * _sum_fields(process, "smaps_rollup", b"Pss:") or process.resident_bytes
+    return 1024 * _sum_proc_file_fields(process, "smaps_rollup", b"Pss:") or process.resident_bytes
 
 
 def disk_bytes(process: Process) -> tuple[int, int]:
     """Return the bytes read and written, or zeros if unknown."""
-    return _sum_fields(process, "io", b"read_bytes:"), _sum_fields(process, "io", b"write_bytes:")
+    return _sum_proc_file_fields(process, "io", b"read_bytes:"), _sum_proc_file_fields(process, "io", b"write_bytes:")
 
 
 def start_ticks(pid: int) -> int:
@@ -89,7 +89,7 @@ def _thread_directories(pid: int) -> list[str]:
         return []
 
 
-def _sum_fields(process: Process, file: str, *fields: bytes) -> int:
+def _sum_proc_file_fields(process: Process, file: str, *fields: bytes) -> int:
     """Add up these fields of a /proc file. Return 0 if the first is missing, as on older kernels."""
     text = _read(f"/proc/{process.pid}/{file}")
     if fields[0] not in text:

@@ -18,7 +18,7 @@ class _Socket(Protocol):
     def setsockopt(self, level: int, option: int, value: int, /) -> None: ...
 
 
-def set_silent(connected: _Socket, is_silent: bool) -> None:
+def set_packets_ignored(connected: _Socket, is_ignored: bool) -> None:
     """Start or stop ignoring a socket's incoming packets, so that the peer's keepalive and TCP_USER_TIMEOUT expire.
 
     TCP retransmits ignored packets, but not a reset. The socket therefore sends keepalives afterwards, so that a peer
@@ -28,6 +28,6 @@ def set_silent(connected: _Socket, is_silent: bool) -> None:
         is_ipv6 = connected.family == socket.AF_INET6
         level, option = (socket.IPPROTO_IPV6, IPV6_MINHOPCOUNT) if is_ipv6 else (socket.IPPROTO_IP, IP_MINTTL)
         with suppress(OSError):  # the socket is closed or the kernel lacks the option; the relay still holds the data
-            connected.setsockopt(level, option, TTL_MAX if is_silent else 0)
+            connected.setsockopt(level, option, TTL_MAX if is_ignored else 0)
             connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, PROBE_S)
-            connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, not is_silent)
+            connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, not is_ignored)

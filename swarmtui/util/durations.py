@@ -14,10 +14,10 @@ def format_duration(seconds: float) -> str:
         return f"{seconds:.1f} s"
     if seconds < 99.5:
         return f"{round(seconds)} s"
-    return elapsed(seconds)
+    return format_age(seconds)
 
 
-def elapsed(seconds: float) -> str:
+def format_age(seconds: float) -> str:
     """Format an age in at most six characters, up to 99 days: `4s`, `2m14s`, `3h12m`, `5d03h`."""
     whole = max(0, int(seconds))
     if whole < 60:

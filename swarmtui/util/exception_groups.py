@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 import trio
 
 
-def leading_error(error: BaseException) -> BaseException:
+def primary_error(error: BaseException) -> BaseException:
     """Return the most important error in a group of any depth. Any other exception is returned as it is."""
     while isinstance(error, BaseExceptionGroup):
         error = min(error.exceptions, key=_error_priority)
@@ -36,5 +36,5 @@ async def open_unwrapping_nursery() -> AsyncIterator[trio.Nursery]:
 
 def _error_priority(member: BaseException) -> tuple[bool, bool]:
     """Return a sort key that puts Ctrl-C first and cancellations last. Other errors keep their order."""
-    error = leading_error(member)
+    error = primary_error(member)
     return not isinstance(error, KeyboardInterrupt), isinstance(error, trio.Cancelled)

@@ -4,7 +4,7 @@
     CLUSTER-HASH-PID    the socket of a warm process; PID is the host's pid
 
 A warm process has swarmtui already imported, so it runs commands quickly. It may serve only commands with the same
-interpreter, package, user and namespaces, so its HASH is computed from these. `fingerprint` detects outdated code.
+interpreter, package, user and namespaces, so its HASH is computed from these. `installed_code_hash` finds old code.
 
 Every command imports this module first, so it imports almost nothing.
 """
@@ -32,7 +32,7 @@ STARTING = b"."  # tells a command that a warm process is being started for it
 HASH_BYTES = 8  # short, because a socket's path is limited to 107 bytes
 
 
-def is_warm_enabled() -> bool:
+def is_warm_process_enabled() -> bool:
     """Whether commands may run in a warm process."""
     return os.environ.get("SWARMTUI_WARM") != "0"
 
@@ -55,7 +55,7 @@ def is_private(directory: str) -> bool:
     return status.st_uid == os.geteuid() and status.st_mode & 0o170777 == 0o040000 | PRIVATE_DIRECTORY
 
 
-def is_own_user(connection: Any) -> bool:
+def is_peer_same_user(connection: Any) -> bool:
     """Whether the peer of a Unix socket runs as this user."""
     return peer_credentials(connection)[1] == os.geteuid()
 
@@ -131,7 +131,7 @@ def interpreter_hash() -> str:
     )
 
 
-def fingerprint() -> str:
+def installed_code_hash() -> str:
     """Return a hash that changes when this package's files or the set of installed packages change."""
     return _hash([*_site_package_stamps(), *_file_stamps(PACKAGE)])
 

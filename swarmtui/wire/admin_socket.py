@@ -21,7 +21,7 @@ from pathlib import Path
 import trio
 
 from swarmtui.platforms import IS_LINUX
-from swarmtui.util.local_sockets import admin_socket_path, is_own_user, is_private, listen_at, remove
+from swarmtui.util.local_sockets import admin_socket_path, is_peer_same_user, is_private, listen_at, remove
 from swarmtui.wire.certificates import Credentials, Identity, credentials_digest
 from swarmtui.wire.roles import PeerRole
 from swarmtui.wire.stream import SocketStream
@@ -51,7 +51,7 @@ def listening(local: Identity, address: str) -> Iterator[trio.SocketListener | N
 async def admit(transport: trio.SocketStream, local: Identity, admin_pem: Path) -> tuple[SocketStream, Identity] | None:
     """Authenticate a client. Return its stream and identity, or None if it is not the admin. Has no timeout."""
     with contextlib.suppress(OSError):
-        if is_own_user(transport.socket):
+        if is_peer_same_user(transport.socket):
             presented = await transport.socket.recv(DIGEST_BYTES)
             if hmac.compare_digest(presented, credentials_digest(admin_pem.read_bytes())):  # noqa: ASYNC240  (a kilobyte)
                 await transport.socket.send(
@@ -73,7 +73,7 @@ async def connect(address: str, credentials: Credentials, node_id: str) -> tuple
             return None
         sock.setblocking(False)
         sock.connect(path)  # a Unix socket connects or fails immediately
-        if not is_own_user(sock):
+        if not is_peer_same_user(sock):
             return None
         sock.send(credentials.digest)
         await trio.lowlevel.wait_readable(sock)

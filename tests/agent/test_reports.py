@@ -17,9 +17,9 @@ def test_only_the_latest_status_of_a_task_is_sent() -> None:
     reports.put("a", RUNNING)
     assert reports.next_report(0.0) == (1, (("a", RUNNING), ("b", READY)))
     assert reports.next_report(0.0) is None
-    assert not reports.is_settled
+    assert not reports.is_all_acknowledged
     reports.acknowledge(1)
-    assert reports.is_settled
+    assert reports.is_all_acknowledged
 
 
 def test_an_unacknowledged_status_is_resent_unless_superseded() -> None:
@@ -49,7 +49,7 @@ def test_an_acknowledgement_of_an_earlier_session_settles_nothing() -> None:
     assert reports.next_report(0.0) == (1, (("a", RUNNING),))
     reports.start_session()
     reports.acknowledge(1)
-    assert not reports.is_settled
+    assert not reports.is_all_acknowledged
     assert reports.next_report(0.0) == (2, (("a", RUNNING),))
 
 

@@ -23,7 +23,7 @@ from swarmtui.cli.start import LONG_RUNNING
 from swarmtui.commands.framework.command import Needs
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.util import local_sockets
-from swarmtui.util.local_sockets import fingerprint
+from swarmtui.util.local_sockets import installed_code_hash
 from tests.cli.warm_process import NOT_RUN
 from tests.waiting import wait_for
 
@@ -286,8 +286,8 @@ def test_a_changed_file_makes_another_fingerprint(tmp_path: Path, monkeypatch: p
     file.write_text("1")
     assert Path(local_sockets.PACKAGE).samefile(ROOT / "swarmtui")
     monkeypatch.setattr(local_sockets, "PACKAGE", str(tmp_path))
-    seen = [fingerprint()]
-    assert fingerprint() == seen[0]
+    seen = [installed_code_hash()]
+    assert installed_code_hash() == seen[0]
     for change in (
         lambda: file.write_text("22"),
         lambda: os.utime(file, (1, 1)),
@@ -295,12 +295,12 @@ def test_a_changed_file_makes_another_fingerprint(tmp_path: Path, monkeypatch: p
         file.unlink,
     ):
         change()
-        seen.append(fingerprint())
+        seen.append(installed_code_hash())
     assert len(set(seen)) == len(seen)
     (inner / ".#b.py").symlink_to("the lock of an editor")
     (inner / "__pycache__").mkdir()
     (inner / "__pycache__" / "b.pyc").write_text("")
-    assert fingerprint() == seen[-1]
+    assert installed_code_hash() == seen[-1]
 
 
 def test_a_suspended_warm_process_times_out_and_does_not_run_the_command_later(

@@ -65,12 +65,12 @@ def main(role: str, words: list[str]) -> int:
         from pathlib import Path
 
         from swarmtui.cli import warm, warm_fork
-        from swarmtui.util.local_sockets import fingerprint, listen_at, warm_socket_path
+        from swarmtui.util.local_sockets import installed_code_hash, listen_at, warm_socket_path
 
         warm_fork.run_parsed = run_fake_command
         warm.prepare(Path(os.devnull))
         listener = warm.socket.socket(fileno=listen_at(warm_socket_path("c", 1)))
-        warm.Server(listener, 0, fingerprint()).serve(None, float(words[0]) if words else None)
+        warm.Server(listener, 0, installed_code_hash()).serve(None, float(words[0]) if words else None)
         return 0
     if role == "alone":
         print(json.dumps(probe()))

@@ -81,7 +81,7 @@ def node_id(name: str) -> str:
 def register_as_host(directory: Path, address: str) -> None:
     """Register this process as the host of the cluster in `directory`."""
     (directory / LOCK_NAME).touch()
-    write_info(Layout(directory), HostInfo.at(address, ProcessName.of(os.getpid()), lock_inode(directory)))
+    write_info(Layout(directory), HostInfo.for_process(address, ProcessName.of(os.getpid()), lock_inode(directory)))
 
 
 class FakeNode:

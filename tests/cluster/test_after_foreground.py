@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from swarmtui.datadir.host_info import is_held
+from swarmtui.datadir.host_info import is_locked
 from tests.cluster.conftest import RealCluster
 from tests.cluster.test_containers import box, compose
 from tests.container_engine import OwnEngine, own_engine, why_unavailable
@@ -34,7 +34,7 @@ def engine() -> Iterator[OwnEngine]:
 def test_the_output_and_the_files_of_processes_can_be_read_until_down(cluster: RealCluster) -> None:
     (cluster.directory / "cluster.toml").write_text(PROCESSES)
     assert "db: stopped" in cluster.run("up", "--exit-code-from", "tests", expect=3).stderr
-    assert not is_held(cluster.data)
+    assert not is_locked(cluster.data)
     assert cluster.run("logs", "--raw", "--follow", "tests").stdout == "marker\n"
     assert len(cluster.run("ps", "-aq").stdout.split()) == 2
     assert cluster.run("ps", "-q").stdout == ""
@@ -58,7 +58,7 @@ def test_stopped_containers_stay_until_rm_or_down(cluster: RealCluster, engine: 
     compose(cluster, {"db": box(), "web": box(depends_on=["db"]), "tests": tests}, secrets={"token": {"file": "token"}})
     cluster.run("stop", "db")
     cluster.run("up", "--exit-code-from", "tests", expect=3)
-    assert (containers(), containers("-a"), is_held(cluster.data)) == (0, 3, False)
+    assert (containers(), containers("-a"), is_locked(cluster.data)) == (0, 3, False)
     states = {
         row["Service"]: row["CurrentState"].split()[0] for row in cluster.run("ps", "-a", "--format", "json").json
     }

@@ -91,7 +91,7 @@ class FakeMachine:
         self.cluster = cluster
         return cluster.manifest
 
-    def original_of(self, directory: Path) -> Path | None:
+    def find_copy_source(self, directory: Path) -> Path | None:
         return None
 
     def manifest(self, directory: Path) -> Manifest:

@@ -19,7 +19,7 @@ from swarmtui.console.model.picture import Connection
 from swarmtui.console.model.services import shorten_error
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
-from swarmtui.util.durations import elapsed, format_duration
+from swarmtui.util.durations import format_age, format_duration
 from tests.console.scenes import project_header
 
 
@@ -70,7 +70,7 @@ def test_measured_durations_are_rounded(seconds: float, text: str) -> None:
 
 @pytest.mark.parametrize(("seconds", "text"), [(4, "4s"), (134, "2m14s"), (11_520, "3h12m"), (442_800, "5d03h")])
 def test_elapsed_times_use_at_most_two_units(seconds: float, text: str) -> None:
-    assert elapsed(seconds) == text
+    assert format_age(seconds) == text
 
 
 def test_a_healthy_cluster_says_who_leads_and_that_services_run(observed) -> None:

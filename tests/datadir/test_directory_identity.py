@@ -14,7 +14,7 @@ from typing import Any
 import attrs
 import pytest
 
-from swarmtui.datadir.directory_identity import original_of
+from swarmtui.datadir.directory_identity import find_copy_source
 from swarmtui.datadir.host_info import HostInfo, lock_inode, served_directory, write_info
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
@@ -52,7 +52,7 @@ class Directories:
         write_manifest(Layout(self[name]), attrs.evolve(read_manifest(self[name]), home=""))
 
     def original(self, name: str) -> str:
-        found = original_of(self[name], read_manifest(self[name]), self.noted)
+        found = find_copy_source(self[name], read_manifest(self[name]), self.noted)
         return "" if found is None else found.parent.name
 
 
@@ -118,7 +118,7 @@ def host(places: Directories) -> Iterator[HostInfo]:
         assert name is not None
         lock = places["a"] / "host.lock"
         lock.touch()
-        yield HostInfo.at("127.0.0.1:1", name, lock.stat().st_ino)
+        yield HostInfo.for_process("127.0.0.1:1", name, lock.stat().st_ino)
         process.communicate()
 
 
@@ -149,7 +149,7 @@ def test_a_changed_lock_inode_does_not_imply_a_copy(places: Directories) -> None
     """The lock's inode also changes after a move to another disk, a restore or its deletion."""
     dead = ProcessName(2**22 - 7, 1.0, "boot")
     (places["a"] / "host.lock").touch()
-    write_info(Layout(places["a"]), HostInfo.at("127.0.0.1:1", dead, lock_inode(places["a"]) + 1))
+    write_info(Layout(places["a"]), HostInfo.for_process("127.0.0.1:1", dead, lock_inode(places["a"]) + 1))
     assert places.original("a") == ""
     places.copy("a", "b")
     shutil.rmtree(places["a"].parent)
@@ -162,7 +162,7 @@ def test_symlinks_and_task_directories_are_not_copies(places: Directories) -> No
     way = places["a"] / "nodes" / "n1" / "tasks" / "t1" / "cluster"
     way.mkdir(parents=True)
     (way / "cluster.json").symlink_to(places["a"] / "cluster.json")
-    assert original_of(way, read_manifest(way), places.noted) is None
+    assert find_copy_source(way, read_manifest(way), places.noted) is None
 
 
 def test_an_unreadable_original_makes_the_directory_a_copy(

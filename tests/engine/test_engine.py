@@ -230,7 +230,7 @@ async def test_a_too_old_api_version_is_retried_with_the_engines_minimum(tmp_pat
 async def test_signal_names_are_parsed_and_events_without_a_signal_are_ignored(tmp_path: Path) -> None:
     async with canned_engine(tmp_path) as (fake, address):
         fake.responses["GET /events"] = json_response({"Actor": {"Attributes": {"name": "db"}}})
-        assert await Engine(address).signals("c1") == []
+        assert await Engine(address).received_signals("c1") == []
     numbers = {"SIGQUIT": "3", "quit": "3", "3": "3", "SIGRTMIN+3": "37", "RTMAX": "64"}
     assert {name: container_workload.signal_number(name) for name in numbers} == numbers
 

@@ -11,7 +11,7 @@ import pytest
 import trio
 
 from swarmtui.commands.interactive.containers import read_usage
-from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile, local_bridge
+from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile, local_bridge_address
 from swarmtui.host.bridge import BridgePorts, process_ports
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
@@ -78,7 +78,7 @@ def test_a_programs_own_port_is_given_up_while_its_task_ends() -> None:
 def test_the_same_address_on_another_interface_is_no_bridge(monkeypatch, interface: str, bridge: str) -> None:
     monkeypatch.setattr(psutil, "net_if_addrs", lambda: {interface: [SimpleNamespace(address="172.18.0.1")]})
     config = [{"Subnet": "fd00::/64"}, {"Subnet": "172.18.0.0/16", "Gateway": "172.18.0.1"}]
-    assert local_bridge({"Id": "0123456789abcdef", "IPAM": {"Config": config}}) == bridge
+    assert local_bridge_address({"Id": "0123456789abcdef", "IPAM": {"Config": config}}) == bridge
 
 
 def test_the_hosts_file_is_updated_in_place_and_keeps_the_containers_lines(tmp_path: Path) -> None:

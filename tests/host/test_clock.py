@@ -18,7 +18,7 @@ import pytest
 import trio.lowlevel
 
 from swarmtui.datadir import process_identity as identity
-from swarmtui.datadir.host_info import HostInfo, is_held, lock_inode, running_host, write_info
+from swarmtui.datadir.host_info import HostInfo, is_locked, lock_inode, running_host, write_info
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.process_identity import ProcessName, start_ticks
@@ -103,17 +103,17 @@ def test_processes_are_written_and_read(tmp_path: Path) -> None:
 def test_a_copy_of_a_locked_directory_has_no_running_host(tmp_path: Path) -> None:
     original, copy = Layout(tmp_path / "original"), Layout(tmp_path / "copy")
     original.directory.mkdir()
-    assert not is_held(original.directory)
+    assert not is_locked(original.directory)
     lock = os.open(original.directory / LOCK_NAME, os.O_CREAT | os.O_RDWR)
-    assert not is_held(original.directory)
+    assert not is_locked(original.directory)
     fcntl.flock(lock, fcntl.LOCK_EX)
     try:
-        info = HostInfo.at("127.0.0.1:1", own_name(), lock_inode(original.directory))
+        info = HostInfo.for_process("127.0.0.1:1", own_name(), lock_inode(original.directory))
         write_info(original, info)
         shutil.copytree(original.directory, copy.directory)
-        assert is_held(original.directory)
+        assert is_locked(original.directory)
         assert running_host(original.directory) == info
-        assert not is_held(copy.directory)
+        assert not is_locked(copy.directory)
         assert running_host(copy.directory) is None
     finally:
         os.close(lock)
@@ -123,7 +123,7 @@ def test_a_copy_of_a_locked_directory_has_no_running_host(tmp_path: Path) -> Non
 async def test_a_host_whose_lock_was_deleted_takes_it_again(machine: Machine) -> None:
     await machine.up()
     (machine.layout.directory / LOCK_NAME).unlink()
-    await until(lambda: is_held(machine.layout.directory), "it is held again")
+    await until(lambda: is_locked(machine.layout.directory), "it is held again")
     await until(lambda: running_host(machine.layout.directory) is not None, "host.json says so")
     machine.layout.manifest.unlink()
     await until(machine.layout.manifest.exists, "cluster.json is written again")
@@ -151,4 +151,4 @@ async def test_the_sweep_spares_the_tasks_of_a_restarted_node(machine: Machine) 
 
 def test_a_fault_keeps_its_remaining_time_when_the_clock_is_set() -> None:
     table = FaultTable(("n1", "n2")).add_power_fault(FaultKind.KILL, "n1", 1000.0, 30.0).shift_times(-HOUR_S)
-    assert table.deadline == 1030.0 - HOUR_S
+    assert table.next_expiry == 1030.0 - HOUR_S

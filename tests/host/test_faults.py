@@ -17,7 +17,7 @@ EMPTY = FaultTable(NODES)
 
 
 def links(table: FaultTable, node: str) -> dict[str, LinkFault]:
-    return {fault.peer_id: fault for fault in table.links(IDS)[IDS[node]]}
+    return {fault.peer_id: fault for fault in table.link_faults_by_node(IDS)[IDS[node]]}
 
 
 # ----------------------------------------------------------------------------------------------------------- partitions
@@ -71,21 +71,21 @@ def test_a_one_way_cut_is_enforced_at_both_ends() -> None:
 
 
 def test_only_the_sender_enforces_loss_and_delay() -> None:
-    table = EMPTY.link("n1", "n2", 0.0, one_way=True, delay_ms=200, loss=0.1)
+    table = EMPTY.add_delay_and_loss("n1", "n2", 0.0, one_way=True, delay_ms=200, loss=0.1)
     assert links(table, "n1") == {"id-n2": LinkFault("id-n2", delay_ms=200, loss=0.1)}
     assert links(table, "n2") == {}
     assert table.reports()[0].text == "link n1 n2 --one-way delay=200ms loss=10%"
 
 
 def test_later_delay_replaces_the_earlier_until_it_is_undone() -> None:
-    first = EMPTY.link("n1", "n2", 0.0, delay_ms=200)
-    second = first.link("n1", "n2", 1.0, delay_ms=500, jitter_ms=50)
+    first = EMPTY.add_delay_and_loss("n1", "n2", 0.0, delay_ms=200)
+    second = first.add_delay_and_loss("n1", "n2", 1.0, delay_ms=500, jitter_ms=50)
     assert links(second, "n2")["id-n1"].delay_ms == 500
     assert links(second.undo(), "n2")["id-n1"] == LinkFault("id-n1", delay_ms=200)
 
 
 def test_a_cut_and_a_delay_add_up_and_last_as_long_as_the_longer() -> None:
-    table = EMPTY.cut("n1", "n2", 100.0, for_s=5.0).link("n1", "n2", 100.0, delay_ms=20, for_s=30.0)
+    table = EMPTY.cut("n1", "n2", 100.0, for_s=5.0).add_delay_and_loss("n1", "n2", 100.0, delay_ms=20, for_s=30.0)
     assert links(table, "n1")["id-n2"] == LinkFault("id-n2", cut_out=True, cut_in=True, delay_ms=20, until=130.0)
     assert links(table.expire(105.0), "n1")["id-n2"] == LinkFault("id-n2", delay_ms=20, until=130.0)
 
@@ -95,9 +95,9 @@ def test_a_cut_and_a_delay_add_up_and_last_as_long_as_the_longer() -> None:
     [
         (lambda: EMPTY.cut("n1", "n1", 0.0), "no link to itself"),
         (lambda: EMPTY.cut("n1", "n7", 0.0), "no such node: n7"),
-        (lambda: EMPTY.link("n1", "n2", 0.0), "needs a delay, a jitter or a loss"),
-        (lambda: EMPTY.link("n1", "n2", 0.0, loss=1.5), "invalid loss 150%"),
-        (lambda: EMPTY.link("n1", "n2", 0.0, delay_ms=-1), "invalid delay -1 ms"),
+        (lambda: EMPTY.add_delay_and_loss("n1", "n2", 0.0), "needs a delay, a jitter or a loss"),
+        (lambda: EMPTY.add_delay_and_loss("n1", "n2", 0.0, loss=1.5), "invalid loss 150%"),
+        (lambda: EMPTY.add_delay_and_loss("n1", "n2", 0.0, delay_ms=-1), "invalid delay -1 ms"),
         (lambda: EMPTY.cut("n1", "n2", 0.0, for_s=0), "invalid time limit 0 s"),
     ],
 )
@@ -118,7 +118,7 @@ def test_repeating_a_power_fault_only_resets_its_limit() -> None:
     once = EMPTY.add_power_fault(FaultKind.KILL, "n1", 0.0)
     assert once.add_power_fault(FaultKind.KILL, "n1", 5.0) == once
     limited = once.add_power_fault(FaultKind.KILL, "n1", 5.0, 10.0)
-    assert limited.deadline == 15.0
+    assert limited.next_expiry == 15.0
     assert [fault.id for fault in limited.faults] == [fault.id for fault in once.faults]
 
 
@@ -151,7 +151,7 @@ def test_healing_one_node_leaves_the_partition_between_the_others() -> None:
 def cut_pairs(table: FaultTable) -> set[str]:
     """Return the links that are cut in both directions."""
     names = (*NODES, "n9")
-    links = table.links({name: name for name in names if name in table.nodes})
+    links = table.link_faults_by_node({name: name for name in names if name in table.nodes})
     return {
         f"{name}>{fault.peer_id}"
         for name, faults in links.items()
@@ -182,7 +182,7 @@ def test_a_node_that_joins_after_the_last_side_was_healed_is_not_cut_off() -> No
 
 def test_setting_the_clock_back_does_not_prolong_a_fault() -> None:
     table = EMPTY.cut("n1", "n2", 1000.0, for_s=30.0).clamp_start_times(400.0)
-    assert table.deadline == 430.0
+    assert table.next_expiry == 430.0
 
 
 # ----------------------------------------------------------------------------------------------------------- properties
@@ -204,7 +204,9 @@ def orders(draw: st.DrawFn, table: FaultTable, now: float) -> FaultTable:
     source, target = draw(st.permutations(NODES))[:2]
     if kind == "cut":
         return table.cut(source, target, now, one_way=draw(st.booleans()), for_s=for_s)
-    return table.link(source, target, now, one_way=draw(st.booleans()), delay_ms=draw(st.floats(1, 1000)), for_s=for_s)
+    return table.add_delay_and_loss(
+        source, target, now, one_way=draw(st.booleans()), delay_ms=draw(st.floats(1, 1000)), for_s=for_s
+    )
 
 
 @st.composite
@@ -216,7 +218,7 @@ def tables(draw: st.DrawFn) -> FaultTable:
 
 
 def in_force(table: FaultTable) -> tuple[object, ...]:
-    return table.faults, table.links(IDS)
+    return table.faults, table.link_faults_by_node(IDS)
 
 
 @given(st.data(), tables())

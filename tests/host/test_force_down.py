@@ -11,7 +11,7 @@ import trio
 
 from swarmtui.commands.machine.force_down import clean_up_after_host, signal_shutdown, wake_host
 from swarmtui.commands.machine.start_host import HostFailed, wait_gone
-from swarmtui.datadir.host_info import is_held, running_host
+from swarmtui.datadir.host_info import is_locked, running_host
 from swarmtui.wire.host_calls import PowerNode, ShutDown
 from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, marked
 from tests.waiting import until
@@ -32,7 +32,7 @@ async def test_a_suspended_host_is_resumed_and_shut_down(machine: Machine) -> No
 async def test_a_host_that_is_starting_or_lost_its_host_json_is_awaited(machine: Machine) -> None:
     directory = machine.layout.directory
     with subprocess.Popen(dummy_host_command(directory), start_new_session=True, cwd="/") as host:  # noqa: ASYNC220
-        await until(lambda: is_held(directory), "it holds the directory")
+        await until(lambda: is_locked(directory), "it holds the directory")
         assert running_host(directory) is None
         info = await wake_host(directory)
         assert info is not None
@@ -52,7 +52,7 @@ async def test_processes_left_by_a_dead_host_are_killed(machine: Machine) -> Non
     with pytest.raises(HostFailed, match="is still starting"):
         await clean_up_after_host(directory, machine.manifest.id)
     os.kill(info.pid, signal.SIGKILL)
-    await until(lambda: not is_held(directory), "the host is dead")
+    await until(lambda: not is_locked(directory), "the host is dead")
     assert await wake_host(directory) is None
     with trio.fail_after(LIMIT_S):
         assert await clean_up_after_host(directory, machine.manifest.id)

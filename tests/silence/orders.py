@@ -21,7 +21,7 @@ from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.states import Availability
 from swarmtui.util.errors import ExpectedError
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.node_calls import GetKey, GetStatus
 
 FOLLOWS = {("kv", "watch")}  # These never return.
@@ -109,7 +109,7 @@ async def execute(words: list[str], directory: Path) -> str:
             context.found = cluster
             await parsed.command.run(context, parsed.arguments)
     except Exception as group:
-        error = leading_error(group)
+        error = primary_error(group)
         if not isinstance(error, ExpectedError):
             raise
         return str(error)

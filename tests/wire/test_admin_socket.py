@@ -65,7 +65,7 @@ def add_obstacle(obstacle: str, caller, sockets: Path, monkeypatch: pytest.Monke
     elif obstacle == "ended":
         caller.identity = attrs.evolve(caller.identity, until=0)
     elif obstacle == "other user":  # only the listener's check fails; the client's socket is a plain one
-        monkeypatch.setattr(admin_socket, "is_own_user", lambda end: isinstance(end, socket.socket))
+        monkeypatch.setattr(admin_socket, "is_peer_same_user", lambda end: isinstance(end, socket.socket))
     elif obstacle == "open directory":
         sockets.chmod(0o755)
     elif obstacle == "no socket":

@@ -47,7 +47,7 @@ class ContainerExecutor:
 
     async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> ContainerWorkload:
         engine = self._find_engine()
-        check = self._expand_check(task)
+        check = self._expand_health_check(task)
         directory = TaskDirectory(self._tasks, task.id)
         try:
             output = await run_in_thread(directory.make_with_output)
@@ -99,7 +99,7 @@ class ContainerExecutor:
         image_id = await _find_image_id(engine, spec.image) if spec.platform else str(image.get("Id", ""))
         return spec.image, image_id, image
 
-    def _expand_check(self, task: Task) -> HealthConfig | None:
+    def _expand_health_check(self, task: Task) -> HealthConfig | None:
         """Return the health check with its templates expanded. `Task.Port` becomes 0, which means the first port."""
         check = task.spec.container_spec.healthcheck
         if check is None or check.test[:1] == (Kind.OUTPUT,):

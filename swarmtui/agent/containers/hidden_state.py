@@ -44,7 +44,7 @@ async def with_state_hidden(engine: Engine, body: Json, mounts: Sequence[Json], 
     binds = [bind for mount in mounts if (bind := await _resolve_bind_mount(engine, mount))]
     tmpfs = body["HostConfig"]["Tmpfs"]
     targets = [_container_path(target) for target in (*tmpfs, *(mount["Target"] for mount in mounts))]
-    hidden = await run_in_thread(_directories_by_target, binds, targets, state_directory) if binds else {}
+    hidden = await run_in_thread(_directories_to_hide, binds, targets, state_directory) if binds else {}
     if not hidden:
         return body
     covers = dict.fromkeys(hidden, _tmpfs_options(is_podman=await engine.is_podman()))
@@ -84,12 +84,13 @@ def _container_path(target: str) -> PurePosixPath:
     return PurePosixPath(os.path.normpath("/" + target.lstrip("/")))
 
 
-def _directories_by_target(binds: Sequence[_Bind], targets: Sequence[PurePosixPath], own: Path) -> dict[str, str]:
+def _directories_to_hide(binds: Sequence[_Bind], targets: Sequence[PurePosixPath], state_dir: Path) -> dict[str, str]:
     hidden = {}
     for bind in binds:
         source = Path(os.path.realpath(bind.source))
         inner = [target for target in targets if bind.target in target.parents]
-        for found in (own, *(parent / own.name for parent in own.parents), *_find_state_directories(source, own.name)):
+        above = (parent / state_dir.name for parent in state_dir.parents)
+        for found in (state_dir, *above, *_find_state_directories(source, state_dir.name)):
             directory = Path(os.path.realpath(found))
             if source in directory.parents and _is_exposed(directory, bind):
                 target = bind.target / directory.relative_to(source)

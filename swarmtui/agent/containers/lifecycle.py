@@ -26,7 +26,7 @@ from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.reuse import ReusedContainer, StoppedContainers
-from swarmtui.agent.containers.volumes import check_volumes, kill_abandoned_writers
+from swarmtui.agent.containers.volumes import ensure_volumes, kill_abandoned_writers
 from swarmtui.agent.launcher.cgroups import out_of_memory_text
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.task.environment import TaskEnvironment
@@ -217,7 +217,7 @@ class ContainerWorkload:
         return state.get("ExitCode") not in KILLED_CODES and not await self._got_stop_signal(state)
 
     async def _got_stop_signal(self, state: dict[str, Any]) -> bool:
-        sent = await self._engine.signals(self._id, state.get("StartedAt", ""))
+        sent = await self._engine.received_signals(self._id, state.get("StartedAt", ""))
         return signal_number(self._plan.config["StopSignal"]) in sent
 
     async def _copy_synced_files(self) -> None:
@@ -227,7 +227,7 @@ class ContainerWorkload:
             try:
                 with tempfile.TemporaryFile(dir=self._plan.directory) as archive:
                     await run_in_thread(pack, places, archive)
-                    await self._engine.unpack(self._id, archive)
+                    await self._engine.extract_archive(self._id, archive)
             except (OSError, EngineRefused) as error:
                 raise OSError(f"cannot copy the files synced by watch (`down` discards them): {error}") from None
 
@@ -243,7 +243,7 @@ class ContainerWorkload:
             raise
 
     async def _create(self) -> str:
-        await check_volumes(self._engine, self._plan.task, self._plan.config, self._env)
+        await ensure_volumes(self._engine, self._plan.task, self._plan.config, self._env)
         await kill_abandoned_writers(self._engine, self._plan.task, self._plan.config, self._env)
         self._networking = await prepare_networking(self._engine, self._env, self._plan)
         if self._reused is not None:
@@ -303,8 +303,8 @@ class ContainerWorkload:
         copied = trio.Event()
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._copy_output, copied)
-            nursery.start_soon(self._kill_if_lost)
-            nursery.start_soon(self._follow_network)
+            nursery.start_soon(self._kill_if_launcher_dies)
+            nursery.start_soon(self._watch_network_changes)
             outcome = await self._wait_for_outcome()
             if not isinstance(outcome, EngineAway):
                 await copied.wait()
@@ -337,7 +337,7 @@ class ContainerWorkload:
         engine that is shutting down; in that case, EngineAway is raised once the engine is gone.
         """
         if state and not state.get("Running") and not self._stop_requested:
-            sent = await self._engine.signals(self._id, state.get("StartedAt", ""))
+            sent = await self._engine.received_signals(self._id, state.get("StartedAt", ""))
             self._interrupted = signal_number(self._plan.config["StopSignal"]) in sent
             limit_s = SHUTDOWN_LIMIT_S if self._interrupted else RESTART_LIMIT_S if sent else 0.0
             deadline, started_at = trio.current_time() + limit_s, state.get("StartedAt")
@@ -361,10 +361,10 @@ class ContainerWorkload:
                     await self._pipes[stream].send_all(data)
         copied.set()
 
-    async def _follow_network(self) -> None:
+    async def _watch_network_changes(self) -> None:
         """Keep /etc/hosts up to date. If the container uses a peer's network, stop it when that peer restarts."""
         if hosts := self._networking.hosts:
-            await hosts.follow()
+            await hosts.keep_updated()
         elif peer := self._networking.peer:
             await peer.wait_until_replaced(self._engine)
             # Stop a container that has lost its network, and let the restart policy decide.
@@ -372,7 +372,7 @@ class ContainerWorkload:
                 self._failure = f"lost its network because {peer.service} was restarted"
                 await self.stop()
 
-    async def _kill_if_lost(self) -> None:
+    async def _kill_if_launcher_dies(self) -> None:
         """Kill the container if the launcher dies. Only the launcher stores its output and cleans up after a crash."""
         assert self._recording is not None
         self._lost = (await self._recording.wait()).lost

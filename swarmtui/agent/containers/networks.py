@@ -17,10 +17,10 @@ from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import (
     BRIDGE_NAME,
     HostsFile,
-    local_bridge,
+    local_bridge_address,
     read_bridges,
     stack_file_path,
-    wait_until_forwarded,
+    wait_for_bridge_listener,
 )
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, compose_container_name
 from swarmtui.engine.networks import ensure_network, find_network, without_empty_values
@@ -107,7 +107,7 @@ async def prepare_networking(
             endpoints[network["Name"]] = _endpoint_settings(one, plan) | identity
             # Do not expose process tasks on an external network, unless it is the project's default network.
             if not one.network.external or one.network.key == DEFAULT_NETWORK:
-                bridge = bridge or local_bridge(network)
+                bridge = bridge or local_bridge_address(network)
         if bridge:
             _register_bridge(bridge, env.state_directory, plan.stack)
     hosts = await _create_hosts_file(bridge, env, plan) if bridge else None
@@ -152,7 +152,7 @@ def _register_bridge(bridge: str, directory: Path, stack: str) -> None:
 
 async def _create_hosts_file(bridge: str, env: TaskEnvironment, plan: ContainerPlan) -> HostsFile:
     gateway = bridge.partition("/")[0]
-    await wait_until_forwarded(env.state_directory, gateway, plan.stack)
+    await wait_for_bridge_listener(env.state_directory, gateway, plan.stack)
     links = plan.task.spec.container_spec.links
     hosts = HostsFile(plan.directory / "hosts", env.state_directory, gateway, plan.stack, links)
     hosts.make(plan.config["HostConfig"].get("ExtraHosts") or ())

@@ -14,7 +14,7 @@ import trio
 
 from swarmtui.agent.containers.hidden_state import with_state_hidden
 from swarmtui.agent.containers.networks import PEER_LIMIT_S
-from swarmtui.agent.containers.volumes import confirm_volumes
+from swarmtui.agent.containers.volumes import recheck_volumes
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.engine.address import read_docker_config
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
@@ -52,7 +52,7 @@ async def create_container(
     body = await with_state_hidden(engine, body, mounts, env.state_directory)
     container = await engine.create(name, body, spec.platform)
     try:
-        await confirm_volumes(engine, spec, config, env.manifest)
+        await recheck_volumes(engine, spec, config, env.manifest)
     except (EngineAway, EngineRefused):
         await engine.remove(container)
         raise

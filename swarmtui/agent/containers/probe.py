@@ -31,17 +31,17 @@ def make_container_probe(plan: ContainerPlan, engine: Engine, container: Callabl
             return make_builtin_probe(test, partial(_connect, plan), plan.output, loopback.HANG_UP_S)
 
 
-async def _connect(plan: ContainerPlan, named: int) -> tuple[trio.SocketStream, int]:
+async def _connect(plan: ContainerPlan, check_port: int) -> tuple[trio.SocketStream, int]:
     """Connect to the container through one of its own host ports, so that no other program can answer.
 
-    `named` is the port that the health check names. It is matched against container ports, then published ports.
+    `check_port` is the port that the health check names. It is matched against container ports, then published ports.
     """
     published = [one for one in plan.task.ports if one.protocol == "tcp"]
     bound = [*plan.ports, *(one for one in published if one.publish_mode is PublishMode.HOST)]
-    targets = [named, *(one.target_port for one in published if one.published_port == named)]
+    targets = [check_port, *(one.target_port for one in published if one.published_port == check_port)]
     binding = next((one for target in targets for one in bound if target in (0, one.target_port)), None)
     if binding is None:
-        what = f"container port {named}" if named else "the container's TCP port"
+        what = f"container port {check_port}" if check_port else "the container's TCP port"
         raise NotConnected(f"{what} is not published; add it to `ports`")
     if stream := await loopback.connect(
         binding.published_port, loopback.addresses_to_dial(binding.address or loopback.IPV4)

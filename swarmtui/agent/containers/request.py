@@ -17,7 +17,7 @@ from swarmtui.agent.task.environment import TaskEnvironment, expand_templates
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, container_mounts
 from swarmtui.agent.task.volume_claims import WritableVolume
-from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, compose_container_name, own_name
+from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, compose_container_name, name_with_id
 from swarmtui.objects.compose_containers import NAME_LABEL, follows_compose
 from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.quantities import SECOND_NS
@@ -61,8 +61,8 @@ def make_config(
     """Build the request body. `run` identifies the node's process; `ports` are host bindings. Raises TaskRejected."""
     spec = task.spec.container_spec
 
-    def fill(text: str) -> str:
-        return expand_templates(text, task, env.node, 0, lambda name: own_name(name, env.manifest))
+    def expand(text: str) -> str:
+        return expand_templates(text, task, env.node, 0, lambda name: name_with_id(name, env.manifest))
 
     bindings: dict[str, list[dict[str, str]]] = {}
     for port in (*ports, *(port for port in task.ports if port.publish_mode is PublishMode.HOST)):
@@ -72,10 +72,10 @@ def make_config(
     mounts = [mount for mount in spec.mounts if mount.type is not MountType.TMPFS]
     config: dict[str, Any] = {
         "Image": spec.image,
-        "Env": [f"{key}={fill(value)}" for key, _, value in (entry.partition("=") for entry in spec.env)],
+        "Env": [f"{key}={expand(value)}" for key, _, value in (entry.partition("=") for entry in spec.env)],
         "Hostname": spec.labels.get(HOSTNAME_LABEL, ""),
         "User": spec.user,
-        "WorkingDir": fill(spec.dir),
+        "WorkingDir": expand(spec.dir),
         "Labels": {
             **_default_name_label(task, env),
             **spec.labels,
@@ -103,11 +103,11 @@ def make_config(
         },
     }
     if spec.command:
-        config["Entrypoint"] = [fill(word) for word in spec.command]
+        config["Entrypoint"] = [expand(word) for word in spec.command]
     if spec.args:
-        config["Cmd"] = [fill(word) for word in spec.args]
+        config["Cmd"] = [expand(word) for word in spec.args]
     config = with_options(config, spec.engine_options)
-    return {**config, "Hostname": fill(config["Hostname"])}
+    return {**config, "Hostname": expand(config["Hostname"])}
 
 
 def _default_name_label(task: Task, env: TaskEnvironment) -> dict[str, str]:

@@ -70,9 +70,9 @@ class StoppedContainers:
             if container["State"] == "exited" or container["Id"] in kept:
                 await engine.remove(container["Id"])
         if last and reused and self._started.pop(last.plan.task.id, None):  # `discard` may have run meanwhile.
-            plan = attrs.evolve(_mount_through_link(plan, last.plan.directory), ports=last.plan.ports)
+            plan = attrs.evolve(_mount_through_symlink(plan, last.plan.directory), ports=last.plan.ports)
         else:
-            plan, reused = _mount_through_link(plan, self._links / plan.task.id), None
+            plan, reused = _mount_through_symlink(plan, self._links / plan.task.id), None
         self._started[plan.task.id] = _StartedTask(plan, settings)
         return plan, reused
 
@@ -134,7 +134,7 @@ async def _inspect_for_reuse(engine: Engine, last: _StartedTask) -> ReusedContai
     return ReusedContainer(last.stopped, found["State"]["StartedAt"]) if can_start else None
 
 
-def _mount_through_link(plan: ContainerPlan, link: Path) -> ContainerPlan:
+def _mount_through_symlink(plan: ContainerPlan, link: Path) -> ContainerPlan:
     """Point `link` at the task's directory, and return a plan that mounts that directory's files through the link."""
     link.parent.mkdir(exist_ok=True)
     link.unlink(missing_ok=True)

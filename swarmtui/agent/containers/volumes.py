@@ -23,9 +23,9 @@ from swarmtui.agent.task.volume_claims import WritableVolume, has_path_per_slot,
 from swarmtui.engine.adopted_volumes import claim_volume
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.kept_volumes import keep_volume
-from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, Owner, own_name, slot_name, slot_volume_key
+from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, Owner, name_with_id, slot_name, slot_volume_key
 from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_volume, refuse_if_in_use, volume_labels
-from swarmtui.engine.recreate import volumes_token
+from swarmtui.engine.recreate import new_volumes_token
 from swarmtui.engine.responses import Json
 from swarmtui.engine.volume_engines import record_volume_engine
 from swarmtui.objects.engine_options import with_options
@@ -39,14 +39,14 @@ from swarmtui.util.threads import run_in_thread
 CREATE_ATTEMPTS_MAX = 4
 
 
-def is_own_volume(mount: Mount) -> bool:
+def is_project_volume(mount: Mount) -> bool:
     return is_named_volume(mount) and not mount.external
 
 
 def engine_mount(mount: Mount, env: TaskEnvironment) -> Json:
     """Convert a mount to an entry of `HostConfig.Mounts`. Raises TaskRejected.
 
-    `check_volumes` may later change the volume's name in the entry.
+    `ensure_volumes` may later change the volume's name in the entry.
     """
     mount = rewrite_mount(mount, lambda path: os.path.normpath(resolve_path(path, env.state_directory, env.manifest)))
     if mount.type is MountType.BIND and not os.path.lexists(mount.source):
@@ -59,8 +59,8 @@ def engine_mount(mount: Mount, env: TaskEnvironment) -> Json:
         "Target": mount.target,
         "ReadOnly": mount.read_only,
     }
-    if is_own_volume(mount):
-        entry |= _cluster_volume_fields(own_name(mount.source, env.manifest), env)
+    if is_project_volume(mount):
+        entry |= _cluster_volume_fields(name_with_id(mount.source, env.manifest), env)
     if mount.driver or mount.driver_opts:
         driver = {"Name": mount.driver or "local", "Options": dict(mount.driver_opts)}
         entry.setdefault("VolumeOptions", {})["DriverConfig"] = driver
@@ -92,10 +92,10 @@ def add_slot_volumes(config: Json, task: Task, env: TaskEnvironment, image: Mapp
     of_image = {_normalize_target(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
     mounts += [{"Type": "volume", "Source": "", "Target": target} for target in sorted(of_image - taken)]
     anonymous = [mount for mount in mounts if not mount["Source"]]
-    token = volumes_token(env.state_directory, task.service_name)
+    token = new_volumes_token(env.state_directory, task.service_name)
     for mount in anonymous:
         key = slot_volume_key(slot_name(task), _normalize_target(mount["Target"]))
-        name = own_name(f"{key}.{task.service_id[:8]}", env.manifest) + (f".{token[:8]}" if token else "")
+        name = name_with_id(f"{key}.{task.service_id[:8]}", env.manifest) + (f".{token[:8]}" if token else "")
         try:
             adopted = "" if token else claim_volume(env.state_directory, key, name)
         except OSError as error:
@@ -124,7 +124,7 @@ def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[Wr
 async def kill_abandoned_writers(engine: Engine, task: Task, config: Mapping[str, Any], env: TaskEnvironment) -> None:
     """Kill any container that a dead node left writing to this task's private volumes.
 
-    A dead node's launcher may not have removed them yet, or may have died too. Call this after `check_volumes`. Raises
+    A dead node's launcher may not have removed them yet, or may have died too. Call this after `ensure_volumes`. Raises
     EngineRefused, EngineAway and OSError.
     """
     private = [one.key for one in writable_volumes(task.spec.container_spec, config) if one.is_private_to(task)]
@@ -163,7 +163,7 @@ def can_recreate(volume: Json, cluster_id: str) -> bool:
     return is_own and bool(bound_device(_driver_name(volume), volume.get("Options") or {}))
 
 
-async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], env: TaskEnvironment) -> None:
+async def ensure_volumes(engine: Engine, task: Task, config: Mapping[str, Any], env: TaskEnvironment) -> None:
     """Find or create the named volumes, and write their names into `config`.
 
     A missing external volume is an error, because the engine would create it empty. Raises EngineRefused, EngineAway
@@ -184,8 +184,8 @@ async def check_volumes(engine: Engine, task: Task, config: Mapping[str, Any], e
             entry.setdefault("VolumeOptions", {})["Labels"] = volume_labels(mount, volume.name, env.manifest)
 
 
-async def confirm_volumes(engine: Engine, spec: ContainerSpec, config: Mapping[str, Any], manifest: Manifest) -> None:
-    """Check that no volume has changed owners since `check_volumes`. Raises EngineRefused and EngineAway.
+async def recheck_volumes(engine: Engine, spec: ContainerSpec, config: Mapping[str, Any], manifest: Manifest) -> None:
+    """Check that no volume has changed owners since `ensure_volumes`. Raises EngineRefused and EngineAway.
 
     Call this once the container exists, because from then on its volumes cannot be deleted.
     """

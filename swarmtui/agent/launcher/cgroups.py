@@ -34,7 +34,7 @@ Parents = dict[str, tuple[int, str]]
 """For each resource, the cgroup version and a directory in which this user may create a cgroup."""
 
 
-def find_parents(proc: str = "/proc/self") -> Parents:
+def find_parent_cgroups(proc: str = "/proc/self") -> Parents:
     if os.environ.get(SWITCH) == "off":
         return {}
     own = {}  # this process's cgroup, keyed by controller; "" is version 2
@@ -54,7 +54,7 @@ def find_parents(proc: str = "/proc/self") -> Parents:
                 continue  # This mount does not contain our cgroup.
             directory = os.path.normpath(f"{point}/{os.path.relpath(path, root)}")
             if version == 2:
-                if directory != point and _allows_siblings(directory):
+                if directory != point and _allows_sibling_cgroups(directory):
                     directory = os.path.dirname(directory)
                 offered = read(f"{directory}/cgroup.subtree_control").split()
             else:
@@ -64,7 +64,7 @@ def find_parents(proc: str = "/proc/self") -> Parents:
     return parents
 
 
-def _allows_siblings(directory: str) -> bool:
+def _allows_sibling_cgroups(directory: str) -> bool:
     """Whether task cgroups may be created beside this one. Not if it has limits, or if systemd owns its parent."""
     is_limited = any(read(f"{directory}/{name}")[:1].isdigit() for name in LIMIT_FILES)
     return not is_limited and not directory.endswith(UNIT_SUFFIXES)
@@ -72,7 +72,7 @@ def _allows_siblings(directory: str) -> bool:
 
 def enforcement_methods() -> dict[str, str]:
     """Return how each resource's limit is enforced on this node: by a cgroup or by polling."""
-    parents = find_parents()
+    parents = find_parent_cgroups()
     return {name: f"cgroup v{parents[name][0]}" if name in parents else WATCHING for name in RESOURCES}
 
 
@@ -91,7 +91,7 @@ class Cgroup:
         }
         self._made: set[str] = set()
 
-    def enter(self, resource: str, pid: int) -> None:
+    def add_process(self, resource: str, pid: int) -> None:
         """Move a process into the resource's cgroup, creating the cgroup if needed. Raises OSError."""
         directory = self._places[resource][1]
         if directory not in self._made:
@@ -99,7 +99,7 @@ class Cgroup:
             self._made.add(directory)
         _write(f"{directory}/cgroup.procs", pid)
 
-    def limit(self, resource: str, amount: int) -> None:
+    def set_limit(self, resource: str, amount: int) -> None:
         """Set the resource's limit. Raises OSError."""
         version, directory = self._places[resource]
         if resource == PIDS:
@@ -131,12 +131,12 @@ class Cgroup:
             _remove(directory)
 
 
-def remove_leftover_cgroups(marks: str) -> None:
-    """Remove the empty cgroups that a killed launcher left. `marks` is a prefix of the tasks' SWARMTUI_TASK."""
-    for _, parent in set(find_parents().values()):
+def remove_leftover_cgroups(mark_prefix: str) -> None:
+    """Remove the empty cgroups that a killed launcher left. `mark_prefix` is a prefix of the tasks' SWARMTUI_TASK."""
+    for _, parent in set(find_parent_cgroups().values()):
         with contextlib.suppress(OSError):
             for name in os.listdir(parent):
-                if name.startswith(_cgroup_name(marks)):
+                if name.startswith(_cgroup_name(mark_prefix)):
                     _remove(f"{parent}/{name}")
 
 

@@ -121,7 +121,7 @@ def _start(node_name: str) -> tuple[subprocess.Popen[bytes], socket.socket]:
     return process, ours
 
 
-def _kill_adopted() -> bool:
+def _kill_adopted_orphans() -> bool:
     """Kill the processes inherited from a dead launcher, with their descendants. Return True if there were none.
 
     Each task starts its own session, so the inherited processes are this process's children in other sessions.
@@ -235,7 +235,7 @@ class LauncherLink:
         self._stream = self._connection = None
         await self._wait_for_exit()
         with trio.move_on_after(ADOPTED_LIMIT_S):
-            while not await run_in_thread(_kill_adopted):  # noqa: ASYNC110  (nor do strangers)
+            while not await run_in_thread(_kill_adopted_orphans):  # noqa: ASYNC110  (nor do strangers)
                 await trio.sleep(ADOPTED_PAUSE_S)
         await on_lost()
         for pending in self._pending.values():

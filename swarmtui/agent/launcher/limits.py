@@ -13,8 +13,8 @@ import sys
 from collections.abc import Callable, Iterator
 
 from swarmtui.agent.launcher import usage
-from swarmtui.agent.launcher.cgroups import CPU, MEMORY, PIDS, Cgroup, Limits, find_parents, out_of_memory_text
-from swarmtui.agent.launcher.trees import send
+from swarmtui.agent.launcher.cgroups import CPU, MEMORY, PIDS, Cgroup, Limits, find_parent_cgroups, out_of_memory_text
+from swarmtui.agent.launcher.trees import send_signal
 from swarmtui.platforms.process_table import Process, Table
 
 POLL_INTERVAL_S = 0.1
@@ -42,11 +42,11 @@ class CpuBudget:
 
 
 class Limiter:
-    """Enforces one task's limits. Spawn within `starting`; call `exceeded_limit` and `throttle` at each poll."""
+    """Enforces one task's limits. Use `apply_during_spawn`, then `exceeded_limit` and `throttle` at each poll."""
 
     def __init__(self, mark: str, limits: Limits, now: float) -> None:
         self._mark, self._limits = mark, limits
-        parents = find_parents()
+        parents = find_parent_cgroups()
         self._cgroup = Cgroup(mark, parents)
         self.polled = limits.keys() - parents.keys()
         self._budget = CpuBudget(limits.get(CPU, 0) / 1e9, now, os.cpu_count() or 1)
@@ -54,7 +54,7 @@ class Limiter:
         self._is_throttled = False
 
     @contextlib.contextmanager
-    def starting(self) -> Iterator[Callable[[int], None]]:
+    def apply_during_spawn(self) -> Iterator[Callable[[int], None]]:
         """Yield a callback that must be called with the PID of the main process before its exec."""
         try:
             yield self._before_exec
@@ -66,9 +66,9 @@ class Limiter:
     def _before_exec(self, pid: int) -> None:
         for resource in self._limits.keys() - self.polled:
             try:
-                self._cgroup.enter(resource, pid)
+                self._cgroup.add_process(resource, pid)
                 if resource != CPU:
-                    self._cgroup.limit(resource, self._limits[resource])
+                    self._cgroup.set_limit(resource, self._limits[resource])
             except OSError as error:
                 self._fall_back_to_polling(resource, error)
 
@@ -76,7 +76,7 @@ class Limiter:
         """Set the CPU limit. If set earlier, a tiny limit would slow the exec and block the launcher for seconds."""
         if self._has_cgroup(CPU):
             try:
-                self._cgroup.limit(CPU, self._limits[CPU])
+                self._cgroup.set_limit(CPU, self._limits[CPU])
             except OSError as error:
                 self._fall_back_to_polling(CPU, error)
 
@@ -107,14 +107,14 @@ class Limiter:
     def throttle(self, processes: list[Process], table: Table, now: float) -> None:
         if CPU in self.polled and self._budget.is_exceeded(usage.cpu_s(processes, table), now):
             self._is_throttled = True
-            send(processes, signal.SIGSTOP)  # Repeat at each poll, because processes may have been started or resumed.
+            send_signal(processes, signal.SIGSTOP)  # Repeat at each poll: processes may have been started or resumed.
         else:
             self.unthrottle(processes)
 
     def unthrottle(self, processes: list[Process]) -> None:
         if self._is_throttled:
             self._is_throttled = False
-            send(processes, signal.SIGCONT)
+            send_signal(processes, signal.SIGCONT)
 
     def close(self) -> None:
         self._cgroup.remove()

@@ -184,13 +184,13 @@ class Launcher:
                     signum, grace_s = _require_field(frame, "signal", int), _require_field(frame, "patience", float)
                     self._tasks.stop(self._find_task(frame), signum, grace_s)
                 case "kill":
-                    self._tasks.kill(self._find_task(frame, ending=True))
+                    self._tasks.kill(self._find_task(frame, allow_exited=True))
                 case "freeze":
                     self._tasks.freeze(self._find_task(frame))
                 case "thaw":
                     self._tasks.thaw(self._find_task(frame))
                 case "record":
-                    self._record(_require_field(frame, "task", str), _require_field(frame, "output", str))
+                    self._record_output(_require_field(frame, "task", str), _require_field(frame, "output", str))
                 case "finally":
                     self._cleanup_argv = _require_field(frame, "argv", list)
                 case "enter":
@@ -210,11 +210,11 @@ class Launcher:
             return {"n": number, "error": str(error)}
         return {"n": number}
 
-    def _find_task(self, frame: Frame, *, ending: bool = False) -> RunningTask:
-        """Return the task that the request names. With `ending`, also accept one whose main process has exited."""
+    def _find_task(self, frame: Frame, *, allow_exited: bool = False) -> RunningTask:
+        """Return the task that the request names. With `allow_exited`, its main process may have exited."""
         task = _require_field(frame, "task", str)
         running = self._tasks.by_name.get(task)
-        if running is None or (running.status is not None and not ending):
+        if running is None or (running.status is not None and not allow_exited):
             raise BadRequest(f"task {task} is not running")
         return running
 
@@ -239,7 +239,7 @@ class Launcher:
         limiter = Limiter(mark, limits, time.monotonic()) if limits else None
         with (
             Streams(frame.get("input"), owner) as streams,
-            limiter.starting() if limiter else contextlib.nullcontext() as enter,
+            limiter.apply_during_spawn() if limiter else contextlib.nullcontext() as enter,
         ):
             pid = spawn(
                 arguments,
@@ -250,7 +250,7 @@ class Launcher:
                 has_terminal=streams.is_terminal,
                 before_exec=enter,
             )
-            names, stdin = streams.keep()
+            names, stdin = streams.take_launcher_ends()
         row = read_process(pid)
         root = trees.Root(pid, mark, row.start if row else 0)
         recorder = Recorder(os.fsdecode(to_bytes(output)), names, is_terminal=streams.is_terminal)
@@ -261,7 +261,7 @@ class Launcher:
             self._pipes[descriptor] = running
         return pid
 
-    def _record(self, task: str, output: str) -> None:
+    def _record_output(self, task: str, output: str) -> None:
         """Start recording a container's output from the next two descriptors that the node has sent."""
         out_read, err_read = self._received_fds[:FDS_PER_REQUEST_MAX]
         del self._received_fds[:FDS_PER_REQUEST_MAX]
@@ -279,15 +279,15 @@ class Launcher:
         except OSError as error:
             print(f"launcher: {argv[0]}: {error.strerror}", file=sys.stderr, flush=True)
 
-    def _on_task_exit(self, running: RunningTask, left: int) -> None:
+    def _on_task_exit(self, running: RunningTask, survivor_count: int) -> None:
         for descriptor in list(running.recorder.streams):
             self._forget_pipe(descriptor)
-        self._send_exit(running.task, running.recorder, running.status, left, running.reason)
+        self._send_exit(running.task, running.recorder, running.status, survivor_count, running.reason)
         self._attachments.send_exit(running)
 
-    def _send_exit(self, task: str, recorder: Recorder, status: int | None, left: int, reason: str) -> None:
+    def _send_exit(self, task: str, recorder: Recorder, status: int | None, survivor_count: int, reason: str) -> None:
         recorder.finish()
-        how = {"status": status, "last": recorder.last_error_line, "left": left}
+        how = {"status": status, "last": recorder.last_error_line, "left": survivor_count}
         with contextlib.suppress(OSError):  # The node has just died, which the next iteration detects.
             self._send({"exit": task, **how, "reason": reason})
 

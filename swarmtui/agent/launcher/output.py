@@ -177,9 +177,9 @@ class Recorder:
             self._torn = data[written - 1 : written] != b"\n"
             data = data[written:]
 
-    def _open_or_rotate(self, more: int) -> None:
-        """Open the file, rotating it first if `more` bytes would exceed its size limit."""
-        if self._file >= 0 and self._size + more > self._file_bytes_max:
+    def _open_or_rotate(self, new_bytes: int) -> None:
+        """Open the file, rotating it first if `new_bytes` bytes would exceed its size limit."""
+        if self._file >= 0 and self._size + new_bytes > self._file_bytes_max:
             os.close(self._file)
             self._file = -1
             for number in range(OUTPUT_FILES_MAX - 1, 0, -1):

@@ -121,7 +121,7 @@ class Supervisor:
             self._ends_at = time.monotonic() + float(value)
         elif command == "signal":
             self._was_signalled = self._was_signalled or int(value) != signal.SIGCONT
-            trees.send(self._scan_session()[0], int(value))
+            trees.send_signal(self._scan_session()[0], int(value))
 
     def _scan_session(self) -> tuple[list[Process], bool]:
         """Return the program's live processes in this session, and whether the scan cannot have missed any."""

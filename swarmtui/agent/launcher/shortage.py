@@ -41,7 +41,7 @@ class Shortage:
         self._since = None
 
 
-def is_culprit(threads: int, lasted_s: float) -> bool:
+def is_fork_bomb(threads: int, lasted_s: float) -> bool:
     """Whether to kill a task that started this many processes and threads, after a shortage of `lasted_s`."""
     return threads >= SUSPECT_THREADS_MIN and threads * lasted_s >= SUSPECT_THREAD_SECONDS
 

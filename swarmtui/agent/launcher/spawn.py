@@ -68,13 +68,13 @@ def spawn(
     return pid
 
 
-def _fork_and_hold(meanwhile: Callable[[int], None]) -> int:
-    """Fork, and block the child until the parent has called `meanwhile` with its PID."""
+def _fork_and_hold(on_forked: Callable[[int], None]) -> int:
+    """Fork, and block the child until the parent has called `on_forked` with its PID."""
     held, holding = os.pipe()
     try:
         try:
             if pid := os.fork():
-                meanwhile(pid)
+                on_forked(pid)
         finally:
             os.close(holding)
         if pid == 0:

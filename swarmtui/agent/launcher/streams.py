@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Streams:
-    """A context manager that opens the streams. On exit it closes all descriptors except those returned by `keep`."""
+    """A context manager that opens the streams. On exit it closes all descriptors that were not taken."""
 
     def __init__(self, kind: object, owner: int = 0) -> None:
         self._kind = kind
@@ -71,7 +71,7 @@ class Streams:
         self._opened += pair
         return pair
 
-    def keep(self) -> tuple[dict[int, str], int]:
+    def take_launcher_ends(self) -> tuple[dict[int, str], int]:
         """Keep the launcher's ends open. Return ({descriptor: output stream name}, stdin's descriptor or -1)."""
         for descriptor in (*self._outputs, self._stdin):
             if descriptor >= 0:

@@ -219,9 +219,9 @@ class Tasks:
             del self.by_name[running.task]
             self._ended(running, len(left))
 
-    def _add_daemon_hint(self, running: RunningTask, left: list[Process]) -> None:
+    def _add_daemon_hint(self, running: RunningTask, survivors: list[Process]) -> None:
         """Add a hint to the task's exit reason if the program daemonized itself."""
-        daemons = [one.pid for one in left if one.group != running.root.pid]
+        daemons = [one.pid for one in survivors if one.group != running.root.pid]
         if daemons and running.status == 0 and not running.stop_signal and not running.reason:
             running.reason = (
                 f"{_format_pids(daemons)} went into the background and stopped with the task; "
@@ -236,10 +236,10 @@ class Tasks:
         elif stuck:
             running.reason = f"killed, but disk or network I/O is still blocking {_format_pids(stuck)}"
 
-    def _forward_stop_signal(self, running: RunningTask, left: list[Process], now: float) -> None:
+    def _forward_stop_signal(self, running: RunningTask, survivors: list[Process], now: float) -> None:
         """Forward the stop signal to the main process's orphaned children, so that they can stop their own children."""
-        orphans = [one for one in left if one.parent in (1, self._pid) and one.pid not in running.orphans]
-        trees.send(orphans, running.stop_signal)
+        orphans = [one for one in survivors if one.parent in (1, self._pid) and one.pid not in running.orphans]
+        trees.send_signal(orphans, running.stop_signal)
         running.orphans.update(one.pid for one in orphans)
         running.check_at = min(now + running.pause_s, running.grace_deadline)
         running.pause_s = min(running.pause_s * 2, ENDING_PAUSE_MAX_S)
@@ -254,7 +254,7 @@ class Tasks:
         new_threads = trees.count_new_threads([one.root for one in running], self._pid, shortage.NEW_S)
         culprit = max(running, key=lambda one: new_threads[one.root.pid])
         count = new_threads[culprit.root.pid]
-        if shortage.is_culprit(count, lasted_s):
+        if shortage.is_fork_bomb(count, lasted_s):
             reason = f"killed: it started {count} processes and threads in a minute and reached the system limit"
             culprit.reason = reason
             self.kill(culprit)

@@ -151,10 +151,10 @@ def kill(processes: list[Process], launcher_group: int) -> None:
             killed.add(process.group)
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 os.killpg(process.group, signal.SIGKILL)
-    send(processes, signal.SIGKILL)
+    send_signal(processes, signal.SIGKILL)
 
 
-def send(processes: list[Process], number: int) -> None:
+def send_signal(processes: list[Process], number: int) -> None:
     for process in processes:
         if _is_same_process(process):
             with contextlib.suppress(ProcessLookupError, PermissionError):
@@ -174,12 +174,12 @@ def freeze(root: Root, others: list[Root], launcher: int) -> None:
         fresh = [process for process in task_processes(root, others, launcher) if process.pid not in stopped]
         if not fresh:
             return
-        send(fresh, signal.SIGSTOP)
+        send_signal(fresh, signal.SIGSTOP)
         stopped.update(process.pid for process in fresh)
 
 
 def thaw(root: Root, others: list[Root], launcher: int) -> None:
-    send(task_processes(root, others, launcher), signal.SIGCONT)
+    send_signal(task_processes(root, others, launcher), signal.SIGCONT)
 
 
 def kill_all(launcher: int, roots: Sequence[Root] = ()) -> list[int]:
@@ -238,7 +238,7 @@ def _kill_newest_first(launcher: int) -> None:
     for pid in pids():
         process = read_process(pid)
         if process is not None and process.parent == launcher and not process.zombie:
-            send([process], signal.SIGKILL)
+            send_signal([process], signal.SIGKILL)
 
 
 def _reap_all() -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.platforms.process_table import Process, Table
-from swarmtui.platforms.processes import anonymous_bytes, child_pids, read_process, scan
+from swarmtui.platforms.processes import anonymous_memory_bytes, child_pids, read_process, scan
 
 
 def scan_descendants(launcher: int, skipped: set[int]) -> Table:
@@ -33,4 +33,4 @@ def exceeds_memory(processes: list[Process], limit_bytes: int) -> bool:
     """
     if sum(process.resident_bytes for process in processes) <= limit_bytes:
         return False
-    return sum(map(anonymous_bytes, processes)) > limit_bytes
+    return sum(map(anonymous_memory_bytes, processes)) > limit_bytes

@@ -38,9 +38,9 @@ class ProcessPorts:
         # Any replica may answer on a published port, so health checks of such a port go to this task's own port.
         self._targets = {0: port} | {one.published_port: one.target_port or port for one in published}
 
-    async def connect(self, named: int) -> tuple[trio.SocketStream, int]:
-        """Connect to the task on the port `named` in its health check. Implements `port_probes.Connect`."""
-        port = self._targets.get(named, named)
+    async def connect(self, check_port: int) -> tuple[trio.SocketStream, int]:
+        """Connect to the task on the port `check_port` in its health check. Implements `port_probes.Connect`."""
+        port = self._targets.get(check_port, check_port)
         own = await self._task_addresses(port)
         if stream := await loopback.connect(port, (address for address in loopback.ADDRESSES if address in own)):
             return stream, port

@@ -13,7 +13,7 @@ import attrs
 import psutil
 
 from swarmtui.platforms.process_table import Process, Table, with_descendants
-from swarmtui.platforms.processes import disk_bytes, proportional_bytes, scan
+from swarmtui.platforms.processes import disk_bytes, pss_memory_bytes, scan
 
 
 @attrs.frozen
@@ -50,13 +50,13 @@ def pids_of_task(pid: int) -> list[int]:
     return sorted(process.pid for process in _task_processes(table[pid], table)) if pid and pid in table else []
 
 
-def _task_processes(first: Process, table: Table) -> list[Process]:
+def _task_processes(main_process: Process, table: Table) -> list[Process]:
     """Return a task's processes, including the orphans in its session."""
-    session = [process for process in table.values() if process.session == first.pid]
-    return with_descendants([first, *session], table)
+    session = [process for process in table.values() if process.session == main_process.pid]
+    return with_descendants([main_process, *session], table)
 
 
 def _total_usage(rows: list[Process]) -> Usage:
     read, written = map(sum, zip(*map(disk_bytes, rows), strict=True))
     cpu_s = sum(row.cpu_s for row in rows)
-    return Usage(time.monotonic(), cpu_s, sum(map(proportional_bytes, rows)), read, written, len(rows))
+    return Usage(time.monotonic(), cpu_s, sum(map(pss_memory_bytes, rows)), read, written, len(rows))

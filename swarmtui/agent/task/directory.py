@@ -52,9 +52,9 @@ class TaskDirectory:
 
     @property
     def output(self) -> Path:
-        return self.path if os.path.exists(self.path / OUTPUT_NAME) else self._shared_output() or self.path
+        return self.path if os.path.exists(self.path / OUTPUT_NAME) else self._external_output_path() or self.path
 
-    def _shared_output(self) -> Path | None:
+    def _external_output_path(self) -> Path | None:
         node = self.tasks.parent
         output = find_output(node.parent.parent)
         return None if output is None else output / node.name / self.task_id
@@ -66,7 +66,7 @@ class TaskDirectory:
     def make_with_output(self) -> Path:
         """Create the task's directory and its output directory, and return the latter."""
         self.make()
-        if (shared := self._shared_output()) is not None:
+        if (shared := self._external_output_path()) is not None:
             with suppress(OSError):
                 for directory in (shared.parent, shared):
                     directory.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
@@ -75,7 +75,7 @@ class TaskDirectory:
         return self.path
 
     def remove(self) -> None:
-        if (shared := self._shared_output()) is not None:
+        if (shared := self._external_output_path()) is not None:
             shutil.rmtree(shared, ignore_errors=True)
         shutil.rmtree(self.path, ignore_errors=True)
 

@@ -65,7 +65,7 @@ class TaskEnvironment:
         return self.state_directory.parent / dotenv / ENV_FILE_NAME
 
     @property
-    def node_state(self) -> Path:
+    def node_state_path(self) -> Path:
         """The JSON file with the `term` and `index` of the node's last applied assignment. It always exists."""
         return self.directory / "agent.json"
 
@@ -103,7 +103,7 @@ def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, add
     except OSError as error:
         raise TaskRejected(f"cannot create the task's volumes: {error.strerror or error}") from None
 
-    def fill(text: str) -> str:
+    def expand(text: str) -> str:
         return expand_templates(text, task, env.node, port, volumes.path)
 
     shell = _inheritable_variables(with_saved_shell(env.state_directory, env.shell_variables))
@@ -119,13 +119,13 @@ def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, add
     environ.update(account_variables(account) if account is not None else {})
     for entry in container.env:
         key, _, value = entry.partition("=")
-        environ[key] = with_real_paths(fill(value), container, secrets)
+        environ[key] = with_real_paths(expand(value), container, secrets)
     environ[MARK] = mark_for(env.manifest.id, env.node.id, task.id)
     environ["PATH"] = _with_interpreter_directory(environ.get("PATH", os.defpath))
-    cwd = resolve_path(fill(container.dir), env.state_directory, env.manifest)
+    cwd = resolve_path(expand(container.dir), env.state_directory, env.manifest)
     if not os.path.isdir(cwd):
         raise TaskRejected(f"working directory {cwd} does not exist")
-    argv = [fill(argument) for argument in container.args]
+    argv = [expand(argument) for argument in container.args]
     if is_own_program(argv):
         argv = program_command(*argv[2:])  # Avoid PYTHONPATH, which the user's programs would inherit.
     else:
@@ -133,7 +133,7 @@ def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, add
     if container.tty:
         environ.setdefault("TERM", "xterm")
     check = enabled_health_check(container)
-    test = _resolve_health_check([fill(word) for word in check.test], cwd, environ["PATH"]) if check is not None else ()
+    test = _resolve_health_check([expand(arg) for arg in check.test], cwd, environ["PATH"]) if check is not None else ()
     if account is not None:
         argv = list(run_as(account, argv))
         test = (Kind.COMMAND, *run_as(account, test[1:])) if test[:1] == (Kind.COMMAND,) else test
@@ -211,7 +211,7 @@ def _swarmtui_variables(
         "SWARMTUI_SLOT": str(task.slot),
         "SWARMTUI_TASK_DIR": str(private),
         "SWARMTUI_CLUSTER": str(private / CREDENTIALS_NAME),
-        "SWARMTUI_NODE_STATE": str(env.node_state),
+        "SWARMTUI_NODE_STATE": str(env.node_state_path),
         "PYTHONUNBUFFERED": "1",
     }
     if task.ports:

@@ -237,10 +237,10 @@ def _skip_older_output(files: list[BinaryIO], since: float) -> list[BinaryIO]:
     return files
 
 
-def _read_next_timestamp(file: BinaryIO, place: int) -> float:
-    """Return the timestamp of the first whole line at or after `place`, without moving the file position."""
+def _read_next_timestamp(file: BinaryIO, offset: int) -> float:
+    """Return the timestamp of the first whole line at or after `offset`, without moving the file position."""
     before = file.tell()
-    file.seek(place)
+    file.seek(offset)
     line = next((line for data in file if (line := _parse(data)) is not None), None)
     file.seek(before)
     return float("inf") if line is None else line.time

@@ -29,9 +29,9 @@ class NothingListens(NotConnected):
         super().__init__(f"nothing listens on port {port}")
 
 
-async def check_tcp(connect: Connect, named: str, open_for_s: float) -> str:
+async def check_tcp(connect: Connect, check_port: str, open_for_s: float) -> str:
     try:
-        stream, port = await connect(_port_number(named))
+        stream, port = await connect(_port_number(check_port))
     except NotConnected as error:
         return str(error)
     async with stream:

@@ -26,7 +26,7 @@ class Ports:
 
     def allocate(self, task_id: str, hint: int) -> int:
         """Allocate a free port, preferring `hint`. Raises TaskRejected if none is found."""
-        for port in self._candidates(task_id, hint):
+        for port in self._candidate_ports(task_id, hint):
             if port not in self._taken and is_free(port):
                 self._taken.add(port)
                 return port
@@ -35,7 +35,7 @@ class Ports:
     def release(self, port: int) -> None:
         self._taken.discard(port)
 
-    def _candidates(self, task_id: str, hint: int) -> list[int]:
+    def _candidate_ports(self, task_id: str, hint: int) -> list[int]:
         count = self._last - self._first + 1
         start = zlib.crc32(task_id.encode()) % count
         in_range = [self._first + (start + step) % count for step in range(min(count, ATTEMPTS_MAX))]

@@ -52,12 +52,12 @@ def with_real_paths(value: str, spec: ContainerSpec, directory: Path) -> str:
     return re.sub(rf"(?<![\w.~-]){SECRETS_DIRECTORY}(?=(/({names})?)?(?![\w./-]))", lambda _: str(directory), value)
 
 
-def chown_secrets(account: Account, directory: Path, top: Path) -> None:
-    """Make `account` the owner of `directory`, and let it traverse the path from `top` down. Raises OSError."""
+def chown_secrets(account: Account, directory: Path, ancestor: Path) -> None:
+    """Make `account` the owner of `directory`, and let it traverse the path from `ancestor` down. Raises OSError."""
     if account.uid != os.geteuid() and directory.is_dir():
         for path in (*directory.rglob("*"), directory):
             os.chown(path, account.uid, account.gid, follow_symlinks=False)
-        allow_traversal({directory.parent, *(above for above in directory.parents if above.is_relative_to(top))})
+        allow_traversal({directory.parent, *(above for above in directory.parents if above.is_relative_to(ancestor))})
 
 
 def container_mounts(spec: ContainerSpec, directory: Path, user: str) -> list[dict[str, Any]]:

@@ -42,13 +42,13 @@ def writable_volumes(container: ContainerSpec) -> tuple[WritableVolume, ...]:
     writable = {mount.source for mount in container.mounts if not mount.read_only}
     read_only = {mount.source for mount in container.mounts} - writable
     return tuple(
-        WritableVolume(variable, name, has_path_per_slot(container, _root_pattern(name, variable)))
+        WritableVolume(variable, name, has_path_per_slot(container, _volume_reference_regex(name, variable)))
         for variable, name in sorted(by_variable.items())
         if name not in read_only
     )
 
 
-def _root_pattern(name: str, variable: str) -> str:
+def _volume_reference_regex(name: str, variable: str) -> str:
     """Return a pattern for `{{.Volume "data"}}` or `${SWARMTUI_VOLUME_DATA}`, with an optional closing quote."""
     return rf"""(?:\.Volume\s+"{re.escape(name)}"\s*-?\}}\}}|{variable}\}}?)["']?"""
 

@@ -11,7 +11,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.stop_start import wait_until_stopped
-from swarmtui.datadir.left_out import left_out, removed_services, unwanted_services
+from swarmtui.datadir.left_out import mark_left_out, removed_services, unwanted_services
 from swarmtui.project.cluster_file import ClusterFile
 
 
@@ -24,7 +24,7 @@ async def stop_excluded_services(context: Context, tables: Tables) -> None:
     was_down = any(one.shutting_down for one in tables.clusters)
     for service in (unwanted_services if was_down else removed_services)(context.cluster.directory, tables.services):
         if not service.stopped:
-            await change_service(context.cluster, service, left_out)
+            await change_service(context.cluster, service, mark_left_out)
             if not was_down:
                 await wait_until_stopped(context, service, hint_command="swarmtui ps")
 

@@ -123,7 +123,7 @@ def _plan_copy(context: Context, plan: UpPlan) -> UpPlan:
     """If the directory is a copy of another cluster's, plan a separate cluster with the copied nodes and state."""
     if not plan.cluster_exists:
         return plan
-    original = context.machine.original_of(plan.directory)
+    original = context.machine.find_copy_source(plan.directory)
     if original is None:
         return plan
     backup = context.machine.read_backup(plan.directory)
@@ -234,7 +234,7 @@ def _default_name(context: Context, base: Path) -> str:
 def _existing_manifest(context: Context, base: Path) -> Manifest | None:
     """Return the manifest of the cluster in `base`, or None if there is none or it is a copy of another cluster."""
     directory = base / CLUSTER_DIRECTORY
-    if _is_non_empty_directory(directory) and context.machine.original_of(directory) is None:
+    if _is_non_empty_directory(directory) and context.machine.find_copy_source(directory) is None:
         return context.machine.manifest(directory)
     return None
 

@@ -79,7 +79,7 @@ async def _read_records(context: Context, directory: Path) -> Sequence[object] |
     machine = context.machine
     with trio.move_on_after(READ_LIMIT_S):
         try:
-            if machine.original_of(directory) is not None or not machine.is_running(directory):
+            if machine.find_copy_source(directory) is not None or not machine.is_running(directory):
                 tables = machine.read_backup(directory).state.tables
                 return [record for name in TABLES for record in tables.get(name, {}).values()]
             async with machine.connect(directory) as cluster:

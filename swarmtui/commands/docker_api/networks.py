@@ -22,7 +22,7 @@ from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Respo
 from swarmtui.commands.docker_api.reads import find, read, select
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches
-from swarmtui.engine.labels import own_name
+from swarmtui.engine.labels import name_with_id
 from swarmtui.engine.networks import network_name, without_empty_values
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS, DEFAULT_NETWORK, AddressPool, NetworkSpec
@@ -73,7 +73,7 @@ def task_networks(task: TaskSpec, manifest: Manifest) -> Iterator[Network]:
     """Yield the networks that the task's container is attached to."""
     stack = stack_of(task.container_spec.labels)
     for one in task.container_spec.attachments if task.is_container else ():
-        name = network_name(one.network, manifest, stack).removeprefix(own_name("", manifest))
+        name = network_name(one.network, manifest, stack).removeprefix(name_with_id("", manifest))
         yield Network(name, one.network, stack)
 
 

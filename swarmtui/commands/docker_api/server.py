@@ -12,7 +12,7 @@ import msgspec
 import trio
 
 from swarmtui.commands.docker_api.messages import API_VERSION, ApiError, Request, Response, Stream
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 from swarmtui.version import __version__
 
 HEAD_BYTES_MAX = 64 * 1024
@@ -103,7 +103,7 @@ class Connection:
             response = await self._answer(request)
             await (self._send_stream(response) if isinstance(response, Stream) else self._send_response(response))
         except Exception as group:
-            if isinstance(cause := leading_error(group), _Disconnected):
+            if isinstance(cause := primary_error(group), _Disconnected):
                 raise cause from None
             error = self._explain(cause)
             if self._http.our_state is h11.SEND_RESPONSE:  # a stream that has begun can only be cut off

@@ -15,7 +15,7 @@ from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Failure, Item, Note, Output
 from swarmtui.docker_swarm.client import connect
 from swarmtui.util.errors import ExpectedError
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 
 WORKS_WITHOUT_LEADER = (("status",), ("events",))
 IN_DOCKER = {
@@ -67,7 +67,7 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
                 )
             await command.on_docker(inner, arguments)
     except Exception as group:
-        error = leading_error(group)
+        error = primary_error(group)
         if not isinstance(error, ExpectedError):
             raise
         raise FailedWith(add_docker_flags(str(error), target.context), error.exit_code) from None

@@ -43,7 +43,7 @@ class Machine(Protocol):
         """Create a cluster's directory, replacing a copied one. Return None if a concurrent `up` created it first."""
         ...
 
-    def original_of(self, directory: Path) -> Path | None:
+    def find_copy_source(self, directory: Path) -> Path | None:
         """Return the `.swarmtui/` that this directory was copied from, or None if it is not a copy."""
         ...
 

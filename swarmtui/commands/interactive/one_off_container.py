@@ -23,7 +23,7 @@ from swarmtui.agent.containers.lifecycle import REMOVE_LIMIT_S
 from swarmtui.agent.containers.networks import prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.request import ContainerPlan, add_secrets, make_config
-from swarmtui.agent.containers.volumes import check_volumes
+from swarmtui.agent.containers.volumes import ensure_volumes
 from swarmtui.agent.task.executor import OnProgress, TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.commands.interactive.attach import NotReached
@@ -38,7 +38,7 @@ from swarmtui.engine.removal import remove_containers
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig, ServiceSpec
-from swarmtui.platforms.ports import accepts, bind_error
+from swarmtui.platforms.ports import accepts_connections, bind_error
 from swarmtui.util import loopback
 
 
@@ -72,7 +72,7 @@ async def one_off_container(
                 name = f"{env.manifest.name or 'swarmtui'}.{service.name}.run.{task.id}"
                 if project.manifest is not None:
                     record_engine(engine, env, config)
-                await check_volumes(engine, task, config, env)
+                await ensure_volumes(engine, task, config, env)
                 networking = await prepare_networking(
                     engine,
                     env,
@@ -93,7 +93,7 @@ def _can_publish(port: PortConfig) -> bool:
     host = port.address or loopback.IPV4
     error = bind_error(host, port.published_port, port.protocol)
     if error == errno.EACCES and port.protocol == "tcp":  # the engine may be able to bind this privileged port
-        return not accepts(host, port.published_port)
+        return not accepts_connections(host, port.published_port)
     return not error
 
 

@@ -11,7 +11,7 @@ import trio
 
 from swarmtui.commands.machine.start_host import POLL_INTERVAL_S, START_LIMIT_S, HostFailed, locked_directory_message
 from swarmtui.datadir.files import PRIVATE_FILE
-from swarmtui.datadir.host_info import HostInfo, is_held, running_host
+from swarmtui.datadir.host_info import HostInfo, is_locked, running_host
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.layout import Layout
 from swarmtui.engine.leftovers import remove_all_containers
@@ -31,7 +31,7 @@ async def wake_host(directory: Path, limit_s: float = START_LIMIT_S) -> HostInfo
             if info is not None:
                 _signal_host(info, signal.SIGCONT)
                 return info
-            if not is_held(directory):
+            if not is_locked(directory):
                 return None
             await trio.sleep(POLL_INTERVAL_S)
     raise HostFailed(locked_directory_message(directory))
@@ -45,7 +45,7 @@ def signal_shutdown(info: HostInfo) -> None:
 def _signal_host(info: HostInfo, signal_number: signal.Signals) -> None:
     process = info.process.find()
     if process is not None:
-        processes.send(process, signal_number)
+        processes.send_signal(process, signal_number)
 
 
 async def clean_up_after_host(directory: Path, cluster_id: str) -> list[str]:

@@ -77,7 +77,7 @@ class ThisMachine:
             plant = Planter(with_relative_paths(backup))
 
         def may_replace(directory: Path) -> bool:
-            return is_copy and self.original_of(directory) is not None  # safe: `backup` holds the copy's data
+            return is_copy and self.find_copy_source(directory) is not None  # safe: `backup` holds the copy's data
 
         try:
             return create_cluster(cluster_file, base, files=files, plant=plant, may_replace=may_replace)
@@ -88,10 +88,10 @@ class ThisMachine:
         except CreationFailed as error:
             raise CommandFailed(str(error)) from None
 
-    def original_of(self, directory: Path) -> Path | None:
-        from swarmtui.client.discovery import original_of
+    def find_copy_source(self, directory: Path) -> Path | None:
+        from swarmtui.client.discovery import find_copy_source
 
-        return original_of(directory)
+        return find_copy_source(directory)
 
     def read_backup(self, path: Path) -> Backup:
         from swarmtui.host.provision.create import CreationFailed
@@ -174,10 +174,10 @@ class ThisMachine:
 
     def remove(self, directory: Path) -> None:
         from swarmtui.client.discovery import holds_cluster
-        from swarmtui.datadir.host_info import is_held
+        from swarmtui.datadir.host_info import is_locked
         from swarmtui.datadir.output_directory import remove_output
 
-        if is_held(directory):
+        if is_locked(directory):
             raise CommandFailed(
                 f"the cluster in {directory.parent} is still in use, so its data was not deleted; try again in a moment"
             )
@@ -195,10 +195,10 @@ class ThisMachine:
 
     def survey(self, directory: Path) -> Sequence[Survey]:
         from swarmtui.datadir.manifest_file import UnreadableCluster
-        from swarmtui.host.provision.recovery import survey
+        from swarmtui.host.provision.recovery import survey_managers
 
         try:
-            return survey(directory)
+            return survey_managers(directory)
         except UnreadableCluster as error:
             raise CommandFailed(str(error)) from None
 
@@ -212,11 +212,11 @@ class ThisMachine:
 
     def connect(self, directory: Path) -> AbstractAsyncContextManager[Cluster]:
         from swarmtui.client.cluster import connect_to
-        from swarmtui.datadir.host_info import is_held, running_host
+        from swarmtui.datadir.host_info import is_locked, running_host
         from swarmtui.datadir.layout import Layout
 
         is_task = not Layout(directory).nodes.is_dir()  # a task's SWARMTUI_CLUSTER directory has no `nodes`
-        if not is_task and running_host(directory) is None and not is_held(directory):
+        if not is_task and running_host(directory) is None and not is_locked(directory):
             # Nodes do not outlive their host, so anything that answers at their addresses belongs to another cluster,
             # such as a copy of this directory in a container that shares the network.
             raise TryLater(f"the cluster {self.manifest(directory).name} is not running; start it with: swarmtui up")

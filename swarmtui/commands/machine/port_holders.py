@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from swarmtui.datadir.host_info import directory_in_title
+from swarmtui.datadir.host_info import parse_host_directory
 from swarmtui.platforms import IS_MACOS
 from swarmtui.platforms.listeners import find_listener
 from swarmtui.platforms.psutil_errors import UNREADABLE
@@ -21,7 +21,7 @@ def describe_port_holder(port: int) -> str:
             return ""
         if IS_MACOS and port in AIRPLAY_PORTS and process.name() == "ControlCenter":
             return AIRPLAY
-        if directory := directory_in_title(process.cmdline()):
+        if directory := parse_host_directory(process.cmdline()):
             return f"the cluster in {directory.parent}"
         return f"{process.name()}, process {process.pid}, in {process.cwd()}"
     except UNREADABLE:
@@ -36,7 +36,7 @@ def cluster_at_port(port: int) -> Path | None:
     try:
         process = find_listener(port)
         for one in (process, *process.parents()) if process is not None else ():
-            if directory := directory_in_title(one.cmdline()):
+            if directory := parse_host_directory(one.cmdline()):
                 return directory if directory.is_dir() else None
     except UNREADABLE:
         return None

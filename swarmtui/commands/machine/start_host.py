@@ -11,7 +11,7 @@ from pathlib import Path
 import trio
 
 from swarmtui.datadir.files import PRIVATE_FILE, last_line
-from swarmtui.datadir.host_info import HostInfo, is_held, is_same_directory, read_info, running_host, served_directory
+from swarmtui.datadir.host_info import HostInfo, is_locked, is_same_directory, read_info, running_host, served_directory
 from swarmtui.datadir.host_lock import LOCKED_STATUS
 from swarmtui.datadir.layout import Layout, locate
 from swarmtui.engine.leftovers import clear_exited_marker
@@ -56,7 +56,7 @@ async def ensure_host(
                     raise HostFailed(_last_log_line(layout) or f"the host exited with code {status}")
                 started = None  # another host is starting or has not quite exited
             await trio.sleep(POLL_INTERVAL_S)
-    if is_held(directory):
+    if is_locked(directory):
         raise HostFailed(locked_directory_message(directory))
     raise HostFailed(f"the host did not respond within {limit_s:g} s; see {layout.host_log}")
 
@@ -90,7 +90,7 @@ async def wait_gone(directory: Path, limit_s: float) -> bool:
     """Wait until no host process holds the directory's lock. Return False on timeout."""
     with trio.move_on_after(limit_s):
         while True:
-            if running_host(directory) is None and not is_held(directory):
+            if running_host(directory) is None and not is_locked(directory):
                 return True
             await trio.sleep(POLL_INTERVAL_S)
     return False

@@ -21,7 +21,7 @@ from swarmtui.commands.framework.errors import SomeFailed, TryLater
 from swarmtui.commands.framework.output import Failure
 from swarmtui.host.provision.survey import Condition, Survey
 from swarmtui.util.errors import ExpectedError
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import NodePower, Power
 
@@ -126,7 +126,7 @@ def _names_with_verb(names: Iterable[str]) -> str:
 
 async def with_quorum_advice(context: Context, raised: Exception) -> Exception:
     """Return the error to raise for a failed command, with recovery advice added if it failed for lack of a quorum."""
-    error = leading_error(raised)
+    error = primary_error(raised)
     may_lack_quorum = isinstance(error, ExpectedError) and error.exit_code == TryLater.exit_code
     if context.found is None or not may_lack_quorum or not (advice := await quorum_advice(context.found)):
         return raised

@@ -19,7 +19,7 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.prepare import is_running
 from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.left_out import leave_out, record_expected_digests
+from swarmtui.datadir.left_out import record_expected_digests, record_left_out
 from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.shell_variables import find_changed_programs, save_shell, with_saved_shell
@@ -54,7 +54,7 @@ def _record_skipped_services(options: UpOptions, plan: UpPlan, running: bool, *,
     file = plan.file
     others = file.others if file is not None and (options.names or not running) else ()
     is_whole = file is not None and bool(plan.paths) and not running and not plan.is_restore
-    leave_out(plan.directory, others, (*plan.services, *others) if is_whole else None)
+    record_left_out(plan.directory, others, (*plan.services, *others) if is_whole else None)
     if is_whole and existed:
         from swarmtui.commands.deploy.apply_file import (
             with_digest_label,  # slow to import, and a new cluster does not need it

@@ -19,7 +19,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.waiting.task_exits import ExitWatcher
 from swarmtui.util.errors import ExpectedError
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 
 LOG_RETRY_S = 1.0  # delay before reopening the log stream
 
@@ -146,7 +146,7 @@ async def _run_showing_errors(step: Step, context: Context) -> bool:
     try:
         return not await step(context)
     except Exception as group:
-        error = leading_error(group)
+        error = primary_error(group)
         if not isinstance(error, ExpectedError):
             raise
         context.out.show(Failure(str(error)))

@@ -17,7 +17,7 @@ from swarmtui.commands.up.existing_data import named_mounts
 from swarmtui.datadir.layout import Layout
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-from swarmtui.engine.labels import CLUSTER, Owner, compose_container_name, compose_name, own_name, owner_from_labels
+from swarmtui.engine.labels import CLUSTER, Owner, compose_container_name, compose_name, name_with_id, owner_from_labels
 from swarmtui.engine.named_volumes import find_volume, volume_owner
 from swarmtui.engine.networks import preferred_name
 from swarmtui.objects.compose_containers import NAME_LABEL, follows_compose
@@ -63,9 +63,9 @@ async def _network_name_notes(engine: Engine, manifest: Manifest, services: Coll
     keys = {name: network.key for network in networks if (name := preferred_name(network, manifest, ""))}
     owners = {one["Name"]: owner_from_labels(one.get("Labels"), manifest) for one in await engine.list_networks({})}
     return [
-        f"network {name} was created by {owner.value}, so this cluster uses {own_name(key, manifest)}"
+        f"network {name} was created by {owner.value}, so this cluster uses {name_with_id(key, manifest)}"
         for name, key in keys.items()
-        if (owner := owners.get(name)) and owner is not Owner.THIS_CLUSTER and own_name(key, manifest) not in owners
+        if (owner := owners.get(name)) and owner is not Owner.THIS_CLUSTER and name_with_id(key, manifest) not in owners
     ]
 
 

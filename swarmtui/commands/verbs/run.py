@@ -69,9 +69,9 @@ def _needs_cluster_volumes(service: ServiceSpec) -> bool:
     container = service.task_template.container_spec
     if not service.task_template.is_container:
         return uses_volumes(container)
-    from swarmtui.agent.containers.volumes import is_own_volume  # loads an HTTP client
+    from swarmtui.agent.containers.volumes import is_project_volume  # loads an HTTP client
 
-    return any(map(is_own_volume, container.mounts))
+    return any(map(is_project_volume, container.mounts))
 
 
 async def _run_one_off(context: Context, arguments: Arguments, plan: UpPlan) -> None:

@@ -228,7 +228,7 @@ async def _wait_until_leader(cluster: Cluster, name: str) -> None:
 
 
 def _report_recovery(context: Context, directory: Path, plan: RecoveryPlan, epoch: Epoch, ending: str) -> None:
-    from swarmtui.host.provision.create import replacement_commands
+    from swarmtui.host.provision.create import commands_to_replace_manager
 
     value = {"survivor": epoch.survivor, "index": epoch.index, "term": epoch.term, "out": list(epoch.out)}
     text = f"{epoch.survivor} is now the only manager, starting at index {epoch.index} and term {epoch.term}; {ending}"
@@ -236,7 +236,7 @@ def _report_recovery(context: Context, directory: Path, plan: RecoveryPlan, epoc
     names = [one.name for one in plan.others if one.condition is not Condition.OUT]
     if names:
         nodes = [node for node in context.machine.manifest(directory).nodes if node.name in names]
-        commands = " && ".join(map(replacement_commands, nodes))
+        commands = " && ".join(map(commands_to_replace_manager, nodes))
         context.out.show(Note(f"excluded: {', '.join(names)}; to replace them with new managers: {commands}"))
 
 

@@ -18,7 +18,7 @@ from swarmtui.commands.images import build_context
 from swarmtui.commands.watch import gitignore
 from swarmtui.commands.watch.watched_directories import DirectoryFilter, WatchedDirectories, resolve_roots
 from swarmtui.platforms.file_events import watches_whole_trees
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 from swarmtui.util.threads import run_in_thread
 
 QUIET_MS = 300  # a batch ends after this long without a change
@@ -128,5 +128,5 @@ async def _change_batches(scan: Callable[[], Awaitable[WatchedDirectories]]) -> 
             await watcher.aclose()
     except (OSError, UnicodeError, ExceptionGroup) as error:  # too many directories, or a name that is not UTF-8
         raise CommandFailed(
-            f"cannot watch files: {leading_error(error)}; use narrower paths in develop.watch"
+            f"cannot watch files: {primary_error(error)}; use narrower paths in develop.watch"
         ) from None

@@ -51,7 +51,7 @@ from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.node_calls import GetStatus, Mark, NodeReport, Observe, RecordsChanged, WatchRecords
 from swarmtui.wire.rpc import CallFailed
 
@@ -161,7 +161,7 @@ class ClusterLink:
         """Handle the end of the trio run. After a crash, report every node as lost with the error as the reason."""
         self._cluster = None
         if error is not None:
-            self._failure = f"the console's connection failed: {_describe_error(leading_error(error))}"
+            self._failure = f"the console's connection failed: {_describe_error(primary_error(error))}"
             for node in self._marks:
                 self._emit(NodeLost(node, self._failure))
 

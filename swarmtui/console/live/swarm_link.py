@@ -20,7 +20,7 @@ from swarmtui.docker_swarm.poller import Link, Poller, Update
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import docker_console_command_names, run_captured_on_docker
 from swarmtui.objects.events import Event
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.node_calls import RecordsChanged
 
 
@@ -83,7 +83,7 @@ class SwarmLink:
     def _on_exit(self, error: BaseException | None) -> None:
         self._output = None
         if error is not None:
-            reason = f"the console's connection failed; quit and reopen it: {leading_error(error)!r}"
+            reason = f"the console's connection failed; quit and reopen it: {primary_error(error)!r}"
             self._emit_update(Update(self._last.number + 1, Link.UNREACHABLE, reason, self._last.snapshot))
 
 

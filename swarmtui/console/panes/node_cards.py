@@ -12,7 +12,7 @@ from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import Override, TaskRow
 from swarmtui.objects.states import Availability
-from swarmtui.util.durations import elapsed
+from swarmtui.util.durations import format_age
 
 VOTES_SHOWN_S = 60.0  # votes stay visible this long, because an election is too fast to watch
 
@@ -73,7 +73,7 @@ def _followed_node(node: NodeRow, picture: Picture) -> NodeRow | None:
 def _status_note(node: NodeRow, picture: Picture) -> Span | None:
     if not node.condition.answers:
         form = "{} ago" if node.condition.is_dead else "for {}"
-        return ("" if node.since is None else form.format(elapsed(picture.now - node.since))), "quiet"
+        return ("" if node.since is None else form.format(format_age(picture.now - node.since))), "quiet"
     if node.condition is NodeCondition.DOUBTED:
         return "no quorum", "warn"
     if node.cut_off and (len(picture.sides) == 1 or not node.is_manager):

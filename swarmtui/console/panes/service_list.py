@@ -14,7 +14,7 @@ from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.program_list import USAGE_FROM_WIDTH, program_header, program_line
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
-from swarmtui.util.durations import elapsed
+from swarmtui.util.durations import format_age
 
 STATE_WIDTH_MIN = 24
 TABLE_WIDTH_MIN = 56  # a narrower pane shows only names and states
@@ -132,7 +132,7 @@ class ServiceList(ListPane):
             "tasks": (f"{service.running}/{service.wanted}", ink if service.is_short else ""),
             **format_usage(picture.tasks_by_service[service.name], picture),
             "restarts": (str(service.restarts), "strong" if service.restarts else "quiet"),
-            "age": (elapsed(picture.now - service.created_at) if service.created_at else "", "quiet"),
+            "age": (format_age(picture.now - service.created_at) if service.created_at else "", "quiet"),
             "version": (one_line(service.version), "quiet"),
             "address": (service.address, ""),
             "port": (service.ports.partition(" ")[0], ""),

@@ -15,7 +15,7 @@ from swarmtui.console.panes.badge import badge
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.time_bar import history_label
 from swarmtui.console.view import View
-from swarmtui.util.durations import clock_text, elapsed
+from swarmtui.util.durations import clock_text, format_age
 
 NAME_SHARE = 6  # the cluster's name takes at most a sixth of the line
 CONTEXT_SHARE = 4  # a Docker context's name may take a quarter, as it tells production from staging
@@ -104,7 +104,7 @@ def _cluster_clauses(picture: Picture) -> list[Clause]:
     if picture.connection is not Connection.LIVE:
         since = picture.connection_since
         is_stale = since is not None and picture.connection is Connection.STALE
-        return [_clause(f"last update {elapsed(picture.now - (since or 0))} ago")] if is_stale else []
+        return [_clause(f"last update {format_age(picture.now - (since or 0))} ago")] if is_stale else []
     if quorum.health is QuorumHealth.UNKNOWN:
         return [_clause(quorum.sentence)]
     state = "connected" if any(node.cut_off for node in picture.managers) else "up"

@@ -10,7 +10,7 @@ from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, 
 from swarmtui.console.model.picture import Banner, Connection, FaultRow, Picture
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.view import View
-from swarmtui.util.durations import clock_text, elapsed
+from swarmtui.util.durations import clock_text, format_age
 
 FRAMED_ROWS_MIN = 4
 NOTICE_ROWS_MAX = 2
@@ -134,7 +134,7 @@ def _fault_rows(faults: Sequence[FaultRow], view: View, width: int, room: int) -
 def _fault_row(fault: FaultRow, view: View, width: int, unshown_warnings: int) -> Line:
     notes = [(f"; {fault.held} connection{'s' * (fault.held > 1)} held", "quiet")] if fault.held else []
     if fault.until:
-        notes.append((f"; ends in {elapsed(fault.until - view.now)}", "quiet"))
+        notes.append((f"; ends in {format_age(fault.until - view.now)}", "quiet"))
     if unshown_warnings:
         notes.append((f"; +{unshown_warnings} warning{'s' * (unshown_warnings > 1)} (enter)", "warn"))
     pen = Pen(width).write(f" {clock_text(fault.since, utc=view.utc)}  ", "quiet").write(f"{fault.glyph} ", "warn")

@@ -14,7 +14,7 @@ from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
 from swarmtui.objects.states import TaskState
-from swarmtui.util.durations import elapsed
+from swarmtui.util.durations import format_age
 
 WHY_WIDTH_MIN = 18
 ENDED_WELL = (TaskState.COMPLETE, TaskState.SHUTDOWN)
@@ -131,7 +131,7 @@ class TaskList(ListPane):
             one_line(task.node) or "–", self._node_width(width), quiet
         ).skip()
         pen.field(f"{glyph} {word}", 12, ink)
-        pen.number(elapsed(self._now - task.since) if task.since else "", 6, "quiet").skip()
+        pen.number(format_age(self._now - task.since) if task.since else "", 6, "quiet").skip()
         assert self.view is not None
         picture = self.view.picture
         service = picture.service(task.service)

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from swarmtui.host.forking.forks import close_files, reset_signals, set_title
-from swarmtui.util.local_sockets import STARTING, fingerprint, listen_at, remove
+from swarmtui.util.local_sockets import STARTING, installed_code_hash, listen_at, remove
 
 WARM_PROGRAM = "swarmtui.cli.warm"
 IDLE_S = 300.0
@@ -37,14 +37,14 @@ class CommandSocket:
         self._is_closed = False
         self._warm: tuple[int, int] | None = None  # the warm process's pid, and a pipe that is closed to stop it
         self._stopping: set[int] = set()  # the pids of stopped warm processes that have not been reaped yet
-        self.maintain()
+        self.reap_and_restore_socket()
 
     @property
     def unserved_listeners(self) -> list[int]:
         """Return the listening socket's descriptor in a list, or [] if a warm process is already accepting on it."""
         return [self._listener.fileno()] if self._listener is not None and self._warm is None else []
 
-    def maintain(self) -> None:
+    def reap_and_restore_socket(self) -> None:
         """Reap exited warm processes, and recreate the socket if it was deleted, as can happen at logout."""
         self._stopping = {pid for pid in self._stopping if not os.waitpid(pid, os.WNOHANG)[0]}
         if self._warm is not None and (ended := os.waitpid(self._warm[0], os.WNOHANG))[0]:
@@ -67,10 +67,10 @@ class CommandSocket:
             return
         with caller, contextlib.suppress(OSError):
             caller.send(STARTING)
-            self.start(persistent=persistent, first=caller)
+            self.start(persistent=persistent, first_client=caller)
 
-    def start(self, *, persistent: bool, first: socket.socket | None = None) -> None:
-        """Fork a warm process unless one is running. It serves the accepted connection `first`, if given."""
+    def start(self, *, persistent: bool, first_client: socket.socket | None = None) -> None:
+        """Fork a warm process unless one is running. It serves the accepted connection `first_client`, if given."""
         if not self.unserved_listeners:
             return
         with contextlib.suppress(OSError), contextlib.ExitStack() as closing:
@@ -79,7 +79,7 @@ class CommandSocket:
                 closing.callback(os.close, end)
             pid = os.fork()
             if pid == 0:
-                self._become_warm_process(read_end, first, None if persistent else IDLE_S)
+                self._become_warm_process(read_end, first_client, None if persistent else IDLE_S)
             closing.pop_all()
             os.close(read_end)
             self._warm = pid, write_end
@@ -97,19 +97,19 @@ class CommandSocket:
             os.close(self._warm[1])
         self._listener = self._warm = None
 
-    def _become_warm_process(self, parent: int, first: socket.socket | None, idle_s: float | None) -> NoReturn:
+    def _become_warm_process(self, parent: int, first_client: socket.socket | None, idle_s: float | None) -> NoReturn:
         status = 1
         try:
             reset_signals()
             set_title(f"{sys.executable} -m {WARM_PROGRAM}")
             os.dup2(parent, 0)
-            close_files(*(kept.fileno() for kept in (self._listener, first) if kept is not None))
-            if fingerprint() == self._imported:  # otherwise the package was replaced on disk
+            close_files(*(kept.fileno() for kept in (self._listener, first_client) if kept is not None))
+            if installed_code_hash() == self._imported:  # otherwise the package was replaced on disk
                 warm = importlib.import_module(WARM_PROGRAM)
                 warm.prepare(self._directory)
                 gc.freeze()  # keeps the existing objects' pages shared with later forks
-                if fingerprint() == self._imported:  # the package could also have been replaced during the imports
-                    warm.Server(self._listener, 0, self._imported).serve(first, idle_s)
+                if installed_code_hash() == self._imported:  # the package may have been replaced during the imports
+                    warm.Server(self._listener, 0, self._imported).serve(first_client, idle_s)
                     status = 0
         except BaseException:
             traceback.print_exc()

@@ -36,7 +36,7 @@ from typing import Any, NamedTuple, NoReturn
 from swarmtui.host.forking.command_socket import CommandSocket
 from swarmtui.host.forking.forks import ENDING_SIGNALS, close_files, release_memory, reset_signals, set_title
 from swarmtui.util.descriptors import nonblocking_pipe
-from swarmtui.util.local_sockets import fingerprint, is_warm_enabled, remove_abandoned
+from swarmtui.util.local_sockets import installed_code_hash, is_warm_process_enabled, remove_abandoned
 
 MESSAGE_BYTES_MAX = 64 * 1024
 NODE_PROGRAM = "swarmtui.node.__main__"
@@ -55,15 +55,15 @@ class Prepared(NamedTuple):
     imported: str  # the fingerprint of the code, or "" if the warm process is disabled
 
 
-def prepare(program: str, warm: tuple[str, ...]) -> Prepared:
-    """Import `program`, a module with `main(arguments) -> status`, and the `warm` modules that it will need."""
-    imported = fingerprint() if is_warm_enabled() else ""  # taken before the imports, to detect an upgrade during them
+def prepare(program: str, preload: tuple[str, ...]) -> Prepared:
+    """Import `program`, a module with `main(arguments) -> status`, and the `preload` modules that it will need."""
+    imported = installed_code_hash() if is_warm_process_enabled() else ""  # first, to detect an upgrade during imports
     thresholds = gc.get_threshold()
     # Skip full garbage collections during the imports: they would free little, and cost about 5 % of the time.
     gc.set_threshold(*thresholds[:2], 1_000_000)
     run = importlib.import_module(program).main
-    for name in warm:
-        getattr(importlib.import_module(name), "warm_up", _no_warm_up)()
+    for name in preload:
+        getattr(importlib.import_module(name), "warm_up", _do_nothing)()
     gc.collect(1)
     gc.set_threshold(*thresholds)
     gc.freeze()  # keeps the existing objects' pages shared with the forks
@@ -101,7 +101,7 @@ def _become_fork_server(control: socket.socket, prepared: Prepared) -> NoReturn:
         os._exit(0)
 
 
-def _no_warm_up() -> None:
+def _do_nothing() -> None:
     """Do nothing. Used for modules that define no `warm_up`."""
 
 
@@ -125,7 +125,7 @@ class _ForkServer:
             self._reap_children()
         if self._commands is not None:
             self._commands.close()
-        self._await_children()
+        self._wait_for_children()
         remove_abandoned()
 
     def _run_once(self) -> bool:
@@ -140,10 +140,10 @@ class _ForkServer:
                 commands.accept(persistent=is_large)
             elif not ready and is_large:
                 commands.start(persistent=True)
-            commands.maintain()
+            commands.reap_and_restore_socket()
         return self._control.fileno() not in ready or self._handle_request()
 
-    def _await_children(self) -> None:
+    def _wait_for_children(self) -> None:
         """Wait briefly for the nodes, which exit along with the host, so that their sockets can be removed."""
         with contextlib.suppress(ChildProcessError):
             while True:
@@ -196,12 +196,12 @@ class _ForkServer:
             return False  # the host has exited
         return True
 
-    def _become_node(self, directory: str, power: int, log: int) -> None:
+    def _become_node(self, directory: str, power_pipe: int, log: int) -> None:
         """Drop the fork server's state in the forked child, run the node's `main` and exit. Never returns."""
         status = 1
         try:
             reset_signals()
-            for standard, descriptor in enumerate((power, log, log)):
+            for standard, descriptor in enumerate((power_pipe, log, log)):
                 os.dup2(descriptor, standard)
             close_files()
             sys.argv = [self._title, directory]

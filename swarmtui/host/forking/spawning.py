@@ -23,7 +23,7 @@ from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.forking.fork_server import MESSAGE_BYTES_MAX
 from swarmtui.platforms.linux_calls import open_process
 from swarmtui.util.descriptors import with_original_limit
-from swarmtui.util.local_sockets import is_warm_enabled, warm_socket_path
+from swarmtui.util.local_sockets import is_warm_process_enabled, warm_socket_path
 
 FORK_TIMEOUT_S = 15.0  # the fork server may still be importing on a slow machine
 POLL_INTERVAL_S = 0.05  # for processes whose exit cannot be awaited with a pidfd
@@ -177,7 +177,7 @@ class ForkServer:
             raise
         finally:
             os.close(read_end)
-        fork = ForkedProcess(pid, trio.lowlevel.FdStream(write_end), ProcessHandle(pid), self._allow_reap)
+        fork = ForkedProcess(pid, trio.lowlevel.FdStream(write_end), ProcessHandle(pid), self._allow_reaping)
         self._forks[pid] = fork
         if self._gone:
             fork.exit_reported.set()
@@ -186,13 +186,13 @@ class ForkServer:
     async def listen_for_commands(self, directory: Path, cluster_id: str) -> str:
         """Have the fork server listen for commands. Return the socket's path, or "" if that is disabled or fails."""
         with contextlib.suppress(OSError):
-            if is_warm_enabled():
+            if is_warm_process_enabled():
                 path = warm_socket_path(cluster_id, os.getpid())
                 await self._send({"commands": path, "directory": str(directory)})
                 return path
         return ""
 
-    async def _allow_reap(self, pid: int) -> None:
+    async def _allow_reaping(self, pid: int) -> None:
         with contextlib.suppress(OSError, trio.ClosedResourceError):  # the fork server has exited, which `run` handles
             await self._send({"seen": pid})
 
@@ -231,13 +231,13 @@ class ForkServer:
                 fork.exit_reported.set()
 
 
-def forking_spawner(fork_server: ForkServer, otherwise: Spawn) -> Spawn:
-    """Return a Spawn that uses the fork server, and falls back to `otherwise` once the server is gone."""
+def forking_spawner(fork_server: ForkServer, fallback: Spawn) -> Spawn:
+    """Return a Spawn that uses the fork server, and falls back to `fallback` once the server is gone."""
 
     async def spawn(directory: Path, log: int) -> NodeProcess:
         try:
             return await fork_server.spawn(directory, log)
         except ForkServerGone:
-            return await otherwise(directory, log)
+            return await fallback(directory, log)
 
     return spawn

@@ -38,7 +38,7 @@ class Survey:
     hidden: frozenset[Place] = frozenset()
 
 
-def survey(index: TaskIndex, containers: Sequence[Container]) -> Survey:
+def scan_task_sockets(index: TaskIndex, containers: Sequence[Container]) -> Survey:
     """Scan the sockets of every task's processes. Blocks, and may raise OSError."""
     tasks = {pid: task for pid in pids() if isinstance(task := index.find_task(pid), Task)}
     sockets = sockets_by_process(tasks)

@@ -10,7 +10,7 @@ from swarmtui.host.network.containers import Container, ContainersUnknown
 from swarmtui.host.network.task_index import NoTask, TaskIndex
 from swarmtui.objects.records import Task
 from swarmtui.objects.traffic import Place
-from swarmtui.platforms.connections import HIDDEN, Ends, find_owners
+from swarmtui.platforms.connections import HIDDEN, Ends, find_socket_owners
 from swarmtui.util.threads import run_in_thread
 
 RECENT_MAX = 32  # the number of recent callers to remember; they are searched before other processes
@@ -36,7 +36,7 @@ class Callers:
         return {sockets[ends]: _to_caller(owner, index) for ends, owner in owners.items()}
 
     def _find_socket_owners(self, sockets: Collection[Ends], index: TaskIndex) -> dict[Ends, Task | NoTask]:
-        pids = find_owners(sockets, self._recent)
+        pids = find_socket_owners(sockets, self._recent)
         tasks = {pid: index.find_task(pid) for pid in set(pids.values()) - {HIDDEN}}
         self._recent = list(dict.fromkeys([*tasks, *self._recent]))[:RECENT_MAX]
         return {ends: tasks.get(pid, NoTask.OUTSIDER) for ends, pid in pids.items()}

@@ -39,7 +39,7 @@ class Coverage:
         ends = [end for side in rule.sides for end in side]
         if missing := [end.name for end in ends if end.name not in self.services]:
             return f"no such service: {missing[0]}"
-        places = self._possible_places(rule)
+        places = self._possible_task_places(rule)
         pairs = self._separated_service_pairs(rule, places)
         if not pairs:
             return "every task is on one side; list only the services of one side"
@@ -57,10 +57,10 @@ class Coverage:
 
     def cuts_containers(self, rule: TrafficRule, places: Iterable[Place] | None = None) -> bool:
         """Whether the rule separates containers that share a network, among the tasks in `places` if given."""
-        pairs = self._separated_service_pairs(rule, self._possible_places(rule) if places is None else places)
+        pairs = self._separated_service_pairs(rule, self._possible_task_places(rule) if places is None else places)
         return rule.delay is None and any(_service_networks(one) & _service_networks(other) for one, other in pairs)
 
-    def missed_traffic(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
+    def gap_warnings(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
         """Yield a warning for each kind of traffic that the rule misses. `listening` names services with open ports."""
         pairs = self._separated_service_pairs(rule, places)
         yield from filter(None, [_container_delay_warning(rule, pairs), self._unbridged_warning(pairs)])
@@ -73,7 +73,7 @@ class Coverage:
                 problem = f"{name} has no port that swarmtui forwards, so this fault does not affect connections to it"
                 yield f"{problem}; {_forwarding_advice(target)}"
 
-    def _possible_places(self, rule: TrafficRule) -> list[Place]:
+    def _possible_task_places(self, rule: TrafficRule) -> list[Place]:
         slots = [Place("", end.name, end.slot) for side in rule.sides for end in side if end.slot]
         return [*slots, *(Place("", name, "") for name in self.services)]
 

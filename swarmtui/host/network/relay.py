@@ -14,7 +14,7 @@ import attrs
 import trio
 
 from swarmtui.objects.traffic import Conditions, Delay
-from swarmtui.platforms.silence import set_silent
+from swarmtui.platforms.silence import set_packets_ignored
 
 CHUNK_BYTES = 64 * 1024
 QUEUE_BYTES_MAX = 1024 * 1024  # in one direction; like TCP's window, it limits the throughput under a delay
@@ -64,7 +64,7 @@ class Relay:
             return
         if conditions.is_cut != self.is_cut:
             for stream in filter(None, (self.client, self._backend)):
-                set_silent(stream.socket, conditions.is_cut)
+                set_packets_ignored(stream.socket, conditions.is_cut)
         self._conditions, self._is_affected = conditions, conditions != UNAFFECTED
         self._wake()
 
@@ -76,7 +76,7 @@ class Relay:
         """Copy bytes until both sides have sent everything or one is gone. The caller must close both streams."""
         self._backend = backend
         if self.is_cut:
-            set_silent(backend.socket, True)
+            set_packets_ignored(backend.socket, True)
         async with trio.open_nursery() as deliveries, trio.open_nursery() as readers:
             readers.start_soon(self._read, _Direction(backend, self.client), deliveries, readers.cancel_scope)
             await self._read(_Direction(self.client, backend), deliveries, readers.cancel_scope)

@@ -14,7 +14,7 @@ from swarmtui.engine.hosts_file import read_bridges
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import Fault, InvalidFault
 from swarmtui.host.feed import View
-from swarmtui.host.network.bypasses import DirectConnection, Survey, survey
+from swarmtui.host.network.bypasses import DirectConnection, Survey, scan_task_sockets
 from swarmtui.host.network.callers import Callers
 from swarmtui.host.network.container_cuts import ContainerCuts
 from swarmtui.host.network.containers import Container, ContainersUnknown, running_containers
@@ -143,14 +143,14 @@ class TaskNetwork:
             await self.proxy.identify_open_connections()
             if trio.current_time() >= self._survey_at:
                 self._survey_at = trio.current_time() + SURVEY_INTERVAL_S if self._faults else math.inf
-                await self._find_missed_traffic()
+                await self._find_unaffected_traffic()
             for event in settling:
                 self._unsettled.remove(event)
                 event.set()
             with trio.move_on_at(self._survey_at):
                 await self._changed.wait()
 
-    async def _find_missed_traffic(self) -> None:
+    async def _find_unaffected_traffic(self) -> None:
         index = self._build_task_index()
         places = [index.places[id] for id in index.live]
         separating = {
@@ -161,7 +161,7 @@ class TaskNetwork:
         for id, fault in self._faults.items():
             rule = fault.rule
             direct = [one for one in (*fault.direct, *found.direct) if rule.separates(one.caller, one.target)]
-            gaps = list(coverage.missed_traffic(rule, places, listening))
+            gaps = list(coverage.gap_warnings(rule, places, listening))
             gaps += [LOSS_NOT_APPLIED] if fault.has_loss and id in separating else []
             problem = "has a process that this user cannot inspect, so this fault may miss its connections"
             gaps += sorted(f"{place} {problem}" for place in found.hidden if rule.side_of(place) is not None)
@@ -181,7 +181,7 @@ class TaskNetwork:
         containers: list[Container] = []
         with suppress(ContainersUnknown):  # the nodes already report an unreachable engine
             containers = await self._list_containers(index)
-        return await run_in_thread(survey, index, containers)
+        return await run_in_thread(scan_task_sockets, index, containers)
 
     # ---------------------------------------------------------------------------------------------------------- queries
 

@@ -89,7 +89,7 @@ def create_cluster(
     try:
         with _lock_directory(base):
             layout, old = Layout(base / DIRECTORY_NAME), base / OLD_DIRECTORY_NAME
-            _recover_replacement(old, layout.directory)
+            _recover_interrupted_replace(old, layout.directory)
             with suppress(OSError):
                 layout.directory.rmdir()  # an empty directory holds no cluster
             if layout.directory.exists() and not may_replace(layout.directory):
@@ -133,7 +133,7 @@ def _refuse_without_permissions(directory: Path) -> None:
         )
 
 
-def _recover_replacement(old: Path, directory: Path) -> None:
+def _recover_interrupted_replace(old: Path, directory: Path) -> None:
     """Recover from a crash during a replacement: restore the old cluster if the new one is missing, else delete it."""
     if old.is_dir() and not directory.exists():
         old.rename(directory)
@@ -193,11 +193,11 @@ def write_node(
     create_private_file(layout.certificate, authority.issue(certificate_role(node), node.id, node.name).pem)
     create_private_file(layout.task_certificate, authority.issue(PeerRole.TASK, node.id, node.name).pem)
     if node.role is NodeRole.MANAGER:
-        first_entry = None if joins else genesis(manifest)
+        first_entry = None if joins else initial_raft_configuration(manifest)
         RaftStorage.create(layout.raft_path(node), node.member_id, first_entry, segment_bytes=FIRST_SEGMENT_BYTES)
 
 
-def genesis(manifest: Manifest) -> Configuration:
+def initial_raft_configuration(manifest: Manifest) -> Configuration:
     """Return the configuration that every initial manager's log begins with."""
     return Configuration(voters=tuple(Member(node.id, node.name, node.address) for node in manifest.managers))
 
@@ -208,7 +208,7 @@ def genesis(manifest: Manifest) -> Configuration:
 def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
     """Check a node's directory, recreating a worker's if it is missing. Return why the node cannot start, or ""."""
     own = layout.node(node.name)
-    if why := _check_owner(own, node, manifest):
+    if why := _wrong_node_error(own, node, manifest):
         return why
     if own.node_json.exists() and (node.role is NodeRole.WORKER or own.raft_path(node).is_dir()):
         return ""
@@ -216,7 +216,7 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
         lost = "log" if own.node_json.exists() else "node.json"
         what = f"has lost its {lost}" if own.directory.exists() else "is gone"
         rule = "a manager's directory is never recreated, because a lost vote could elect two leaders"
-        return f"its directory {own.directory} {what}; {rule}; replace the node: {replacement_commands(node)}"
+        return f"its directory {own.directory} {what}; {rule}; replace the node: {commands_to_replace_manager(node)}"
     new = NodeLayout(own.directory.with_name(f".{node.name}.new"))
     if new.directory.exists():
         shutil.rmtree(new.directory)
@@ -229,13 +229,13 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
     return ""
 
 
-def _check_owner(own: NodeLayout, node: NodeEntry, manifest: Manifest) -> str:
+def _wrong_node_error(node_layout: NodeLayout, node: NodeEntry, manifest: Manifest) -> str:
     """Return an error message if the directory holds another node's data, or else "".
 
     An unreadable `node.json` is not an error here, because the node reports it when it starts.
     """
     try:
-        birth = decode_json(own.node_json.read_bytes(), NodeBirth)
+        birth = decode_json(node_layout.node_json.read_bytes(), NodeBirth)
     except (OSError, MalformedObject):
         return ""
     if (birth.manifest.id, birth.node_id) == (manifest.id, node.id):
@@ -246,13 +246,13 @@ def _check_owner(own: NodeLayout, node: NodeEntry, manifest: Manifest) -> str:
         whose += f" of another cluster, {birth.manifest.name}"
     elif whose == node.name:
         whose = f"an earlier {whose}"
-    else_do = f"or run {replacement_commands(node)}"
+    else_do = f"or run {commands_to_replace_manager(node)}"
     if node.role is NodeRole.WORKER:
         else_do = "or move this one away and run swarmtui up to create a new one"
-    return f"its directory {own.directory} belongs to {whose}; restore the original, {else_do}"
+    return f"its directory {node_layout.directory} belongs to {whose}; restore the original, {else_do}"
 
 
-def replacement_commands(node: NodeEntry) -> str:
+def commands_to_replace_manager(node: NodeEntry) -> str:
     """Return the commands that replace a lost manager with a new one."""
     labels = "".join(f" --label {shlex.quote(f'{key}={value}')}" for key, value in node.labels.items())
     return f"swarmtui node rm --force {node.name} && swarmtui swarm join --role manager --name {node.name}{labels}"

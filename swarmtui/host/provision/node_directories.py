@@ -44,14 +44,14 @@ class NodeChangeRefused(Exception):
 
 
 @contextmanager
-def _convert_errors(what: str) -> Iterator[None]:
+def _convert_errors(action: str) -> Iterator[None]:
     """Turn disk, certificate and storage errors into NodeChangeRefused, so that they do not stop the host."""
     try:
         yield
     except OSError as error:
-        raise NodeChangeRefused(f"{what}: {error.filename or 'the disk'}: {error.strerror or error}") from None
+        raise NodeChangeRefused(f"{action}: {error.filename or 'the disk'}: {error.strerror or error}") from None
     except (NotCertified, StorageError) as error:
-        raise NodeChangeRefused(f"{what}: {error}") from None
+        raise NodeChangeRefused(f"{action}: {error}") from None
 
 
 def make_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> tuple[Manifest, NodeEntry]:
@@ -155,20 +155,20 @@ def _save_entry(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifes
     return wanted
 
 
-def _has_role_on_disk(own: NodeLayout, entry: NodeEntry) -> bool:
+def _has_role_on_disk(node_layout: NodeLayout, entry: NodeEntry) -> bool:
     """Whether this role was already written to `node.json` before a crash. If so, the Raft log may hold a vote."""
-    known = read_node_entry(own)
+    known = read_node_entry(node_layout)
     return known is not None and (known.role, known.promotions) == (entry.role, entry.promotions)
 
 
-def _make_empty_log(own: NodeLayout, entry: NodeEntry) -> None:
-    path = own.raft_path(entry)
-    if not own.directory.is_dir():
+def _make_empty_log(node_layout: NodeLayout, entry: NodeEntry) -> None:
+    path = node_layout.raft_path(entry)
+    if not node_layout.directory.is_dir():
         return  # the directory is lost, which is reported when the node starts
     if path.exists():
         shutil.rmtree(path)  # left by a crash before node.json referred to it, so it holds no vote
     RaftStorage.create(path, entry.member_id, None)
-    REAL.sync_directory(own.directory)
+    REAL.sync_directory(node_layout.directory)
 
 
 def _choose_address(others: Manifest, wanted: str) -> str:

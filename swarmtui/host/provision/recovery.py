@@ -1,6 +1,6 @@
 """Inspects the local managers' data, and starts a new cluster from one of them after the majority is lost.
 
-`survey` reads the directory of every manager that is not running. `force_new_cluster` makes one manager the only voter
+`survey_managers` reads the directory of every stopped manager. `force_new_cluster` makes one manager the only voter
 (`storage.recovery`). The host then refuses to start the other, removed managers (`why_removed`).
 """
 
@@ -42,7 +42,7 @@ class Epoch:
     out: tuple[str, ...]
 
 
-def survey(directory: Path) -> tuple[Survey, ...]:
+def survey_managers(directory: Path) -> tuple[Survey, ...]:
     """Inspect every manager in this `.swarmtui/`, briefly locking each one's directory. Raises UnreadableCluster."""
     layout, manifest = Layout(directory), read_manifest(directory)
     return tuple(_inspect_manager(layout, manifest, node) for node in manifest.managers)
@@ -74,48 +74,48 @@ def _describe_missing(layout: Layout, node: NodeEntry) -> str:
 
 
 def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> Survey:
-    def found(condition: Condition, text: str = "") -> Survey:
+    def make_survey(condition: Condition, text: str = "") -> Survey:
         return Survey(name=node.name, id=node.member_id, condition=condition, text=text)
 
     out = why_removed(layout, manifest, node)
     if out:
-        return found(Condition.OUT, out)
+        return make_survey(Condition.OUT, out)
     own = layout.node(node.name)
     try:
         with open_node_directory(own.directory):
             storage = RaftStorage.open(own.raft_path(node), node.member_id)
             storage.close()
             holding = summarize_log(storage.restored)
-            return _to_survey(node, holding, _older_copy_error(own.directory, own.raft_path(node), node, holding))
+            return _to_survey(node, holding, _outdated_data_error(own.directory, own.raft_path(node), node, holding))
     except DirectoryInUse:
-        return found(Condition.RUNNING)
+        return make_survey(Condition.RUNNING)
     except DirectoryMissing:
-        return found(Condition.LOST, _describe_missing(layout, node))
+        return make_survey(Condition.LOST, _describe_missing(layout, node))
     except (StorageError, OSError) as error:
-        return found(Condition.DAMAGED, str(error).partition(";")[0])
+        return make_survey(Condition.DAMAGED, str(error).partition(";")[0])
 
 
-def _older_copy_error(directory: Path, raft: Path, node: NodeEntry, holding: LogSummary) -> str:
+def _outdated_data_error(directory: Path, raft: Path, node: NodeEntry, summary: LogSummary) -> str:
     """Return why the node would refuse to start because its data is an older copy, or "" if it is not."""
-    now = Seen(member=node.member_id, term=holding.term, commit=holding.commit)
+    now = Seen(member=node.member_id, term=summary.term, commit=summary.commit)
     try:
-        check_not_restored(directory, raft, now, holding.last_index)
+        check_not_restored(directory, raft, now, summary.last_index)
     except OlderDirectory as error:
         return str(error).partition(";")[0]
     return ""
 
 
-def _to_survey(node: NodeEntry, holding: LogSummary, why_older: str) -> Survey:
-    configuration = holding.configuration
+def _to_survey(node: NodeEntry, summary: LogSummary, why_older: str) -> Survey:
+    configuration = summary.configuration
     return Survey(
         name=node.name,
         id=node.member_id,
         condition=Condition.OLDER if why_older else Condition.INTACT,
         text=why_older,
-        last_index=holding.last_index,
-        last_term=holding.last_term,
-        commit=holding.commit,
-        term=holding.term,
+        last_index=summary.last_index,
+        last_term=summary.last_term,
+        commit=summary.commit,
+        term=summary.term,
         voters=tuple(member.id for member in configuration.voters),
         outgoing=tuple(member.id for member in configuration.outgoing),
     )

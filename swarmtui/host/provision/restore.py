@@ -25,8 +25,8 @@ from swarmtui.datadir.files import create_private_file
 from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.datadir.manifest_file import UnreadableCluster, has_manifest, read_manifest
 from swarmtui.datadir.secrets_keys import find_key
-from swarmtui.host.provision.create import CreationFailed, genesis
-from swarmtui.host.provision.recovery import replay_log, survey
+from swarmtui.host.provision.create import CreationFailed, initial_raft_configuration
+from swarmtui.host.provision.recovery import replay_log, survey_managers
 from swarmtui.manager.genesis import cluster_record
 from swarmtui.objects.manifest import Manifest, NodeEntry, node_record
 from swarmtui.objects.project_paths import relative_if_inside, rewrite_service, rewrite_task
@@ -100,7 +100,7 @@ def read_copy(directory: Path) -> Backup:
         manifest = read_manifest(directory)
     except (UnreadableCluster, PermissionError) as error:
         raise CreationFailed(str(error)) from None
-    known = [one for one in survey(directory) if one.last_index]
+    known = [one for one in survey_managers(directory) if one.last_index]
     for one in sorted(known, key=lambda one: one.rank, reverse=True):
         node = manifest.node(one.name)
         assert node is not None  # the survey used the same manifest
@@ -147,8 +147,8 @@ def build_cluster_file(head: Head) -> ClusterFile:
     )
 
 
-def initial_state(state: Frozen, manifest: Manifest, before: Manifest) -> Frozen:
-    """Return the new cluster's initial state. `before` is the old cluster's manifest."""
+def initial_state(state: Frozen, manifest: Manifest, old_manifest: Manifest) -> Frozen:
+    """Return the new cluster's initial state. `old_manifest` is the old cluster's manifest."""
     created_at = manifest.created_at
     index = state.index + INDEXES_SKIPPED
     index = max(index, index_and_term_bounds(created_at)[0])
@@ -167,7 +167,7 @@ def initial_state(state: Frozen, manifest: Manifest, before: Manifest) -> Frozen
     tables = {
         **state.tables,
         Cluster.TABLE: table(cluster_record(manifest)),
-        Node.TABLE: table(*(_node_record(entry, before, state) for entry in manifest.nodes)),
+        Node.TABLE: table(*(_node_record(entry, old_manifest, state) for entry in manifest.nodes)),
         Task.TABLE: {id: _restored_task(task, node_ids, created_at) for id, task in state.tables[Task.TABLE].items()},
     }
     return attrs.evolve(state, index=index, term=GENESIS_TERM, tables=tables, sessions=FrozenSessions())
@@ -181,12 +181,12 @@ def _restored_task(task: Task, node_ids: Mapping[str, str], now: float) -> Task:
     return attrs.evolve(task, node_id=node_ids.get(task.node_id, task.node_id), status=status)
 
 
-def _node_record(entry: NodeEntry, before: Manifest, state: Frozen) -> Node:
+def _node_record(entry: NodeEntry, old_manifest: Manifest, state: Frozen) -> Node:
     """Build a new node's record, keeping the availability and labels that were set on the old node of that name.
 
     If the cluster file has changed these settings since, the file wins.
     """
-    record, old = node_record(entry), before.node(entry.name)
+    record, old = node_record(entry), old_manifest.node(entry.name)
     known = state.tables.get(Node.TABLE, {}).get(old.id) if old is not None else None
     if old is None or known is None or (old.availability, old.labels) != (entry.availability, entry.labels):
         return record
@@ -214,7 +214,7 @@ class Planter:
             create_private_file(layout.directory / KEY_FILE, self.backup.head.secrets_key)
         state, raft = self._state, layout.raft_path(node)
         try:
-            SnapshotFiles(raft).save(state.index, state.term, genesis(manifest), state.chunks())
+            SnapshotFiles(raft).save(state.index, state.term, initial_raft_configuration(manifest), state.chunks())
             RaftStorage.open(raft, node.member_id).close()  # opening moves the log past the snapshot
         except StorageError as error:
             raise CreationFailed(f"cannot restore the backup: {error}") from None

@@ -10,7 +10,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.agent.containers.volumes import check_volumes, confirm_volumes, engine_mount
+from swarmtui.agent.containers.volumes import engine_mount, ensure_volumes, recheck_volumes
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.commands.interactive.containers import _own_volumes
 from swarmtui.engine.api import EngineRefused
@@ -94,9 +94,9 @@ async def mounted(
     task_env.directory.mkdir(parents=True, exist_ok=True)
     task = make_task("t1", spec=TaskSpec(ContainerSpec("db", mounts=(mount,)), runtime=Runtime.CONTAINER))
     config = {"HostConfig": {"Mounts": [engine_mount(mount, task_env)]}}
-    await check_volumes(engine, task, config, task_env)
+    await ensure_volumes(engine, task, config, task_env)
     meanwhile()
-    await confirm_volumes(engine, task.spec.container_spec, config, manifest)
+    await recheck_volumes(engine, task.spec.container_spec, config, manifest)
     return str(config["HostConfig"]["Mounts"][0]["Source"])
 
 

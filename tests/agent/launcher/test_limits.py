@@ -26,7 +26,7 @@ import trio
 from swarmtui.agent.launcher import client as launcher_module
 from swarmtui.agent.launcher import spawn as launcher_spawn
 from swarmtui.agent.launcher import trees
-from swarmtui.agent.launcher.shortage import RETRY_INTERVAL_S, SUSPECT_THREADS_MIN, Shortage, is_culprit
+from swarmtui.agent.launcher.shortage import RETRY_INTERVAL_S, SUSPECT_THREADS_MIN, Shortage, is_fork_bomb
 from swarmtui.util.descriptors import WANTED
 from tests.agent.helpers import ROOT, running_launcher
 from tests.agent.launcher.test_launcher import spawn
@@ -160,8 +160,8 @@ def test_a_larger_task_is_killed_sooner_in_a_process_shortage(monkeypatch: pytes
     assert shortage.check_at == 25.0 + RETRY_INTERVAL_S
     monkeypatch.setattr(os, "fork", refuse(errno.ENOMEM))  # ENOMEM is not a process shortage.
     assert shortage.check(26.0) == 0
-    assert not is_culprit(SUSPECT_THREADS_MIN - 1, 1e9)
-    assert [is_culprit(5000, 0.1), is_culprit(200, 4), is_culprit(200, 6)] == [False, False, True]
+    assert not is_fork_bomb(SUSPECT_THREADS_MIN - 1, 1e9)
+    assert [is_fork_bomb(5000, 0.1), is_fork_bomb(200, 4), is_fork_bomb(200, 6)] == [False, False, True]
 
 
 @pytest.mark.parametrize("call", ["fork", "pipe"])

@@ -37,7 +37,7 @@ def allocate_command(megabytes: int, then: str = "") -> str:
 
 
 def existing_cgroups() -> list[Path]:
-    parents = set(cgroups.find_parents().values())
+    parents = set(cgroups.find_parent_cgroups().values())
     return [path for _, parent in parents for path in Path(parent).glob(f"swarmtui.{CLUSTER}.*")]
 
 
@@ -88,7 +88,7 @@ async def test_memory_that_workers_share_counts_once(link: LauncherLink, tmp_pat
 async def test_processes_are_limited(link: LauncherLink, tmp_path: Path) -> None:
     program = "exec " + allocate_command(0, "[os.fork() or time.sleep(600) for _ in range(19)]; ")
     ended = await (await start(link, tmp_path, program, pids=5)).wait()
-    if cgroups.find_parents():
+    if cgroups.find_parent_cgroups():
         assert ended.last_line.startswith("BlockingIOError")
     else:
         assert ended.reason == "non-zero exit (137): too many processes and threads (limit 5)"
@@ -155,7 +155,7 @@ def find_fake_parents(top: Path, own: str, root: str, filesystem: str, files: di
     for name, text in {"cgroup": own, "mountinfo": mounts, **files}.items():
         (top / name).parent.mkdir(parents=True, exist_ok=True)
         (top / name).write_text(text)
-    return cgroups.find_parents(str(top))
+    return cgroups.find_parent_cgroups(str(top))
 
 
 V2 = "cgroup2 cgroup2 rw"
@@ -190,8 +190,8 @@ def test_cgroup_v2_limits_are_written_and_oom_kills_detected(tmp_path: Path) -> 
         "c/n/t", find_fake_parents(tmp_path, "0::/", "/", V2, {"cgroup.subtree_control": "cpu memory pids"})
     )
     for resource, amount in {"memory": 4096, "cpu": 500_000_000, "pids": 9}.items():
-        group.enter(resource, 77)
-        group.limit(resource, amount)
+        group.add_process(resource, 77)
+        group.set_limit(resource, amount)
     directory = tmp_path / "swarmtui.c.n.t"
     assert {file.name: file.read_text() for file in directory.iterdir()} == {
         "cgroup.procs": "77",

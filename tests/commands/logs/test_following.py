@@ -17,7 +17,7 @@ from swarmtui.commands.logs.merging import HELD_LINES_MAX, REORDER_WINDOW_S
 from swarmtui.commands.logs.task_output import FIRST_RESPONSE_TIMEOUT_S, FOLLOW_FIRST_RESPONSE_TIMEOUT_S, show_logs
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
-from swarmtui.util.exception_groups import leading_error
+from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.task_calls import OutputLine, OutputLines, TaskOutput
 from tests.commands.fake_answers import NOW, FakeNoQuorum
@@ -239,7 +239,7 @@ async def test_following_a_cluster_that_was_deleted_ends(followed, streams, auto
         nursery.start_soon(delete)
         with trio.fail_after(5), pytest.raises(ExceptionGroup) as ended:
             await followed(60.0)
-    assert isinstance(leading_error(ended.value), NoCluster)
+    assert isinstance(primary_error(ended.value), NoCluster)
 
 
 async def test_following_a_cluster_that_was_taken_down_ends(followed, streams, autojump_clock, monkeypatch):

@@ -177,4 +177,4 @@ def test_a_partition_warns_only_of_a_sidecar_on_another_side_than_its_service() 
     for side, count in (("web", 1), ("web sidecar", 0)):
         rule = cut(side, "", has_rest=True)
         assert coverage().why_refused(rule) == ""
-        assert len(list(coverage().missed_traffic(rule, places, ()))) == count
+        assert len(list(coverage().gap_warnings(rule, places, ()))) == count

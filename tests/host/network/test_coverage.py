@@ -35,7 +35,7 @@ def cut(one: str, other: str) -> TrafficRule:
 
 def test_one_forwarded_port_is_enough_and_a_mere_client_gets_no_warning() -> None:
     assert not BRIDGED.why_refused(cut("client", "forwarded"))
-    assert not list(BRIDGED.missed_traffic(cut("client", "forwarded"), PLACES, ()))
+    assert not list(BRIDGED.gap_warnings(cut("client", "forwarded"), PLACES, ()))
 
 
 def test_a_cut_between_processes_without_a_forwarded_port_is_refused() -> None:
@@ -53,12 +53,12 @@ def test_the_refusal_for_a_procfile_says_how_to_publish_a_port() -> None:
 
 def test_a_service_that_listens_without_a_forwarded_port_gets_a_warning() -> None:
     for name, listening in (("own", ()), ("client", ("client",))):
-        (gap,) = BRIDGED.missed_traffic(cut("forwarded", name), PLACES, listening)
+        (gap,) = BRIDGED.gap_warnings(cut("forwarded", name), PLACES, listening)
         assert gap.startswith(f"{name} has no port that swarmtui forwards")
         assert '"PORT:auto"' in gap
 
 
 def test_a_container_is_cut_from_a_process_only_where_the_host_listens_on_its_bridge() -> None:
     assert not BRIDGED.why_refused(cut("box", "own"))
-    assert not list(BRIDGED.missed_traffic(cut("box", "own"), PLACES, ()))
+    assert not list(BRIDGED.gap_warnings(cut("box", "own"), PLACES, ()))
     assert UNBRIDGED.why_refused(cut("box", "own")).startswith("faults do not affect connections from box to processes")

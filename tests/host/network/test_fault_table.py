@@ -43,7 +43,7 @@ def test_a_fault_between_services_is_stored_and_not_sent_to_nodes(rule: TrafficR
     ).without_power_faults()
     (report,) = table.reports()
     assert (report.text, report.kind, report.nodes, report.traffic) == (text, text.split()[0], (), rule)
-    assert not any(table.links({name: name for name in table.nodes}).values())
+    assert not any(table.link_faults_by_node({name: name for name in table.nodes}).values())
     assert table.heal(["n1"]).faults == table.with_nodes(["n2", "n4"]).faults == table.faults
     assert table.undo().faults == table.heal().faults == table.expire(10.0).faults == ()
 
@@ -89,7 +89,7 @@ def test_faults_between_nodes_apply_to_their_tasks() -> None:
     assert between(partition, WEB2, DB) == between(EMPTY.cut("n1", "n2", 0.0, one_way=True), WEB2, DB) == CUT
     assert between(partition.heal(["n2"]), WEB2, DB) == between(partition, WEB1, DB) == Conditions()
     assert between(partition.with_nodes([*EMPTY.nodes, "n4"]), Place("n4", "web", "3"), DB) == CUT
-    slow = EMPTY.link("n1", "n2", 0.0, one_way=True, delay_ms=SLOW.delay_ms)
+    slow = EMPTY.add_delay_and_loss("n1", "n2", 0.0, one_way=True, delay_ms=SLOW.delay_ms)
     assert between(slow, WEB2, DB) == Conditions(inbound=SLOW)
 
 

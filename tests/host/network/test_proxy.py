@@ -236,7 +236,9 @@ async def test_shutting_down_releases_held_connections(scene: Scene) -> None:
 
 
 async def test_no_caller_is_looked_up_unless_a_fault_concerns_the_target(scene: Scene, monkeypatch) -> None:
-    monkeypatch.setattr("swarmtui.host.network.callers.find_owners", lambda *_: pytest.fail("a caller was looked up"))
+    monkeypatch.setattr(
+        "swarmtui.host.network.callers.find_socket_owners", lambda *_: pytest.fail("a caller was looked up")
+    )
     await scene.web.get(b"one")
     await scene.cut("app", "db")
     await scene.web.get(b"two")

@@ -12,7 +12,13 @@ import pytest
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.members import why_removed
 from swarmtui.host.provision.create import create_cluster
-from swarmtui.host.provision.recovery import RecoveryRefused, force_new_cluster, lost_managers, replay_log, survey
+from swarmtui.host.provision.recovery import (
+    RecoveryRefused,
+    force_new_cluster,
+    lost_managers,
+    replay_log,
+    survey_managers,
+)
 from swarmtui.host.provision.survey import Condition
 from swarmtui.objects.codec import encode
 from swarmtui.objects.manifest import Manifest
@@ -69,14 +75,14 @@ def test_survey_reports_intact_lost_damaged_and_running_managers(cluster: Cluste
     data = bytearray(segment.read_bytes())
     data[100] ^= 1
     segment.write_bytes(data)
-    n1, n2, n3 = survey(cluster.layout.directory)
+    n1, n2, n3 = survey_managers(cluster.layout.directory)
     assert (n1.condition, n1.last_index, n1.last_term, n1.commit, n1.term) == (Condition.INTACT, 5, 2, 4, 2)
     assert set(n1.voters) == {node.id for node in cluster.manifest.managers}
     assert (n2.condition, n2.text) == (Condition.LOST, "its directory is gone")
     assert n3.condition is Condition.DAMAGED
     assert "is damaged at byte" in n3.text
     with open_node_directory(cluster.layout.node("n1").directory):
-        assert survey(cluster.layout.directory)[0].condition is Condition.RUNNING
+        assert survey_managers(cluster.layout.directory)[0].condition is Condition.RUNNING
 
 
 @pytest.fixture
@@ -127,7 +133,7 @@ def test_a_removed_manager_can_neither_start_nor_be_recovered_from(
     assert why.startswith(f"it was removed from the cluster: n1 continued without it at index {1 + INDEXES_SKIPPED}")
     assert "swarmtui node demote n2" in why
     assert why_removed(cluster.layout, cluster.manifest, nodes["n1"]) == ""
-    assert survey(cluster.layout.directory)[1].condition is Condition.OUT
+    assert survey_managers(cluster.layout.directory)[1].condition is Condition.OUT
     with pytest.raises(RecoveryRefused, match="cannot recover the cluster from n2: it was removed"):
         force_new_cluster(cluster.layout.directory, "n2")
 
@@ -168,10 +174,10 @@ def test_a_manager_replaced_by_an_older_copy_counts_as_lost(cluster: Cluster, tm
     begin_start_of(cluster, "n2")
     shutil.copytree(own, tmp_path / "copy")
     begin_start_of(cluster, "n2")
-    assert survey(cluster.layout.directory)[1].condition is Condition.INTACT
+    assert survey_managers(cluster.layout.directory)[1].condition is Condition.INTACT
     shutil.rmtree(own)
     shutil.copytree(tmp_path / "copy", own)
-    older = survey(cluster.layout.directory)[1]
+    older = survey_managers(cluster.layout.directory)[1]
     assert (older.condition, older.last_index) == (Condition.OLDER, 5)
     assert "is older than when n2 last ran" in older.text
     cluster.lose("n3")
@@ -179,4 +185,4 @@ def test_a_manager_replaced_by_an_older_copy_counts_as_lost(cluster: Cluster, tm
     assert [(one.name, one.condition) for one in lost] == [("n2", Condition.OLDER), ("n3", Condition.LOST)]
     force_new_cluster(cluster.layout.directory, "n2")  # allowed as a last resort
     begin_start_of(cluster, "n2")
-    assert survey(cluster.layout.directory)[1].condition is Condition.INTACT
+    assert survey_managers(cluster.layout.directory)[1].condition is Condition.INTACT
