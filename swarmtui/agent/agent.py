@@ -160,7 +160,6 @@ class Agent:
 
     @property
     def has_unreported_statuses(self) -> bool:
-        """Whether this node has task statuses that the leader may not have received."""
         return not (self._leader_session.is_open and self._reports.is_all_acknowledged)
 
     def output(
@@ -259,7 +258,7 @@ class Agent:
     async def _write_fence(self) -> None:
         try:
             await self._fence.write()
-        except DamagedState as error:  # The term is already saved, and the next assignment saves the index again.
+        except DamagedState as error:  # Harmless: only the index is unsaved, and the next assignment retries.
             self._narrate("node", f"{self._node.name}: {error}", object=self._node.id)
 
     # ---- assignments ----

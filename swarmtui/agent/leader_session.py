@@ -2,8 +2,8 @@
 
 After registering, the agent sends heartbeats and status reports, and applies assignments one at a time. A session ends
 when either side closes it or a send fails. It also ends when the leader stops answering heartbeats for half of the node
-timeout. The relaying manager may then be partitioned, and the other half leaves time to connect through another manager
-before this node is marked Down.
+timeout. The manager that relays the session may be partitioned. Giving up this early leaves time to connect through
+another manager before this node is marked Down.
 
 Reconnecting backs off with jitter from RECONNECT_S_MIN, since an election takes only about 0.1 s. Each new session
 reports every status again.

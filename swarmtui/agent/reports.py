@@ -80,7 +80,6 @@ class Reports:
 
     @property
     def is_all_acknowledged(self) -> bool:
-        """Whether all statuses have been sent and acknowledged."""
         return not self._unsent and not self._in_flight
 
     @property

@@ -116,7 +116,7 @@ class TaskRunner:
             await self._workload.apply_action(action)
 
     async def run(self) -> None:
-        """Run the task until all its processes have exited. If cancelled, leave killing them to the launcher."""
+        """Run the task until all its processes have exited. Cancelling does not kill them; the launcher does."""
         try:
             await self._prepare_and_run()
         except TaskRejected as error:
@@ -245,7 +245,7 @@ class TaskRunner:
                 healthy_steps = 0
             elif was_healthy and self._is_healthy():
                 healthy_steps += 1
-        # The store requires a later timestamp. Add as little as possible, so that it still shows the start time.
+        # The store requires a later timestamp. Add the minimum, because it is displayed as the task's start time.
         timestamp = math.nextafter(self.status.timestamp, math.inf)
         self.status = attrs.evolve(self.status, timestamp=timestamp, passed_monitor=True)
         self._report(self.task, self.status)
@@ -372,7 +372,6 @@ class TaskRunner:
         ports: tuple[PortConfig, ...] | None = None,
         error: str = "",
     ) -> None:
-        """Update the task's status and report it."""
         port = self.status.port if port is None else port
         ports = self.status.ports if ports is None else ports
         message, error = self._mask_secrets(message), self._mask_secrets(error)

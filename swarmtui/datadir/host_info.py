@@ -27,8 +27,8 @@ from swarmtui.version import FIRST_RELEASE, __version__
 class HostInfo:
     """The contents of `host.json`.
 
-    `address` is the host's TLS address, `lock` the inode of the `host.lock` that it holds, and `command_socket` the
-    socket of its preloaded command process. `process` combines the fields that identify the host's process.
+    `address` is the host's TLS address. `lock` is the inode of its `host.lock`. `command_socket` is the socket of its
+    preloaded command process. `process` combines the fields that identify the host's process.
     """
 
     pid: int

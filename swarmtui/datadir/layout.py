@@ -1,4 +1,4 @@
-"""The paths of the files in a cluster's directory. `host.lock` is in `host_lock`, which is quicker to import."""
+"""The paths of the files in a cluster's directory. The lock file is named in the lighter module `host_lock`."""
 
 from __future__ import annotations
 

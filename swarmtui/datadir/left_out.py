@@ -37,7 +37,7 @@ def transactions_to_stop(directory: Path, services: Collection[Service]) -> list
 
 
 def record_expected_digests(directory: Path, digests: Collection[str] | None) -> None:
-    """Record the digests of the services that `up` will apply. Services that differ will wait; None disables this."""
+    """Record the spec digests that `up` will apply, so that outdated services wait for it. With None, none waits."""
     _write(directory / DIGESTS_NAME, digests)
 
 

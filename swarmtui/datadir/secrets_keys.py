@@ -29,4 +29,4 @@ def share_key(layout: Layout, manifest: Manifest) -> None:
         directory = layout.node(node.name).directory
         with suppress(OSError):  # the node reports a missing or unwritable directory when it starts
             if SecretsKey.read(directory) != key:
-                replace_file(directory / KEY_FILE, key.encode(), durable=False)  # checked again at each start
+                replace_file(directory / KEY_FILE, key.encode(), durable=False)  # no fsync: the next start repairs it

@@ -24,8 +24,8 @@ RANDOM_NAME = re.compile("[0-9a-f]{64}")
 async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, str], *, hold: bool = False) -> None:
     """Record the anonymous volumes of the tasks with these labels. Raises EngineAway, EngineRefused or OSError.
 
-    A running 0.5.0 node deletes such volumes with its containers unless they are in use. With `hold`, they are mounted
-    in a placeholder container, which never starts and which `down` removes last.
+    A 0.5.0 node deletes a volume along with its container, unless another container mounts it. `hold` therefore mounts
+    the volumes in a placeholder container, which never starts and which `down` removes last.
     """
     for container in await engine.list_containers(labels):
         try:
@@ -76,7 +76,7 @@ def _record_volume(directory: Path, address: str, key: str, name: str) -> None:
 
 
 def claim_volume(directory: Path, key: str, name: str) -> str:
-    """Return the volume adopted from 0.5.0 that replaces the slot volume `name`, or "". Raises OSError.
+    """Return the name of the 0.5.0 volume to mount instead of `name`, or "" if there is none. Raises OSError.
 
     The first use renames the record, so that a later service of the same name does not inherit the volume.
     """

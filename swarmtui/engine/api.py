@@ -44,7 +44,7 @@ RESPONSE_TIMEOUT_S = 60.0  # for ordinary requests; generous, because a removal 
 CONNECT_LIMIT_S = 5.0
 REMOVAL_TIMEOUT_S = 10.0  # how long to wait for a removal that is already in progress
 EVENTS_TIMEOUT_S = 3.0  # how long to wait for past events, which the engine may have discarded
-NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # unlikely keys; with the default ones, every Ctrl-P is delayed
+NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # rarely typed; Docker's default would delay every Ctrl-P
 PIECE_BYTES = 64 * 1024
 CONNECTIONS_MAX = 4096  # each running container uses two
 

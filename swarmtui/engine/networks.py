@@ -97,7 +97,7 @@ async def networks_named(engine: Engine, name: str) -> list[dict[str, Any]]:
 
 
 def preferred_name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
-    """Return Compose's name for one of the project's networks, or "" if the network must use `network_name`."""
+    """Return the name that Compose would give this network, or "" if the name from `network_name` must be used."""
     is_projects = not spec.external and network_name(spec, manifest, stack) == name_with_id(spec.key, manifest)
     return compose_name(spec.key, manifest) if manifest.uses_compose_names and is_projects else ""
 

@@ -137,7 +137,7 @@ class BridgePorts:
         templates = [(_stack_of_service(one), one.spec.task_template) for one in view.services.values()]
         needed = {stack for stack, one in templates if one.is_container and one.container_spec.attachments}
         is_awaited = needed - bridges.keys() or any(port not in listening for _, port in ports)
-        # Polling never stops, because `swarmtui run` may create a bridge at any time.
+        # Keep polling even when nothing is awaited: `swarmtui run` may create a bridge at any time.
         return FAST_POLL_INTERVAL_S if is_awaited else POLL_INTERVAL_S
 
     def _write_names(self, stack: str, names: str) -> None:

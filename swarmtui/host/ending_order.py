@@ -35,7 +35,7 @@ async def stop_dependents(
     `is_node_running(node_id)` checks one node. `on_ended` is called with the name of each stopped service.
     """
     depends_on = dependency_graph(service.spec for service in view().services.values())
-    # Rank the services instead of walking the graph, so that a dependency cycle cannot block the shutdown.
+    # Use a topological order instead of walking the graph, so a dependency cycle cannot block the shutdown.
     rank = {name: index for index, names in enumerate(topological_groups(depends_on, depends_on)) for name in names}
     waiting = {name for name in rank if rank[name]}
     stopping = set[str]()

@@ -46,7 +46,7 @@ class EventRing:
         return [event for event in self._events if event.seq > seq]
 
     async def read(self, after_seq: int = 0, *, follow: bool = True) -> AsyncIterator[Event]:
-        """Yield the events after `after_seq`, and with `follow` keep waiting for new ones.
+        """Yield the events numbered above `after_seq`. With `follow`, keep waiting for new ones.
 
         Pass 0 for only new events, or -1 for all buffered events. A number above the latest one comes from an earlier
         host process, and is treated like -1.

@@ -110,7 +110,7 @@ class Fault:
         return attrs.evolve(self, wires=wires, nodes=nodes, groups=groups, text=text)
 
     def without_services(self, healed: Sequence[End], services: Collection[str]) -> Fault | None:
-        """Return this fault without the `healed` services and slots, or None if fewer than two sides remain."""
+        """Return this fault with the `healed` services and replicas exempted, or None if it then separates nothing."""
         rule = self.between_services
         if rule is None:
             return self
@@ -297,12 +297,10 @@ class FaultTable:
         return min((fault.until for fault in self.faults if fault.until is not None), default=None)
 
     def ended_faults(self, new_table: FaultTable) -> list[Fault]:
-        """Return the faults that are in this table but not in `new_table`."""
         kept = {fault.id for fault in new_table.faults}
         return [fault for fault in self.faults if fault.id not in kept]
 
     def begun_faults(self, new_table: FaultTable) -> list[Fault]:
-        """Return the faults that are in `new_table` but not in this table."""
         return new_table.ended_faults(self)
 
     def changed_faults(self, new_table: FaultTable) -> list[Fault]:
@@ -402,7 +400,7 @@ def _groups_to_rule_sides(groups: Sequence[Sequence[str]]) -> tuple[tuple[End, .
 
 
 def _is_affected_by_rule(rule: TrafficRule, end: End) -> bool:
-    """Whether the rule puts any task of this service or slot on one of its sides."""
+    """Whether the rule applies to any task of `end`, which is a service or one of its slots."""
     named = [one for side in rule.sides for one in side]
     if any(end.includes(one) for one in named):
         return True
@@ -436,7 +434,7 @@ def _check_link_settings(delay_ms: float, jitter_ms: float, loss: float = 0.0) -
 
 
 def _cut_both_ways(one: str, other: str) -> list[Wire]:
-    """Return the wires that cut two nodes off from each other in both directions."""
+    """Return the two `Wire` settings, one per node, that block all traffic between the nodes."""
     return [Wire(one, other, cut_out=True, cut_in=True), Wire(other, one, cut_out=True, cut_in=True)]
 
 

@@ -93,7 +93,7 @@ class Feed:
         self._changed = changed
         self._managers = tuple(managers)
         self._views: dict[str, View] = {}
-        self._last = View()  # a fallback: the best view, saved whenever a manager is removed
+        self._last = View()  # the most recent view, kept in case its manager is removed
         self._watches: dict[tuple[str, str], trio.CancelScope] = {}  # keyed by node ID and address
         self._managers_changed = trio.Event()
 
@@ -115,7 +115,7 @@ class Feed:
         return max(graces, default=STOP_GRACE_S)
 
     async def run(self) -> None:
-        self._watches.clear()  # a failed run may have left entries
+        self._watches.clear()  # an earlier call that failed may have left entries
         async with trio.open_nursery() as nursery:
             while True:
                 self._managers_changed = trio.Event()

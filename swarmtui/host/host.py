@@ -345,7 +345,7 @@ class Host:
         return attrs.evolve(table, nodes=names).clamp_start_times(now).without_power_faults().expire(now)
 
     def _save_faults(self, table: FaultTable) -> None:
-        # No fsync, because `kill` must not wait for the disk. If a machine crash loses the file, the links just heal.
+        # No fsync, because `kill` must not wait for the disk. A machine crash can then only end the faults.
         self._try_write(lambda: replace_file(self.layout.faults, encode_json(table).encode(), durable=False))
 
     def _try_write(self, write: Callable[[], None]) -> None:

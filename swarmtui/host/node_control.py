@@ -96,11 +96,10 @@ class NodeControl:
         return now
 
     def link_faults_by_node(self) -> dict[str, tuple[LinkFault, ...]]:
-        """Return the link faults that each node must enforce, by node ID."""
         return self._table.link_faults_by_node(self._ids)
 
     def startup_faults(self, node_id: str) -> SetLinkFaults:
-        """Return the link faults and pace that a starting node must enforce, and record them as sent."""
+        """Return the link faults and the slow-motion setting for a starting node, and record them as sent."""
         state = self._confirmed[node_id] = self._wanted_link_faults()[node_id]
         return state
 
@@ -281,7 +280,7 @@ class NodeControl:
         await self._wait_until_nodes_confirm()
 
     async def _push_link_faults(self, supervisor: NodeSupervisor) -> None:
-        """Send one node its link faults and pace whenever they change, retrying until it confirms them."""
+        """Send one node each change of its link faults or of slow motion, retrying until it confirms the change."""
         node = supervisor.node
         with trio.CancelScope() as self._scopes[node.name]:
             while True:
@@ -367,7 +366,7 @@ class NodeControl:
         return refused
 
     async def _wait_until_nodes_confirm(self) -> None:
-        """Wait until every running node has confirmed its link faults and pace, for at most PUSH_TIMEOUT_S."""
+        """Wait until every running node has confirmed its link faults and slow motion, up to PUSH_TIMEOUT_S."""
         with trio.move_on_after(PUSH_TIMEOUT_S):
             while True:
                 changed = self._changed

@@ -9,7 +9,7 @@ import trio
 
 from swarmtui.objects.slow_motion import HOLD_S, Stretch
 
-STEP_TIMEOUT_S = 0.4  # the timeout per step, so that one unresponsive node does not keep the others slow
+STEP_TIMEOUT_S = 0.4  # how long to wait for nodes to confirm a speed; one hung node must not delay the rest
 
 
 class Pacing:
@@ -42,7 +42,7 @@ class Pacing:
             self._changed.set()
 
     def renew(self, holder: str) -> bool:
-        """Extend the holder's lease. Return False if slow motion has ended or another command has set the pace."""
+        """Extend slow motion by HOLD_S. Return False if it has ended, or a command other than `holder` controls it."""
         if not holder or holder != self._holder:
             return False
         self._held_until = trio.current_time() + HOLD_S

@@ -257,7 +257,7 @@ class PublishedPorts:
     async def _forward(self, connection: Connection, published: _Published) -> None:
         """Forward to the next task that accepts the connection, or give up after TARGET_TIMEOUT_S."""
         deadline = trio.current_time() + TARGET_TIMEOUT_S
-        if self._is_draining(published.service):  # the replacement may not start until the drain is over
+        if self._is_draining(published.service):  # the new task may have to wait for the old one's drain
             deadline += CONNECTION_DRAIN_S
         while trio.current_time() < deadline:
             changed, began = self._proxy.changed, trio.current_time()

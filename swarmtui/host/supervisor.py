@@ -127,7 +127,7 @@ class NodeSupervisor:
     # --------------------------------------------------------------------------------------------------------- commands
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Keep open the nursery in which the node's processes are watched."""
+        """Run until cancelled, providing the nursery for the tasks that watch the node's process."""
         try:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
@@ -182,7 +182,7 @@ class NodeSupervisor:
         """Send SIGSTOP to the node and all its tasks."""
         async with self._lock:
             run = self._require_running()
-            self._set_power(Power.PAUSED, "")  # first, so that published ports stop forwarding to the node
+            self._set_power(Power.PAUSED, "")  # before SIGSTOP, so that published ports stop forwarding to it
             await processes.freeze(run.root, self._marked_processes)
 
     async def resume(self) -> None:

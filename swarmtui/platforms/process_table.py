@@ -21,15 +21,15 @@ class Process:
 
 
 class Table(dict[int, Process]):
-    """Processes by pid. `vanished` counts those that were listed but exited before they were read. Unless it is 0, the
-    table may have missed a process that keeps forking and exiting.
+    """Processes by pid. `vanished` counts those that were listed but exited before they were read.
+
+    If any vanished, the table may lack a child that such a process forked just before it exited.
     """
 
     vanished = 0
 
 
 def with_descendants(roots: list[Process], table: Table) -> list[Process]:
-    """Return these processes and all their descendants."""
     children: dict[int, list[Process]] = {}
     for process in table.values():
         children.setdefault(process.parent, []).append(process)

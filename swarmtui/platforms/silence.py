@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import Protocol
 
 IP_MINTTL, IPV6_MINHOPCOUNT = 21, 73  # linux/in.h, linux/in6.h
-TTL_MAX = 255  # Requiring this TTL rejects every packet, since packets are sent with 64.
+TTL_MAX = 255  # As a minimum TTL, this rejects every packet, because packets are sent with a TTL of 64.
 PROBE_S = 1
 
 
@@ -27,7 +27,7 @@ def set_packets_ignored(connected: _Socket, is_ignored: bool) -> None:
     if sys.platform == "linux":
         is_ipv6 = connected.family == socket.AF_INET6
         level, option = (socket.IPPROTO_IPV6, IPV6_MINHOPCOUNT) if is_ipv6 else (socket.IPPROTO_IP, IP_MINTTL)
-        with suppress(OSError):  # the socket is closed or the kernel lacks the option; the relay still holds the data
+        with suppress(OSError):  # on failure packets still arrive, but `relay` does not forward their data
             connected.setsockopt(level, option, TTL_MAX if is_ignored else 0)
             connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, PROBE_S)
             connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, not is_ignored)

@@ -17,7 +17,7 @@ WANTED_AT_LEAST = 10_240  # what macOS allows if its hard limit is "unlimited"
 SPARE = 256  # descriptors reserved for files, pipes and libraries, and never used for connections
 SPARE_SHARE = 4  # at most a quarter of the limit is reserved
 
-# This wrapper restores the limit. A shell would not do: dash drops variables such as `spring.datasource.url`.
+# A Python script that restores the limit. A shell script would drop variables such as `spring.datasource.url`.
 _LOWERED = """\
 import os, resource, signal, sys
 for ignored in (signal.SIGPIPE, signal.SIGXFSZ):  # by this interpreter
@@ -44,7 +44,7 @@ def raise_limit() -> None:
             resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
             return
         except (OSError, ValueError):
-            continue  # the system has a hidden, lower limit
+            continue  # the system allows less than the hard limit that it reports
 
 
 def original_limit() -> int:

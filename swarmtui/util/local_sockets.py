@@ -4,7 +4,7 @@
     CLUSTER-HASH-PID    the socket of a warm process; PID is the host's pid
 
 A warm process has swarmtui already imported, so it runs commands quickly. It may serve only commands with the same
-interpreter, package, user and namespaces, so its HASH is computed from these. `installed_code_hash` finds old code.
+interpreter, package, user and namespaces, so its HASH is computed from these. `installed_code_hash` detects upgrades.
 
 Every command imports this module first, so it imports almost nothing.
 """
@@ -33,7 +33,6 @@ HASH_BYTES = 8  # short, because a socket's path is limited to 107 bytes
 
 
 def is_warm_process_enabled() -> bool:
-    """Whether commands may run in a warm process."""
     return os.environ.get("SWARMTUI_WARM") != "0"
 
 
@@ -98,7 +97,7 @@ def socket_paths() -> list[str]:
 def remove_abandoned() -> None:
     """Remove the sockets that killed processes left behind."""
     try:
-        probe = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)  # A datagram probe wakes no listener.
+        probe = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)  # Unlike a stream, this wakes no listener.
     except OSError:
         return
     for path in socket_paths():

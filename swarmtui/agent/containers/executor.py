@@ -95,7 +95,7 @@ class ContainerExecutor:
         ):
             spec = attrs.evolve(spec, image=task.image_id)
         image = await ensure_images(engine, spec, self._env.shell_variables, on_progress)
-        # With a platform, containerd reports an ID that it cannot resolve later, so look the ID up by name instead.
+        # The ID that containerd reports for one platform of an image is unusable, so look up the ID by name.
         image_id = await _find_image_id(engine, spec.image) if spec.platform else str(image.get("Id", ""))
         return spec.image, image_id, image
 

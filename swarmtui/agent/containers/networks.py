@@ -127,7 +127,7 @@ async def _external_networking(engine: Engine, plan: ContainerPlan) -> Networkin
 
 
 def _endpoint_settings(one: NetworkAttachment, plan: ContainerPlan) -> dict[str, Any]:
-    links = list(plan.task.spec.container_spec.links)  # A link still works after its target container is replaced.
+    links = list(plan.task.spec.container_spec.links)  # Links survive the replacement of their target container.
     return without_empty_values({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
 
 

@@ -33,13 +33,11 @@ _SHARED_NAMESPACES = ("NetworkMode", "PidMode", "IpcMode")
 @attrs.frozen
 class ReusedContainer:
     id: str
-    started_at: str  # its last start time; until that changes, the exit code belongs to the previous task
+    started_at: str  # the container's last start; until it restarts, its exit code is the previous task's
 
 
 @attrs.define
 class _StartedTask:
-    """A task that was started on this node."""
-
     plan: ContainerPlan
     settings: object
     stopped: str = ""  # the container's ID, set once it has stopped

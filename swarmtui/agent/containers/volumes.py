@@ -132,7 +132,7 @@ async def kill_abandoned_writers(engine: Engine, task: Task, config: Mapping[str
         return
     labels = {CLUSTER: env.manifest.id, SERVICE: task.service_name}
     users = await engine.list_containers(labels, volume=private, status=["running", "paused"])
-    # Read the claims after listing the containers: a live container's claim is then sure to be seen.
+    # A task claims its volumes before it starts, so reading the claims last finds every live container's claim.
     claims = await run_in_thread(read_claims, env.directory.parent, task.service_name)
     living = {env.node.id, *(claim.node_id for claim in claims)}
     for user in users:

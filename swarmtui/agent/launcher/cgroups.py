@@ -65,7 +65,7 @@ def find_parent_cgroups(proc: str = "/proc/self") -> Parents:
 
 
 def _allows_sibling_cgroups(directory: str) -> bool:
-    """Whether task cgroups may be created beside this one. Not if it has limits, or if systemd owns its parent."""
+    """Whether task cgroups may be created beside this one: it must have no limits and not be a systemd unit."""
     is_limited = any(read(f"{directory}/{name}")[:1].isdigit() for name in LIMIT_FILES)
     return not is_limited and not directory.endswith(UNIT_SUFFIXES)
 

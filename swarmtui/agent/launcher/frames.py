@@ -74,8 +74,6 @@ def pack(frame: Frame) -> bytes:
 
 
 class FrameReader:
-    """Splits a byte stream into frames."""
-
     def __init__(self) -> None:
         self._buffer = bytearray()
 

@@ -19,7 +19,7 @@ from swarmtui.platforms.process_table import Process, Table
 
 POLL_INTERVAL_S = 0.1
 POLL_CPU_SHARE_MAX = 0.05  # the share of one core that polling may use; the interval grows to stay below it
-POLLS_OVER_LIMIT_MAX = 2  # consecutive polls; a single one may count memory twice, between vfork and exec
+POLLS_OVER_LIMIT_MAX = 2  # in a row; one is not enough, as memory counts twice between vfork and exec
 
 
 class CpuBudget:

@@ -43,7 +43,7 @@ HANDLED_SIGNALS = (signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP,
 LEFTOVER_GRACE_S = 1.5  # grace period for the remaining processes, if the program was signalled
 POLL_INTERVAL_S = 0.02  # between scans for remaining processes
 RECEIVE_BYTES = 4096
-EMPTY_SCANS_MAX = 3  # stop looking after this many scans that found nothing but may have missed a process
+EMPTY_SCANS_MAX = 3  # a scan can miss a process, so up to this many must find nothing
 
 
 class Supervisor:

@@ -38,7 +38,7 @@ class Streams:
                 self._open_terminal()
             else:
                 self._open_pipes()
-            if self._owner:  # Give the user the pipes or terminal, or the program could not open /dev/stderr.
+            if self._owner:  # The program can open /dev/stderr only if its user owns the streams.
                 for descriptor in set(self.theirs) - {-1}:
                     with contextlib.suppress(OSError):  # Without CAP_CHOWN the descriptors still work.
                         os.fchown(descriptor, self._owner, -1)

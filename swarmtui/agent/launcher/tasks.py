@@ -22,7 +22,7 @@ from swarmtui.platforms.processes import scan
 LINGER_S = 5.0  # how long to wait for killed processes that are stuck in the kernel
 ENDING_PAUSE_S = 0.002  # initial pause between scans for an exited task's remaining processes
 ENDING_PAUSE_MAX_S = 0.1
-EMPTY_SCANS_MAX = 3  # stop looking after this many scans that found nothing but may have missed a process
+EMPTY_SCANS_MAX = 3  # a scan can miss a process, so up to this many must find nothing
 PIDS_SHOWN_MAX = 5
 
 
@@ -192,7 +192,7 @@ class Tasks:
         return pid
 
     def _has_no_processes(self, running: RunningTask, table: Table | None) -> bool:
-        """Whether the task has no process left. That takes one complete scan, or several that may have missed one."""
+        """Whether the task has no process left, according to one complete scan or several incomplete ones."""
         is_complete = table is not None and not table.vanished
         return running.empty_scans > 0 and (is_complete or running.empty_scans >= EMPTY_SCANS_MAX)
 
@@ -262,7 +262,6 @@ class Tasks:
 
 
 def _unkillable_text(pids: list[int]) -> str:
-    """Return the message about processes that now belong to another user."""
     numbers = " ".join(map(str, pids[:PIDS_SHOWN_MAX]))
     runs = "runs" if len(pids) == 1 else "run"
     problem = f"{_format_pids(pids)} {runs} as another user now (sudo?) and cannot be killed by swarmtui"

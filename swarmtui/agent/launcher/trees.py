@@ -36,7 +36,7 @@ STUCK_AFTER_S = 10.0  # A process that survives SIGKILL for this long is blocked
 STUCK_PAUSE_S = 1.0
 KILL_CHILDREN_S = 0.05  # time limit for the fast path of `kill_all`
 KILL_CHILDREN_PAUSE_S = 0.001
-EMPTY_SCANS_MAX = 20  # stop looking after this many scans that found nothing but may have missed a process
+EMPTY_SCANS_MAX = 20  # a scan can miss a process, so up to this many must find nothing
 
 
 def read_mark(pid: int) -> str:

@@ -76,7 +76,7 @@ class ProcessExecutor:
         )
 
     def _choose_port(self, task: Task) -> int:
-        """Return the task's $PORT: its first target port if all are fixed (`8080:3000`), else a free port or 0."""
+        """Return $PORT: the first target port if all are explicit, as in `8080:3000`. Otherwise a free port, or 0."""
         if task.ports and all(published.target_port for published in task.ports):
             return task.ports[0].target_port
         if not has_own_port(task.ports, task.spec.container_spec):
@@ -99,8 +99,6 @@ def _task_limits(task: Task) -> Limits:
 
 @attrs.frozen
 class StopSettings:
-    """A task's stop signal and grace period."""
-
     signal: int
     grace_s: float
 

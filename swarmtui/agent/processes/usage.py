@@ -45,7 +45,6 @@ def measure_usage(pids: Iterable[int]) -> Mapping[int, Usage]:
 
 
 def pids_of_task(pid: int) -> list[int]:
-    """Return the PIDs of the task whose main process is `pid`."""
     table = scan()
     return sorted(process.pid for process in _task_processes(table[pid], table)) if pid and pid in table else []
 

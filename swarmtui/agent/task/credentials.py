@@ -23,7 +23,6 @@ AUTHORITY_NAME = "ca.pem"
 
 
 def credentials_directory(private: Path) -> Path:
-    """Return the credentials directory inside a task's private directory."""
     return private / CREDENTIALS_NAME
 
 

@@ -218,7 +218,7 @@ def _swarmtui_variables(
         addresses = {task.service_name: f"127.0.0.1:{task.ports[-1].published_port}", **addresses}
     own |= {_address_variable(service): address for service, address in addresses.items()}
     stack = stack_of(task.spec.container_spec.labels)
-    for service, address in addresses.items():  # A `db` in the task's own stack overrides the project's `db`.
+    for service, address in addresses.items():  # On a name clash, a service of the task's own stack wins.
         own |= {_address_variable(short): address for short in service_aliases(stack, service)[1:]}
     if port:
         own["PORT"] = str(port)

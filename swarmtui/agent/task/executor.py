@@ -17,7 +17,7 @@ from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import HealthConfig, PortConfig
 
-_SENT_FROM_OUTSIDE = (signals.SIGKILL, signals.SIGTERM)  # other processes send these, so stderr is irrelevant
+_SENT_FROM_OUTSIDE = (signals.SIGKILL, signals.SIGTERM)  # sent by other processes, so stderr won't say why
 _CRASHES = (signals.SIGABRT, signals.SIGBUS, signals.SIGFPE, signals.SIGILL, signals.SIGSEGV)
 
 

@@ -18,8 +18,6 @@ ATTEMPTS_MAX = 500
 
 
 class Ports:
-    """The port allocator of one node."""
-
     def __init__(self, first: int, last: int) -> None:
         self._first, self._last = first, last
         self._taken: set[int] = set()

@@ -141,7 +141,7 @@ def _slot_key(task: Task) -> str:
 def _must_wait_for_claim(claim: Claim, task: Task) -> bool:
     if claim.slot == _slot_key(task):
         return claim.task_id != task.id
-    # The task of a one-replica service waits for older tasks in any slot, but not for newer ones from a scale-up.
+    # A one-replica service's task waits for older tasks of any slot. It ignores tasks that a later scale-up added.
     return task.data_owner is DataOwner.SERVICE and claim.created < task.spec_version
 
 

@@ -24,7 +24,7 @@ IDLE_S = 300.0
 
 
 class CommandSocket:
-    """Owns the listening socket and the warm process. `imported` is the fingerprint of the code in this process.
+    """Owns the listening socket and the warm process. `imported` is `installed_code_hash()` at import time.
 
     No method raises, because commands can always run as ordinary processes instead.
     """

@@ -52,7 +52,7 @@ class Prepared(NamedTuple):
 
     run: Callable[[list[str]], int]
     title: str
-    imported: str  # the fingerprint of the code, or "" if the warm process is disabled
+    imported: str  # `installed_code_hash()` at import time, or "" if the warm process is disabled
 
 
 def prepare(program: str, preload: tuple[str, ...]) -> Prepared:
@@ -117,7 +117,6 @@ class _ForkServer:
         self._signals, self._signal_writer = nonblocking_pipe()
 
     def serve(self) -> None:
-        """Handle requests until the host exits."""
         signal.set_wakeup_fd(self._signal_writer, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda number, frame: None)
         remove_abandoned()

@@ -76,7 +76,7 @@ class ContainerCuts:
     async def prepare(self, rule: TrafficRule) -> None:
         """Apply a network cut before it enters the fault table. Raises InvalidFault if that fails.
 
-        The cut is lifted again unless `set_rules` follows at once.
+        Call `set_rules` right afterwards, or the next poll removes the cut.
         """
         try:
             async with self._lock:
@@ -100,7 +100,7 @@ class ContainerCuts:
             self._changed.set()
 
     async def wait_settled(self) -> None:
-        """Wait until the containers follow the latest rules, or `failure` says why they do not."""
+        """Wait until the latest rules are applied to the containers, or the attempt has failed and set `failure`."""
         await self._settled.wait()
 
     def _wake(self) -> None:

@@ -28,7 +28,7 @@ UNAFFECTED = Conditions()
 class _Chunk:
     data: bytes  # empty for the end-of-file
     read_at: float
-    jitter: float  # from -1 to 1
+    jitter: float  # a random factor from -1 to 1, which scales the configured jitter
 
     def due_at(self, delay: Delay) -> float:
         return self.read_at + (delay.delay_ms + self.jitter * delay.jitter_ms) / 1000

@@ -54,7 +54,7 @@ class TaskIndex:
             if pid in self._node_pids:  # a node's child is the launcher, whose descendants are tasks
                 return NoTask.UNKNOWN if generation > 1 else NoTask.OUTSIDER
             found = self._task_by_mark_or_label(pid)
-            process = read_process(pid)  # read last: if the process has exited, the lookup above was unreliable
+            process = read_process(pid)  # after the lookup above, which is unreliable if the process has exited
             if process is not None and process.session in self._by_session:
                 return self._by_session[process.session]
             if found is not None:

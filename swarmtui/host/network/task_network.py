@@ -34,7 +34,7 @@ LOSS_NOT_APPLIED = "loss affects only the nodes' own traffic, not that of their 
 
 @attrs.frozen
 class _Applied:
-    """A network fault, and the traffic that it is known to miss."""
+    """An active network fault, and the traffic that was found to bypass it."""
 
     rule: TrafficRule
     has_loss: bool
@@ -109,7 +109,7 @@ class TaskNetwork:
         self.set_faults(())
 
     async def wait_settled(self) -> None:
-        """Wait until the latest faults are applied, and the traffic that they miss is known."""
+        """Wait until the latest faults are applied and the search for traffic that bypasses them is done."""
         with trio.move_on_after(SETTLE_TIMEOUT_S):
             if self._unsettled:
                 await self._unsettled[-1].wait()

@@ -34,7 +34,7 @@ class RecoveryRefused(Exception):
 
 @attrs.frozen
 class Epoch:
-    """The result of `--force-new-cluster`: the survivor's last log position, and the removed member IDs (`out`)."""
+    """The result of `--force-new-cluster`: the remaining manager's last log position, and the removed IDs (`out`)."""
 
     survivor: str
     index: int

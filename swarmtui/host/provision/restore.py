@@ -46,7 +46,7 @@ from swarmtui.store.snapshot import read_snapshot
 
 @attrs.frozen
 class Backup:
-    """A complete, validated state. `path` is a backup file or the directory of a copied cluster."""
+    """A cluster's complete, validated state. `path` is a backup file or the directory of a copied cluster."""
 
     path: Path
     head: Head
@@ -215,7 +215,7 @@ class Planter:
         state, raft = self._state, layout.raft_path(node)
         try:
             SnapshotFiles(raft).save(state.index, state.term, initial_raft_configuration(manifest), state.chunks())
-            RaftStorage.open(raft, node.member_id).close()  # opening moves the log past the snapshot
+            RaftStorage.open(raft, node.member_id).close()  # opening makes the log start after the snapshot
         except StorageError as error:
             raise CreationFailed(f"cannot restore the backup: {error}") from None
 
