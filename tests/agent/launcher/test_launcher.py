@@ -23,7 +23,7 @@ import trio
 from swarmtui.agent.launcher.bundle import launcher_program
 from swarmtui.agent.launcher.client import LauncherLink, LauncherRefused, ProcessExit
 from swarmtui.agent.launcher.frames import FRAME_BYTES_MAX, FrameReader, pack
-from swarmtui.agent.launcher.trees import kill, send
+from swarmtui.agent.launcher.trees import kill, send_signal
 from swarmtui.agent.task.sweep import find_marked, kill_marked, kill_marked_blocking
 from swarmtui.platforms.processes import read_process
 from tests.agent.helpers import ROOT, Sleepers, is_gone, running_launcher
@@ -420,7 +420,7 @@ def test_a_reused_pid_is_not_signalled() -> None:
         assert seen is not None
         seen.start -= 1
         kill([seen], os.getpgrp())
-        send([seen], signal.SIGKILL)
+        send_signal([seen], signal.SIGKILL)
         with pytest.raises(subprocess.TimeoutExpired):
             stranger.wait(0.1)
         seen.start += 1
