@@ -76,6 +76,7 @@ def test_the_journals_let_a_later_console_go_back_to_a_failure(cluster: RealClus
 def test_a_recording_is_replayed_without_its_cluster(cluster: RealCluster, ending: int) -> None:
     cluster.up(FILE)
     file = cluster.directory / "a.rec"
+    at_fault = ("replay", "a.rec", "--at", "fault kill n3")
     words = [sys.executable, "-m", "swarmtui", "record", "a.rec"]
     with subprocess.Popen(words, cwd=cluster.directory, env=cluster.environment) as recorder:
         try:
@@ -83,10 +84,11 @@ def test_a_recording_is_replayed_without_its_cluster(cluster: RealCluster, endin
             cluster.run("service", "update", "-d", "--env-add", "TOKEN=hunter2", "web")
             cluster.run("kill", "--yes", "n3")
             wait_for("the fault", lambda: "kill n3" in cluster.run("replay", "a.rec", "--events").stdout)
+            wait_for("the killed node", lambda: "✗ n3" in cluster.run(*at_fault).stdout)
         finally:
             recorder.send_signal(ending)
     cluster.run("down", "--volumes")
-    frame = cluster.run("replay", "a.rec", "--at", "fault kill n3")
+    frame = cluster.run(*at_fault)
     assert re.search(r"✗ n3 .* killed", frame.stdout)
     assert ("truncated" in frame.stderr) == (ending == signal.SIGKILL)
     if ending == signal.SIGINT:
