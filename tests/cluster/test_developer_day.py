@@ -12,7 +12,7 @@ from tests.cluster.conftest import RealCluster
 from tests.ports import free_port
 from tests.waiting import wait_for
 
-pytestmark = [pytest.mark.cluster, pytest.mark.soak]
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 def write(cluster: RealCluster, **services: dict[str, object]) -> None:

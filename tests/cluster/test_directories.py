@@ -59,7 +59,7 @@ depends_on = ["db"]
 """
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_the_tasks_of_a_copy_never_call_the_database_of_the_original(others: Path) -> None:
     shop, copy = RealCluster(others / "my shop"), RealCluster(others / "copy")
     first = free_port(lambda port: False)

@@ -52,7 +52,7 @@ def test_the_next_leader_finishes_the_run_and_keeps_the_schedule(cluster: RealCl
     wait_for("a run under the next leader", lambda: job_status(cluster, "tick").iteration > runs)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_job_that_up_has_left_out_runs_at_the_next_up_and_a_scheduled_one_at_its_time(cluster: RealCluster):
     cluster.up(FILE.replace("* * * * * *", "0 0 29 2 *"))
     wait_for("the first two", lambda: lines(cluster, "begun") == ["1", "2"])
@@ -68,7 +68,7 @@ def test_a_job_that_up_has_left_out_runs_at_the_next_up_and_a_scheduled_one_at_i
     assert lines(cluster, "ticks") == []
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_run_goes_on_after_down_and_commands_wait_for_its_end(cluster: RealCluster):
     cluster.up(FILE.replace("* * * * * *", "0 0 29 2 *"))
     cluster.wait_running("batch", 2)

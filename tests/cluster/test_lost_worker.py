@@ -12,7 +12,7 @@ pytestmark = pytest.mark.cluster
 
 
 @pytest.mark.parametrize("former", ["lives on as a worker", "is gone"])
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_worker_that_was_away_while_the_managers_were_replaced_comes_back(cluster: RealCluster, former: str):
     """A former manager redirects the worker; if there is none, the new leader contacts it."""
     cluster.up(FILE.format(name="lost", managers=1, workers=2, web=0))

@@ -228,7 +228,7 @@ def test_a_demotion_that_would_lose_the_quorum_is_refused_with_the_vote_counts(c
     assert "is the last manager of the swarm" in cluster.run("node", "demote", alone, expect=1).stderr
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_managers_move_to_other_addresses_and_the_cluster_heals(cluster: RealCluster):
     cluster.up(managers=3, workers=1)
     moved = cluster.followers()[0]
@@ -258,7 +258,7 @@ def test_managers_move_to_other_addresses_and_the_cluster_heals(cluster: RealClu
     wait_for("every seat moved", lambda: set(_member_addresses(cluster)) == addresses)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_manager_whose_port_is_taken_finds_another_without_a_quorum(cluster: RealCluster):
     """The fix that `up` suggests must not need the quorum that the taken port prevents."""
     with socket.socket() as other:

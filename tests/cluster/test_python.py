@@ -138,7 +138,7 @@ def test_under_asyncio_cancelled_holders_and_waiters_leave_nothing(place) -> Non
     asyncio.run(main())
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_ctrl_c_ends_a_script_and_frees_its_lock(client, place) -> None:
     script = (
         "import signal, swarmtui; signal.signal(signal.SIGINT, signal.default_int_handler)\n"
@@ -150,7 +150,7 @@ def test_ctrl_c_ends_a_script_and_frees_its_lock(client, place) -> None:
     assert (process.returncode, client.kv.get("locks/script")) == (-signal.SIGINT, None)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_an_unclosed_connection_keeps_working_and_does_not_block_exit(place) -> None:
     script = (
         "import swarmtui; c = swarmtui.connect().__enter__(); lock = c.kv.lock('left'); lock.__enter__()\n"

@@ -64,7 +64,7 @@ def test_the_first_run_creates_the_volume_of_a_process(cluster: RealCluster) -> 
     assert not (cluster.data / "host.json").exists()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_run_fails_if_a_required_dependency_fails(cluster: RealCluster) -> None:
     write_project(cluster, "sleep 1; echo no table >&2; exit 1")
     assert cluster.run("run", "--no-deps", "web", "echo", "ran").stdout == "ran\n"
@@ -75,7 +75,7 @@ def test_run_fails_if_a_required_dependency_fails(cluster: RealCluster) -> None:
     assert cluster.run("run", "web", "echo", "ran").stdout == "ran\n"
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_after_down_only_the_selected_services_and_their_dependencies_start(cluster: RealCluster) -> None:
     write_project(cluster)
     everything = ["db", "migrate", "web", "web"]
@@ -98,7 +98,7 @@ def test_after_down_only_the_selected_services_and_their_dependencies_start(clus
     assert "UpdateStatus" not in cluster.run("service", "inspect", "web").stdout  # an update could pause or roll back
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_run_leaves_the_cluster_up_for_another_run_or_up(cluster: RealCluster) -> None:
     write_project(cluster)
     command = [*cluster.command, "run", "web", "sh", "-c", "echo in; cat"]
@@ -111,7 +111,7 @@ def test_run_leaves_the_cluster_up_for_another_run_or_up(cluster: RealCluster) -
     assert cluster.running("web")
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_failed_replica_is_started_and_the_others_run_on(cluster: RealCluster) -> None:
     write_project(cluster)
     cluster.run("up", "-d")
@@ -124,7 +124,7 @@ def test_a_failed_replica_is_started_and_the_others_run_on(cluster: RealCluster)
         assert (len(running), running["web.1"]) == (2, first)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_terminating_a_waiting_run_shuts_its_cluster_down(cluster: RealCluster) -> None:
     write_project(cluster, "touch migrating; exec sleep 300")
     with subprocess.Popen([*cluster.command, "run", "web"], cwd=cluster.directory, env=cluster.environment) as run:
@@ -134,7 +134,7 @@ def test_terminating_a_waiting_run_shuts_its_cluster_down(cluster: RealCluster) 
     assert not (cluster.data / "host.json").exists()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_down_deactivates_a_profile_and_start_starts_left_out_services(cluster: RealCluster) -> None:
     write_project(cluster)
     everything = ["db", "migrate", "web", "web"]

@@ -17,7 +17,7 @@ from swarmtui.wire.node_calls import Fate, Propose
 from tests.cluster.conftest import BARE, RealCluster, ended, is_whole
 from tests.waiting import wait_for
 
-pytestmark = [pytest.mark.cluster, pytest.mark.soak, pytest.mark.timeout(180)]
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.timeout(180)]
 
 PROGRAM = ("sh", "-c", 'test -z "$BAD" || { echo no database >&2; exit 3; }; echo ready; exec sleep 600')
 QUICK = ("--update-monitor", "2s", "--rollback-monitor", "1s")

@@ -99,7 +99,7 @@ async def test_a_container_runs_with_its_spec_and_is_removed_on_exit(tmp_path: P
     assert not (tmp_path / "data" / "x").exists()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "error"),
     [
@@ -179,7 +179,7 @@ async def test_a_health_check_command_runs_inside_the_container(tmp_path: Path, 
 
 
 @pytest.mark.parametrize("killed", [False, True])
-@pytest.mark.soak
+@pytest.mark.slow
 async def test_a_container_is_restarted_after_its_engine_restarts(
     tmp_path: Path, engine: OwnEngine, killed: bool
 ) -> None:
