@@ -62,7 +62,7 @@ def _share_if_asked(context: Context, arguments: Arguments) -> Iterator[Share | 
     if address is None:
         yield None
         return
-    if not context.place.has_screen:
+    if not context.place.can_show_console:
         raise CommandFailed("--share needs a terminal")
     from swarmtui.console.share.session import sharing
 

@@ -33,7 +33,7 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
     if request.check:
         context.out.show(_check_report(run))
         return FAILED if run.violations else DONE
-    if not context.place.has_screen:
+    if not context.place.can_show_console:
         raise CommandFailed("the lab needs a terminal; without one, use: swarmtui lab check SCENE")
     from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
     from swarmtui.lab.screen.app import LabApp

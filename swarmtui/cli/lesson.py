@@ -42,7 +42,7 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
         return DONE
     if request.check:
         lesson = attrs.evolve(lesson, cluster=with_fast_timings(lesson.cluster))
-    elif not context.place.has_screen:
+    elif not context.place.can_show_console:
         raise CommandFailed(f"a lesson needs a terminal; without one: swarmtui lesson run --check {request.word}")
     code = None
     while code is None:  # the user asked for a restart

@@ -44,7 +44,7 @@ POLL_INTERVAL_S = 0.1
 def run_in_shell(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
     """Call `run` with the standard streams of this process."""
     environment = {**os.environ, "TERM": "dumb"} if parsed.is_plain else os.environ
-    terminal = shell_terminal(parsed.format, quiet=parsed.arguments.flag("quiet"), environment=environment)
+    terminal = shell_terminal(parsed.format, quiet=parsed.arguments.get_flag("quiet"), environment=environment)
     try:
         return run(parsed, terminal, when_done=when_done)
     except KeyboardInterrupt:
@@ -70,7 +70,7 @@ def run(
     place, arguments = with_global_options(parsed, place)
     command = parsed.command
     if command is None:
-        if not place.has_screen and not parsed.docker:
+        if not place.can_show_console and not parsed.docker:
             terminal.out.write(group_help() + "\n")
             return DONE
         from swarmtui.commands.registry import REGISTRY

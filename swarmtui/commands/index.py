@@ -74,12 +74,12 @@ def render_index(commands: Mapping[tuple[str, ...], Command], groups: Mapping[st
     return f'{{"groups": {json.dumps(groups)}, "commands": [\n' + ",\n".join(lines) + "\n]}\n"
 
 
-def _non_default_fields(kind: type[IndexedCommand | IndexedParameter], thing: Any) -> dict[str, Any]:
-    values = {name: getattr(thing, name) for name in kind._fields if name != "has_reader"}
+def _non_default_fields(kind: type[IndexedCommand | IndexedParameter], entry: Any) -> dict[str, Any]:
+    values = {name: getattr(entry, name) for name in kind._fields if name != "has_reader"}
     if kind is IndexedCommand:
-        values["parameters"] = [_non_default_fields(IndexedParameter, parameter) for parameter in thing.parameters]
-        values["foreign"] = dict(thing.foreign)
-    elif thing.reader is not None:
+        values["parameters"] = [_non_default_fields(IndexedParameter, parameter) for parameter in entry.parameters]
+        values["foreign"] = dict(entry.foreign)
+    elif entry.reader is not None:
         values["has_reader"] = True
     return {name: value for name, value in values.items() if value not in (kind._field_defaults.get(name), [])}
 

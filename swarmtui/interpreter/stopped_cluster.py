@@ -43,7 +43,7 @@ def skip_teardown(context: Context, command: Command, arguments: Arguments, why:
     """Let `stop` and `rm` succeed in a project that is down, as in Compose. Return False for any other command."""
     if command.words not in _TEARDOWN:
         return False
-    if names := (*arguments.texts("targets"), *arguments.texts("names")):
+    if names := (*arguments.get_texts("targets"), *arguments.get_texts("names")):
         from swarmtui.commands.deploy.plan import read_project  # slow to import
 
         file, _ = read_project(context, UpOptions())
@@ -68,7 +68,7 @@ async def _run_ps(context: Context, arguments: Arguments, run: LastRun) -> None:
     from swarmtui.commands.verbs.ps import run_ps
 
     await run_ps(attrs.evolve(context, out=_WithoutNotes(context.out)), arguments)
-    if not arguments.flag("quiet"):
+    if not arguments.get_flag("quiet"):
         context.out.show(Note(f"{(await run.status()).name} is not running"))
 
 
@@ -84,7 +84,7 @@ async def _run_cp(context: Context, arguments: Arguments, run: LastRun) -> None:
 
 async def _run_stop(context: Context, arguments: Arguments, run: LastRun) -> None:
     services = (await fetch(context, "service")).services
-    for word in arguments.texts("targets"):
+    for word in arguments.get_texts("targets"):
         find_service(word, services)
     context.out.show(Note(f"{(await run.status()).name} is not running"))
 
@@ -94,7 +94,7 @@ async def _run_rm(context: Context, arguments: Arguments, run: LastRun) -> None:
     from swarmtui.commands.verbs.rm import confirm_removal
 
     tables = await fetch(context, "service", "task")
-    named = [find_service(word, tables.services) for word in arguments.texts("names")]
+    named = [find_service(word, tables.services) for word in arguments.get_texts("names")]
     tasks = tables.tasks_by_service()
     services = {one.name: one.id for one in named or tables.services if tasks[one.id]}
     if not services:

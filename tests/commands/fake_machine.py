@@ -120,13 +120,13 @@ class FakeMachine:
     def register(self, directory: Path) -> str:
         return self.unregistered
 
-    async def wait_gone(self, directory: Path, limit_s: float) -> bool:
+    async def wait_for_host_exit(self, directory: Path, limit_s: float) -> bool:
         return not self.is_running(directory)
 
     def remove(self, directory: Path) -> None:
         self.removed.append(directory)
 
-    async def accepts(self, port: int) -> bool:
+    async def is_port_open(self, port: int) -> bool:
         return port not in self.silent_ports
 
     def cluster_at_port(self, port: int) -> Path | None:

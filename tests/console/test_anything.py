@@ -74,7 +74,7 @@ def test_the_largest_side_is_what_a_naive_count_finds(size: int, data) -> None:
 @given(st.integers(1, 9), st.integers(0, 9), st.booleans())
 def test_the_health_label_agrees_with_the_quorum_sentence(voters: int, up: int, held: bool) -> None:
     quorum = Quorum(voters, min(up, voters), held)
-    text = f"{quorum.word} {quorum.sentence}"
+    text = f"{quorum.health_label} {quorum.description}"
     assert ("no writes" in text) == (quorum.up < quorum.needed or not held)
     if quorum.health is QuorumHealth.MAY_FAIL:
         assert text.startswith(f"{quorum.may_fail} MAY FAIL ")

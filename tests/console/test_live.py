@@ -111,7 +111,7 @@ def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> N
         assert re.match(rf"{leader} killed → n\d leads term \d+ after \d", story), story
         assert "writes stopped for" in story
         assert re.search(r"\d tasks? replaced in", story), story
-        assert "one more failure stops writes" in console.picture.quorum.sentence
+        assert "one more failure stops writes" in console.picture.quorum.description
         picture = console.picture
         assert picture.node(leader).condition is NodeCondition.KILLED
         assert picture.leadership.term > term

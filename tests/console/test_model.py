@@ -50,7 +50,7 @@ def test_each_quorum_state_has_its_label_and_sentence(
     voters: int, up: int, held: bool, word: str, sentence: str
 ) -> None:
     quorum = Quorum(voters, up, held)
-    assert (quorum.word, quorum.sentence) == (word, sentence)
+    assert (quorum.health_label, quorum.description) == (word, sentence)
 
 
 def test_a_cut_counts_only_the_largest_side() -> None:
@@ -122,7 +122,7 @@ def test_losing_the_quorum_says_what_is_needed_and_that_tasks_go_on(observed) ->
         observed.cluster.step(2.0)
     picture = observed.picture()
     assert picture.quorum.health is QuorumHealth.NO_QUORUM
-    assert picture.quorum.sentence == "2 of 5 up, 3 needed: no writes"
+    assert picture.quorum.description == "2 of 5 up, 3 needed: no writes"
     assert "tasks on live nodes keep running" in picture.banner.parts
     assert picture.banner.ink == "bad"
 
@@ -150,7 +150,7 @@ def test_in_a_partition_both_sides_are_seen(observed) -> None:
     assert picture.leadership.claims == (("n1", 7),)
     assert picture.node("n1").condition is NodeCondition.DOUBTED
     assert [node.name for node in picture.nodes if node.cut_off] == ["n1", "n2"]
-    assert picture.quorum.word == "AT RISK"
+    assert picture.quorum.health_label == "AT RISK"
 
 
 def test_a_silent_node_is_not_shown_as_dead(observed) -> None:

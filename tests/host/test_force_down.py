@@ -10,7 +10,7 @@ import pytest
 import trio
 
 from swarmtui.commands.machine.force_down import clean_up_after_host, signal_shutdown, wake_host
-from swarmtui.commands.machine.start_host import HostFailed, wait_gone
+from swarmtui.commands.machine.start_host import HostFailed, wait_for_host_exit
 from swarmtui.datadir.host_info import is_locked, running_host
 from swarmtui.wire.host_calls import PowerNode, ShutDown
 from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, marked
@@ -24,7 +24,7 @@ async def test_a_suspended_host_is_resumed_and_shut_down(machine: Machine) -> No
     os.kill(info.pid, signal.SIGSTOP)
     assert await wake_host(machine.layout.directory) == info
     assert await machine.command(ShutDown()) == "test is down"
-    assert await wait_gone(machine.layout.directory, LIMIT_S)
+    assert await wait_for_host_exit(machine.layout.directory, LIMIT_S)
     assert await wake_host(machine.layout.directory) is None
     assert await clean_up_after_host(machine.layout.directory, machine.manifest.id) == []
 

@@ -12,7 +12,7 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.commands.machine.start_host import HostFailed, ensure_host, wait_gone
+from swarmtui.commands.machine.start_host import HostFailed, ensure_host, wait_for_host_exit
 from swarmtui.datadir.host_info import HostInfo, running_host, write_info
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.host.leftovers import read_processes
@@ -156,7 +156,7 @@ async def test_shut_down_stops_everything_and_up_starts_it_again(machine: Machin
     with trio.fail_after(8):
         assert await machine.command(ShutDown()) == "test is down"
     assert not any(alive(pid) for pid in pids)
-    assert await wait_gone(machine.layout.directory, LIMIT_S)
+    assert await wait_for_host_exit(machine.layout.directory, LIMIT_S)
     await until(lambda: not alive(info.pid), "the host has ended")
     assert not machine.layout.host_info.exists()
     await machine.up()

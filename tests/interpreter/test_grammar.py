@@ -160,7 +160,7 @@ def test_a_mistake_gives_a_one_line_usage_error(line, sentence):
 def test_options_after_dashes_belong_to_the_services_command():
     parsed = parse(["service", "create", "--name", "x", "--", "prog", "--help", "-d", "--", "y"])
     assert parsed.help is None
-    assert parsed.arguments.texts("command") == ("prog", "--help", "-d", "--", "y")
+    assert parsed.arguments.get_texts("command") == ("prog", "--help", "-d", "--", "y")
     assert parsed.arguments.by_name("image") is None
 
 

@@ -47,7 +47,7 @@ def three_sleepers() -> list[psutil.Process]:
     return found if len(found) == 3 else []
 
 
-def wait_gone(processes: list[psutil.Process]) -> None:
+def wait_for_host_exit(processes: list[psutil.Process]) -> None:
     assert processes
     wait_for(f"the exit of {processes}", lambda: not any(map(is_alive, processes)))
 
@@ -75,7 +75,7 @@ def test_day(clusters: list[RealCluster]) -> None:
         agents = demo.wait_running("agent", 7).values()
         doomed = [psutil.Process(task.pid) for task in agents if task.node == leader]
         terminal.type(f":kill {leader}\r", "killed")
-        wait_gone(doomed)
+        wait_for_host_exit(doomed)
         wait_for("another leader", lambda: demo.leader() != leader)
         demo.wait_running("web", 5, on={task.node for task in agents} - {leader})
         assert page().startswith(b"web.")
@@ -89,16 +89,16 @@ def test_day(clusters: list[RealCluster]) -> None:
     demo.run("pause", "n7")
     everything = demo.everything()
     demo.run("down")
-    wait_gone(everything)
+    wait_for_host_exit(everything)
     assert not demo.last_words()
     assert all(map(is_alive, sleepers))
 
     psutil.Process(neighbor.running("helpers")["helpers.1"].pid).kill()
-    wait_gone(sleepers)
+    wait_for_host_exit(sleepers)
     sleepers = wait_for("the restarted task", three_sleepers)
     assert "still holds" not in neighbor.run("ps", "-a", "--no-trunc").stdout
     neighbor.run("kill", "n1")
-    wait_gone(sleepers)
+    wait_for_host_exit(sleepers)
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="the simulation needs Linux")

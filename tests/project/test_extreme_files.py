@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.deploy.cluster_files import Choice, project_texts, read_project_files
+from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, read_project_texts
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.catalogue import packaged_lessons
 from swarmtui.console.theming import BrokenTheme, parse_theme
@@ -45,7 +45,7 @@ def read(path: Path, text: str) -> None:
         for spec in read_project_files([path], Choice(), path.parent, {}, "shop").services.values():
             encode(spec)
     with contextlib.suppress(InvalidClusterFile):
-        texts = project_texts([path], Choice(), path.parent, {})
+        texts = read_project_texts([path], Choice(), path.parent, {})
         build_swarm_file(texts.files, texts.surroundings, name="shop", directory=str(path.parent))
 
 

@@ -109,9 +109,9 @@ def with_digest_label(spec: ServiceSpec) -> ServiceSpec:
     return _with_file_digest(spec, spec)
 
 
-def is_applied(file: ServiceSpec, stored: ServiceSpec) -> bool:
+def is_written_from_file(file_spec: ServiceSpec, stored_spec: ServiceSpec) -> bool:
     """Whether the stored spec was written from this version of the file. It may have been changed by hand since."""
-    return stored.labels.get(FILE_LABEL) == with_digest_label(file).labels[FILE_LABEL]
+    return stored_spec.labels.get(FILE_LABEL) == with_digest_label(file_spec).labels[FILE_LABEL]
 
 
 def _with_file_digest(file: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
@@ -140,11 +140,11 @@ def _last_applied_spec(service: Service, file: ServiceSpec) -> ServiceSpec:
 
 
 def plan_change(
-    service: Service, file: ServiceSpec, *, reset: bool = False, ended: Sequence[Task] | None = None
+    service: Service, file: ServiceSpec, *, reset: bool = False, ended_tasks: Sequence[Task] | None = None
 ) -> Change | None:
     """Return the change that the file requires of an existing service, or None.
 
-    `reset` discards all manual changes except the `force_update` counter, which no file sets. `ended` holds the
+    `reset` discards all manual changes except the `force_update` counter, which no file sets. `ended_tasks` holds the
     service's tasks if some or all of them are to be started again.
     """
     current = _without_file_labels(service.spec)
@@ -155,24 +155,24 @@ def plan_change(
         reverted_keys = tuple(key for key in differences(current, file) if key in changed)
     else:
         spec, reverted_keys = merge_specs(_last_applied_spec(service, file), file, current)
-    reviving = tuple(ended) if ended and _can_start_without_update(service, ended) else ()
-    is_forced = ended is not None and not reviving
+    reviving = tuple(ended_tasks) if ended_tasks and _can_start_without_update(service, ended_tasks) else ()
+    is_forced = ended_tasks is not None and not reviving
     wanted = _with_file_digest(file, with_forced_update(spec) if is_forced else spec)
     if wanted == service.spec and service.file_spec == file and not reviving and not service.left_out:
         return None
     return Change(wanted, file, service, reverted_keys, reviving)
 
 
-def _can_start_without_update(service: Service, own: Sequence[Task]) -> bool:
+def _can_start_without_update(service: Service, tasks: Sequence[Task]) -> bool:
     """Whether the service can start again without a forced update.
 
     It can if some replicas must keep running, or if an earlier `up` skipped it and all its tasks have ended.
     """
     if service.is_job:
         return False
-    some_wanted = any(task.desired_state <= TaskState.RUNNING for task in own)
+    some_wanted = any(task.desired_state <= TaskState.RUNNING for task in tasks)
     if service.left_out:
-        return not some_wanted and all(task.status.state.is_terminal for task in own)
+        return not some_wanted and all(task.status.state.is_terminal for task in tasks)
     return some_wanted
 
 
@@ -224,16 +224,16 @@ def plan_changes(
             refused.append(
                 f"{name}: cannot change the mode of a service; remove it first with: swarmtui service rm {name}"
             )
-        elif change := plan_change(service, file, reset=name in reset, ended=ended.get(name)):
+        elif change := plan_change(service, file, reset=name in reset, ended_tasks=ended.get(name)):
             (new if service.left_out else update).append(change)
     orphans = [service.name for service in find_orphans(existing.values(), {*wanted, *others}, stack)]
     return Changes((*create, *update), tuple(refused), tuple(orphans))
 
 
-def find_orphans(services: Iterable[Service], known: Collection[str], stack: str) -> list[Service]:
-    """Return the services of `stack` that are not in `known`. An empty `stack` means the project's own file."""
+def find_orphans(services: Iterable[Service], declared_names: Collection[str], stack: str) -> list[Service]:
+    """Return the services of `stack` that are not in `declared_names`. An empty `stack` means the project's file."""
     own = (one for one in services if stack_of(one.spec.labels) == stack and (stack or FILE_LABEL in one.spec.labels))
-    return [service for service in own if service.name not in known]
+    return [service for service in own if service.name not in declared_names]
 
 
 def group_by_shared_ports(changes: Iterable[Change]) -> list[list[Change]]:
@@ -246,7 +246,7 @@ def group_by_shared_ports(changes: Iterable[Change]) -> list[list[Change]]:
     return groups
 
 
-def ended_services(tables: Tables) -> dict[str, Sequence[Task]]:
+def ended_service_tasks(tables: Tables) -> dict[str, Sequence[Task]]:
     """Return the tasks of each service that `up` must start again, keyed by service name.
 
     These are the services that an earlier `up` skipped, or whose tasks have ended and will not be restarted.
@@ -269,11 +269,11 @@ async def _release_ports(context: Context, wanted: Mapping[str, ServiceSpec]) ->
     The store assigns each port to one service, running or not. Otherwise a renamed service, or an alternative to a
     stopped one, could not be created.
     """
-    takers = {port: name for name, spec in wanted.items() for port in _ports(spec)}
+    takers = {port: name for name, spec in wanted.items() for port in _published_ports(spec)}
     if not takers:
         return
     for service in (await fetch(context, "service", consistent=True)).services:
-        taken = [port for port in _ports(service.spec) if port in takers]
+        taken = [port for port in _published_ports(service.spec) if port in takers]
         if taken and service.name not in wanted and service.stopped and is_from_project(service):
             await change_service(context.cluster, service, partial(_without_ports, ports=taken))
             for number, protocol in taken:
@@ -291,7 +291,7 @@ def _without_ports(service: Service, ports: Collection[Port]) -> Service:
     return attrs.evolve(service, spec=without(service.spec), file_spec=service.file_spec and without(service.file_spec))
 
 
-def _ports(spec: ServiceSpec) -> list[Port]:
+def _published_ports(spec: ServiceSpec) -> list[Port]:
     return [(port.published_port, port.protocol) for port in spec.endpoint_spec.ports]
 
 
@@ -338,7 +338,7 @@ async def apply_services(
     for _ in range(ATTEMPTS_MAX):
         tables = await fetch(context, "service", "task", "node", consistent=True)
         kept = set() if rerun else _completed_services(tables)
-        ended = {name: tasks for name, tasks in ended_services(tables).items() if name not in kept}
+        ended = {name: tasks for name, tasks in ended_service_tasks(tables).items() if name not in kept}
         changes = plan_changes(wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack)
         if changes == refused_for:
             break  # the cluster has not changed, so a retry would be rejected too
@@ -433,7 +433,7 @@ def _node_differences(
     lines += [f"node {one.name} is in the file but not in the cluster; run: {_join_command(one)}" for one in absent]
     defined_names = {definition.name for definition in definitions}
     lines += [
-        f"node {name} is in the cluster but not in the file; run: swarmtui swarm leave {_force_flag(known)}{name}"
+        f"node {name} is in the cluster but not in the file; run: swarmtui swarm leave {_leave_flags(known)}{name}"
         for name, known in by_name.items()
         if name not in defined_names
     ]
@@ -466,7 +466,7 @@ def _node_differences(
     return lines
 
 
-def _force_flag(entry: NodeEntry) -> str:
+def _leave_flags(entry: NodeEntry) -> str:
     return "--force " if entry.role is NodeRole.MANAGER else ""
 
 

@@ -49,7 +49,7 @@ def read_value(source: ValueSource) -> Iterator[bytearray]:
     what = f"{source.kind} {source.key}"
     if source.file:
         try:
-            value = _read_erasable(Path(source.file), BYTES_MAX[source.kind] + 1)
+            value = _read_into_erasable_buffer(Path(source.file), BYTES_MAX[source.kind] + 1)
         except OSError as error:
             raise CommandFailed(f"{what}: cannot read {source.file}: {error.strerror or error}") from None
     elif source.content is None:
@@ -62,7 +62,7 @@ def read_value(source: ValueSource) -> Iterator[bytearray]:
         value[:] = bytes(len(value))
 
 
-def _read_erasable(path: Path, limit: int) -> bytearray:
+def _read_into_erasable_buffer(path: Path, limit: int) -> bytearray:
     """Read up to `limit` bytes. For a regular file, leave no copy in memory that cannot be zeroed."""
     if not path.is_file():
         return bytearray(read_user_file(path))
@@ -86,7 +86,7 @@ async def store_values(
         return
     from swarmtui.client.secrets import reference_binder
 
-    withhold_variables(context.cluster.directory, sources)
+    withhold_secret_variables(context.cluster.directory, sources)
     stored, changed = BoundServices({}, []), []
     own = [source for source in sources_used_by(services.values(), sources) if not source.external]
     lacking = {(source.kind, source.name) for source in own}
@@ -126,7 +126,7 @@ def read_task_files(
     return files
 
 
-def withhold_variables(directory: Path, sources: Sequence[ValueSource]) -> None:
+def withhold_secret_variables(directory: Path, sources: Sequence[ValueSource]) -> None:
     """Keep the environment variables that hold secrets from being inherited by the cluster's processes."""
     try:
         withhold(directory, secret_variables(sources))
@@ -135,11 +135,11 @@ def withhold_variables(directory: Path, sources: Sequence[ValueSource]) -> None:
 
 
 @contextmanager
-def collect_rejection(refused: list[str], prefix: str = "") -> Iterator[None]:
-    """Catch a rejection (exit code 1) and append its message to `refused`."""
+def collect_rejection(messages: list[str], prefix: str = "") -> Iterator[None]:
+    """Catch a rejection (exit code 1) and append its message to `messages`."""
     try:
         yield
     except ExpectedError as error:
         if error.exit_code != 1:
             raise
-        refused.append(f"{prefix}{error}")
+        messages.append(f"{prefix}{error}")

@@ -61,7 +61,7 @@ class ProjectTexts:
         return to_command_error(error, "" if error.file else f"{self.files[0].name}: ")
 
 
-def project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Mapping[str, str]) -> ProjectTexts:
+def read_project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Mapping[str, str]) -> ProjectTexts:
     """Read the files and the `.env` beside the first one. The shell's variables override `.env`, as in Compose."""
     directory = paths[0].parent
     env_files, is_compose = EnvFiles(choice.env_files, start, shell), is_yaml(paths[0].name)
@@ -70,8 +70,8 @@ def project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Map
     read += [directory / ".env"] if named is None and os.path.isfile(directory / ".env") else []
     beside, notes = read_dot_env(directory, shell) if named is None else (named, [])
 
-    def read_file(named: str) -> str:
-        text = decode_text(read_user_file(path := directory / os.path.expanduser(named)))
+    def read_file(file_name: str) -> str:
+        text = decode_text(read_user_file(path := directory / os.path.expanduser(file_name)))
         read.append(Path(os.path.normpath(path)))
         return text
 
@@ -95,7 +95,7 @@ def read_project_files(
     existing: Manifest | None = None,
 ) -> ClusterFile:
     """Parse the project's files. `name` is the default cluster name, and `existing` the project's cluster, if any."""
-    directory, texts = paths[0].parent, project_texts(paths, choice, start, shell)
+    directory, texts = paths[0].parent, read_project_texts(paths, choice, start, shell)
     environment = texts.surroundings.environment
     try:
         naming = name_project(texts.files, environment, choice.project_name, directory.name, existing)

@@ -19,7 +19,7 @@ from swarmtui.objects.specs import FileReference, ServiceSpec
 from swarmtui.project.compose.secrets import ValueSource
 
 
-async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec:
+async def upload_changed_files(context: Context, spec: ServiceSpec) -> ServiceSpec:
     """Upload changed secret and config files, and return a spec that refers to them. Raises CommandFailed."""
     used = {(kind, reference.name) for kind, reference in service_references(spec)}
     sources = {
@@ -32,10 +32,10 @@ async def with_current_files(context: Context, spec: ServiceSpec) -> ServiceSpec
             if await value_store(context, source.kind).stage(source.name, value, labels=source.labels):
                 context.out.show(Line(f"updated {source.kind} {source.name}"))
 
-    def unbind(kind: str, reference: FileReference) -> FileReference:
+    def without_stale_id(kind: str, reference: FileReference) -> FileReference:
         return attrs.evolve(reference, id="") if (kind, reference.name) in sources else reference
 
-    return (await reference_binder(context.cluster))(with_references(spec, unbind))
+    return (await reference_binder(context.cluster))(with_references(spec, without_stale_id))
 
 
 def _project_sources(context: Context, spec: ServiceSpec) -> tuple[ValueSource, ...]:

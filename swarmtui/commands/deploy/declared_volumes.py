@@ -10,7 +10,7 @@ import trio
 from swarmtui.agent.containers.volumes import can_recreate, engine_mount, has_other_driver, missing_volume_text
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.commands.interactive.attach import NotReached
-from swarmtui.commands.interactive.containers import engine_at
+from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.named_volumes import find_volume
 from swarmtui.objects.specs import Mount
@@ -18,11 +18,11 @@ from swarmtui.objects.specs import Mount
 CHECK_LIMIT_S = 10.0
 
 
-async def compare_volumes(mounts: Iterable[Mount], env: TaskEnvironment) -> tuple[list[str], list[str]]:
+async def find_volume_problems(mounts: Iterable[Mount], env: TaskEnvironment) -> tuple[list[str], list[str]]:
     """Return errors and warnings. Both are empty if the engine is unreachable; each task checks again at its start."""
     errors, warnings = [], []
     with trio.move_on_after(CHECK_LIMIT_S), contextlib.suppress(NoEngine, NotReached):
-        async with engine_at(find_engine(env.shell_variables)) as engine:
+        async with connect_to_engine(find_engine(env.shell_variables)) as engine:
             for mount in mounts:
                 entry = engine_mount(mount, env)
                 name = (await find_volume(engine, mount, env.manifest)).name

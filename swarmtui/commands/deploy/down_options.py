@@ -11,7 +11,7 @@ from swarmtui.commands.deploy.orphans import remove_orphans
 from swarmtui.commands.deploy.plan import read_project
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.images.transfer import local_images, missing_images, run_for_images, used_images
+from swarmtui.commands.images.transfer import local_images, missing_images, run_docker_per_image, used_images
 from swarmtui.commands.options.compose import TIMEOUT
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
@@ -34,7 +34,7 @@ async def apply_down_options(context: Context, arguments: Arguments, directory: 
             connected = attrs.evolve(context, found=cluster)
             if (timeout_s := arguments.get(TIMEOUT)) is not None:
                 await _stop_services(connected, timeout_s)
-            if arguments.flag("remove_orphans"):
+            if arguments.get_flag("remove_orphans"):
                 await remove_orphans(
                     connected, _read_cluster_project(context, arguments, directory), UpOptions.from_arguments(arguments)
                 )
@@ -55,5 +55,6 @@ async def _stop_services(context: Context, timeout_s: float) -> None:
 
 async def remove_images(context: Context, arguments: Arguments, directory: Path) -> None:
     file = _read_cluster_project(context, arguments, directory)
-    images = used_images(file) if arguments.text("rmi") == "all" else local_images(file)
-    await run_for_images(context, "rmi", images - await missing_images(context, images), quiet=False, may_fail=True)
+    images = used_images(file) if arguments.get_text("rmi") == "all" else local_images(file)
+    present = images - await missing_images(context, images)
+    await run_docker_per_image(context, "rmi", present, quiet=False, may_fail=True)

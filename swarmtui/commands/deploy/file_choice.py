@@ -12,7 +12,7 @@ from contextlib import suppress
 
 import attrs
 
-from swarmtui.commands.deploy.other_project import is_second_project
+from swarmtui.commands.deploy.other_project import has_other_project_files
 from swarmtui.commands.deploy.plan import UpPlan, describe_files, plan_up, short_path
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -31,7 +31,7 @@ def plan_with_chosen_files(context: Context, options: UpOptions) -> UpPlan:
         return plan
     kept, defaults = describe_files(selection.files, start), describe_files(selection.defaults, start)
     difference = f"this cluster keeps the files of an earlier up, {kept}, instead of the default, {defaults}"
-    if _defaults_are_another_project(context, options, plan):
+    if _default_files_are_another_project(context, options, plan):
         way_back = "that has another project name; to switch, first delete this cluster's data: swarmtui down --volumes"
         context.out.show(Note(f"{difference}; {way_back}"))
     elif context.confirm is None:
@@ -43,10 +43,10 @@ def plan_with_chosen_files(context: Context, options: UpOptions) -> UpPlan:
     return plan
 
 
-def _defaults_are_another_project(context: Context, options: UpOptions, plan: UpPlan) -> bool:
+def _default_files_are_another_project(context: Context, options: UpOptions, plan: UpPlan) -> bool:
     assert plan.selection is not None
     try:
-        return is_second_project(context, options, attrs.evolve(plan.selection, files=plan.selection.defaults))
+        return has_other_project_files(context, options, attrs.evolve(plan.selection, files=plan.selection.defaults))
     except (CommandFailed, ValueError):  # the error is reported when `up` uses these files
         return False
 

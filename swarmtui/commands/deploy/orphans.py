@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarmtui.client.changes import change_service
 from swarmtui.commands.deploy.apply_file import find_orphans
-from swarmtui.commands.deploy.other_project import OTHER_PROJECT, is_other_project
+from swarmtui.commands.deploy.other_project import OTHER_PROJECT, selects_other_project
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
@@ -33,7 +33,7 @@ async def remove_orphans(context: Context, file: ClusterFile, options: UpOptions
     """Remove the orphans and wait until they have stopped, because a renamed service needs their ports and volumes."""
     services = (await fetch(context, "service", consistent=True)).services
     orphans = find_orphans(services, (*file.services, *file.others), stack="")
-    if orphans and is_other_project(context, options, context.cluster.directory):
+    if orphans and selects_other_project(context, options, context.cluster.directory):
         names = ", ".join(service.name for service in orphans)
         context.out.show(Note(f"keeping {names}, because the cluster {OTHER_PROJECT}"))
         return

@@ -47,7 +47,7 @@ class UpPlan:
     selection: Selection | None = None  # how the files were found
 
     @property
-    def path(self) -> Path | None:
+    def first_path(self) -> Path | None:
         return self.paths[0] if self.paths else None
 
     @property
@@ -70,7 +70,7 @@ class UpPlan:
     @property
     def env_file(self) -> Path:
         """The `.env` file whose variables each task gets when it starts."""
-        return (self.path.parent if self.path is not None else self.base) / ".env"
+        return (self.first_path.parent if self.first_path is not None else self.base) / ".env"
 
     @property
     def cluster_exists(self) -> bool:
@@ -94,15 +94,15 @@ def plan_up(context: Context, options: UpOptions) -> UpPlan:
     if options.names and not plan.paths:
         raise CommandFailed(f"no such service: {options.names[0]}; {NO_PROJECT}")
     _require_utf8_path(plan.base)
-    return _plan_copy(context, plan)
+    return _plan_cluster_from_copy(context, plan)
 
 
 def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Path]:
     """Return the selected project and its directory. Raises CommandFailed if there is no project file."""
     plan = plan_up(context, options)
-    if plan.file is None or plan.path is None:
+    if plan.file is None or plan.first_path is None:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
-    return plan.file, plan.path.parent
+    return plan.file, plan.first_path.parent
 
 
 def project_options(context: Context, options: UpOptions) -> ProjectOptions:
@@ -119,7 +119,7 @@ def _require_utf8_path(base: Path) -> None:
         raise CommandFailed(f"the directory name {readable} is not valid UTF-8; rename it or use another directory")
 
 
-def _plan_copy(context: Context, plan: UpPlan) -> UpPlan:
+def _plan_cluster_from_copy(context: Context, plan: UpPlan) -> UpPlan:
     """If the directory is a copy of another cluster's, plan a separate cluster with the copied nodes and state."""
     if not plan.cluster_exists:
         return plan

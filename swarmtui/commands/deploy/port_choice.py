@@ -35,30 +35,30 @@ def refuse_port_conflicts(services: Mapping[str, ServiceSpec]) -> None:
 
 
 async def with_chosen_ports(context: Context, wanted: Mapping[str, ServiceSpec]) -> Mapping[str, ServiceSpec]:
-    if not any(port.published_range or _is_privileged(port) for port in _ports(wanted.values())):
+    if not any(port.published_range or _is_privileged(port) for port in _ports_of_specs(wanted.values())):
         return wanted
     existing = (await fetch(context, "service", consistent=True)).services
     published = (await context.cluster.host.report()).published
     lost = {one.port for one in published if one.trouble and not one.listening}
-    chosen, notes = choose_ports(wanted, existing, lost, _try_bind, random.randrange(PROCESS_PORTS_SPREAD))
+    chosen, notes = choose_ports(wanted, existing, lost, _bind_errno, random.randrange(PROCESS_PORTS_SPREAD))
     for text in notes:
         context.out.show(Note(text))
     return chosen
 
 
 def choose_ports(
-    wanted: Mapping[str, ServiceSpec], existing: Sequence[Service], lost: Collection[int], probe: Probe, skip: int = 0
+    wanted: Mapping[str, ServiceSpec], existing: Sequence[Service], in_use: Collection[int], probe: Probe, skip: int = 0
 ) -> tuple[dict[str, ServiceSpec], list[str]]:
     """Return the services with their ports chosen, and notes for the user.
 
     An earlier choice is kept, unless the file now gives that port to another service or another program holds it
-    (`lost`). For a process with `0:auto`, the search skips the first `skip` ports, so that clusters that start at the
+    (`in_use`). For a process with `0:auto`, the search skips the first `skip` ports, so that clusters that start at the
     same moment choose different ports.
     """
-    taken = {_port_key(port) for port in _ports(wanted.values()) if not port.published_range}
-    taken |= {(fixed_target_port(port), port.protocol) for port in _ports(wanted.values())}
-    taken |= {(number, "tcp") for number in lost}
-    in_cluster = {_port_key(port) for port in _ports(service.spec for service in existing)}
+    taken = {_port_key(port) for port in _ports_of_specs(wanted.values()) if not port.published_range}
+    taken |= {(fixed_target_port(port), port.protocol) for port in _ports_of_specs(wanted.values())}
+    taken |= {(number, "tcp") for number in in_use}
+    in_cluster = {_port_key(port) for port in _ports_of_specs(service.spec for service in existing)}
     before = {service.name: (service.file_spec or service.spec).endpoint_spec.ports for service in existing}
     chosen, notes = {}, []
     for name, spec in wanted.items():
@@ -106,7 +106,7 @@ def _with_published_port(port: PortConfig, number: int) -> PortConfig:
     return attrs.evolve(port, published_port=number)
 
 
-def _ports(specs: Iterable[ServiceSpec]) -> list[PortConfig]:
+def _ports_of_specs(specs: Iterable[ServiceSpec]) -> list[PortConfig]:
     return [port for spec in specs for port in spec.endpoint_spec.ports]
 
 
@@ -118,7 +118,7 @@ def _is_privileged(port: PortConfig) -> bool:
     return port.publish_mode is PublishMode.INGRESS and port.published_port <= PRIVILEGED_PORT_MAX
 
 
-def _try_bind(port: PortConfig) -> int:
+def _bind_errno(port: PortConfig) -> int:
     error = bind_error(port.address or loopback.IPV4, port.published_port, port.protocol)
     # For a host-mode port only "in use" counts: the container engine binds it, and may have more privileges.
     return 0 if port.publish_mode is PublishMode.HOST and error != errno.EADDRINUSE else error

@@ -25,14 +25,14 @@ async def show_config(context: Context, arguments: Arguments) -> None:
     if plan.file is None or not plan.paths:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
     _refuse_redirect_to_input(plan.paths[0])
-    if plan.introduction and not arguments.flag("quiet"):
+    if plan.introduction and not arguments.get_flag("quiet"):
         context.out.show(Note(plan.introduction))
     for note in plan.file.notes:
         context.out.show(Note(note))
     if (names := _requested_names(plan.file, arguments)) is not None:
         for name in names:
             context.out.show(Line(name))
-    elif not arguments.flag("quiet"):
+    elif not arguments.get_flag("quiet"):
         context.out.show(Document(effective_tables(plan.file), text=as_toml(plan.file).rstrip("\n"), escapable=True))
 
 
@@ -45,7 +45,7 @@ def _requested_names(file: ClusterFile, arguments: Arguments) -> list[str] | Non
         "profiles": sorted(file.service_profiles),
         "volumes": sorted(volumes - {""}),
     }
-    return next((names for option, names in lists.items() if arguments.flag(option)), None)
+    return next((names for option, names in lists.items() if arguments.get_flag(option)), None)
 
 
 def _refuse_redirect_to_input(path: Path) -> None:

@@ -34,9 +34,9 @@ async def spec_for_restart(context: Context, service: Service) -> ServiceSpec:
     """Return the spec to start or restart with. Compose containers get their current secrets and configs."""
     if not follows_compose(service.spec.task_template) or not any(service_references(service.spec)):
         return service.spec
-    from swarmtui.commands.deploy.current_files import with_current_files  # loads the project's parsers
+    from swarmtui.commands.deploy.current_files import upload_changed_files  # loads the project's parsers
 
-    return await with_current_files(context, service.spec)
+    return await upload_changed_files(context, service.spec)
 
 
 class Restarts:
@@ -56,8 +56,8 @@ class Restarts:
         await self._refuse_if_update_paused(service)
         spec = await spec_for_restart(self._context, service)
 
-        def change(now: Service) -> Service:
-            return apply_restart(now, spec if now.spec == service.spec else None)
+        def change(current: Service) -> Service:
+            return apply_restart(current, spec if current.spec == service.spec else None)
 
         self._written.append(await change_service(self._context.cluster, service, change))
 
@@ -81,10 +81,10 @@ class Restarts:
             )
 
 
-def _restarted_dependents(written: Sequence[Service], services: Sequence[Service]) -> list[str]:
-    """Return the IDs of the services that the leader restarts along with `written`, in dependency order."""
+def _restarted_dependents(restarted: Sequence[Service], services: Sequence[Service]) -> list[str]:
+    """Return the IDs of the services that the leader restarts along with `restarted`, in dependency order."""
     by_name = {service.name: service for service in services}
-    names = {service.name for service in written}
+    names = {service.name for service in restarted}
     found = []
     for group in topological_groups(by_name, dependency_graph(service.spec for service in services)):
         for service in (by_name[name] for name in group if name not in names):

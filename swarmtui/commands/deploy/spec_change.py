@@ -12,7 +12,7 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.updates import with_spec
 
 
-async def change_spec(context: Context, word: str, change: Callable[[ServiceSpec], ServiceSpec]) -> Service:
+async def change_spec(context: Context, name_or_id: str, change: Callable[[ServiceSpec], ServiceSpec]) -> Service:
     """Read a service, change its spec and write it back.
 
     Concurrent changes to other fields are kept. A concurrent change to the same field is rejected, like Docker's
@@ -20,7 +20,7 @@ async def change_spec(context: Context, word: str, change: Callable[[ServiceSpec
     """
     from swarmtui.client.changes import change_spec as write_change
 
-    service = find_service(word, (await fetch(context, "service")).services)
+    service = find_service(name_or_id, (await fetch(context, "service")).services)
     written = await write_change(context.cluster, service, change, with_spec)
     if written.spec == service.spec:
         await fetch(context, "service", consistent=True)  # no write has confirmed that there is a quorum

@@ -10,7 +10,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.deploy.apply_file import apply_file, find_orphans
-from swarmtui.commands.deploy.cluster_files import Choice, project_texts, read_project_files
+from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, read_project_texts
 from swarmtui.commands.deploy.network_check import check_declared_networks
 from swarmtui.commands.deploy.plan import cluster_name_for
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
@@ -41,31 +41,31 @@ from swarmtui.project.export.translation import Shell
 
 async def deploy(context: Context, arguments: Arguments) -> None:
     """Deploy the file. As in Docker, --prune runs first, which frees ports for the new services."""
-    stack, began = arguments.text("stack"), context.wall()
+    stack, began = arguments.get_text("stack"), context.wall()
     file = await _read_stack_file(context, arguments, stack)
     await check_declared_networks(context, file.services.values(), context.cluster.manifest, stack)
     await check_declared_volumes(
         context, file.services.values(), context.cluster.directory.parent, context.cluster.manifest
     )
-    if arguments.flag("prune"):
+    if arguments.get_flag("prune"):
         services = (await fetch(context, "service", consistent=True)).services
         await remove_services(context, find_orphans(services, {*file.services, *file.others}, stack))
     reset = tuple(file.services) if stack else ()
     if await apply_file(context, file, reset, stack):
         raise SomeFailed(1)
     await start_or_report_stopped(context, file.services, by_name=False)
-    if not arguments.flag("detach"):
-        await _wait_for_deploy(context, file, began, quiet=arguments.flag("quiet"))
+    if not arguments.get_flag("detach"):
+        await _wait_for_deploy(context, file, began, quiet=arguments.get_flag("quiet"))
 
 
-async def _wait_for_deploy(context: Context, file: ClusterFile, began: float, *, quiet: bool) -> None:
+async def _wait_for_deploy(context: Context, file: ClusterFile, started_at: float, *, quiet: bool) -> None:
     services = {service.name: service for service in (await fetch(context, "service")).services}
     groups = topological_groups(file.services, dependency_graph(file.services.values()))
     names = [name for group in groups for name in group]
     ids = [services[name].id for name in names if name in services and not services[name].schedule]
     await wait_for_services(context, ids, quiet=quiet, until_updated=True)
     for service in (await fetch(context, "service")).services:  # check for a rollback during the wait
-        if service.id in ids and (trouble := find_rollback_since(service, began)):
+        if service.id in ids and (trouble := find_rollback_since(service, started_at)):
             raise CommandFailed(str(trouble))
 
 
@@ -89,12 +89,12 @@ async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -
         moved = {name: rebase_paths(spec, directory, project) for name, spec in file.services.items()}
         file = attrs.evolve(file, services=moved)
     if stack:
-        return _as_stack(file, stack)
+        return _with_stack_names(file, stack)
     kept = read_kept_files(cluster.directory, cluster.manifest).names
-    return file if not kept or project / kept[0] in paths else _mark_deployed(file)
+    return file if not kept or project / kept[0] in paths else _with_deployed_label(file)
 
 
-def _mark_deployed(file: ClusterFile) -> ClusterFile:
+def _with_deployed_label(file: ClusterFile) -> ClusterFile:
     """Label services from outside the project's files, so that `up` does not treat them as deleted from the project."""
     services = {
         name: attrs.evolve(spec, labels={**spec.labels, DEPLOYED_LABEL: "true"}) for name, spec in file.services.items()
@@ -102,7 +102,7 @@ def _mark_deployed(file: ClusterFile) -> ClusterFile:
     return attrs.evolve(file, services=services)
 
 
-def _as_stack(file: ClusterFile, stack: str) -> ClusterFile:
+def _with_stack_names(file: ClusterFile, stack: str) -> ClusterFile:
     prefix = prefix_of(stack)
     services, sources = with_stack_prefix(file.services, file.sources, prefix, {STACK_LABEL: stack})
     try:
@@ -121,7 +121,7 @@ class Translated:
     variables: Mapping[str, str] = attrs.field(repr=False)
 
 
-def show_for_docker(context: Context, arguments: Arguments) -> None:
+def show_docker_stack_file(context: Context, arguments: Arguments) -> None:
     """Print the converted file on stdout and the notes on stderr."""
     converted = translate_project(context, arguments).file
     context.out.show(Document(converted.tables, text=as_yaml(converted.tables).rstrip("\n"), escapable=True))
@@ -131,7 +131,8 @@ def show_for_docker(context: Context, arguments: Arguments) -> None:
 
 def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool = False) -> Translated:
     paths, choice = _select_files(context, arguments, context.place.project.paths)
-    directory, texts = paths[0].parent, project_texts(paths, choice, context.place.start, context.place.environment)
+    directory = paths[0].parent
+    texts = read_project_texts(paths, choice, context.place.start, context.place.environment)
     typed = _directory_as_typed(context, arguments)
     is_same = Path(os.path.realpath(typed)) == directory
     try:
@@ -146,11 +147,13 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
         )
     except InvalidClusterFile as error:
         raise texts.to_command_error(error) from None
-    if not is_same and any(os.path.islink(context.place.start / name) for name in arguments.texts("compose_file")[:1]):
+    if not is_same and any(
+        os.path.islink(context.place.start / name) for name in arguments.get_texts("compose_file")[:1]
+    ):
         moved = Conversion("", "directory", Reason.LINKED_FILE, typed, str(directory))
         converted = attrs.evolve(converted, conversions=(moved, *converted.conversions))
     variables = texts.surroundings.environment
-    asked = [*(arguments.texts("compose_file") or context.place.project.files), variables.get(COMPOSE_FILE, "")]
+    asked = [*(arguments.get_texts("compose_file") or context.place.project.files), variables.get(COMPOSE_FILE, "")]
     notes = (*_implicit_override_notes(paths, asked), *texts.notes, *converted.notes)
     values = (Path(source.file) for source in converted.sources if source.file)
     read_paths = tuple(dict.fromkeys([*paths, *texts.read, *values]))
@@ -161,17 +164,17 @@ def _directory_as_typed(context: Context, arguments: Arguments) -> str:
     """Return the directory of the first file as it was typed, because Docker keeps symbolic links in bind mounts."""
     start, linked = context.place.start, context.place.environment.get("PWD", "")
     is_current = os.path.isabs(linked) and os.path.realpath(linked) == os.path.realpath(start)
-    first = next(iter(arguments.texts("compose_file")), "")
+    first = next(iter(arguments.get_texts("compose_file")), "")
     return os.path.normpath(os.path.join(linked if is_current else start, os.path.dirname(first)))
 
 
-def _implicit_override_notes(paths: Sequence[Path], asked: Sequence[str]) -> Iterator[str]:
+def _implicit_override_notes(paths: Sequence[Path], requested_files: Sequence[str]) -> Iterator[str]:
     """Warn about override files that were merged implicitly.
 
     They usually hold development settings, and `docker stack deploy` reads one only when it is named.
     """
     for base, path in pairwise(paths):
-        if path.name in OVERRIDE_FILES and not any(path.name in name for name in asked):
+        if path.name in OVERRIDE_FILES and not any(path.name in name for name in requested_files):
             yield f"{path.name} is merged although it was not asked for; to leave it out, use: -c {base.name}"
 
 
@@ -179,10 +182,10 @@ def _select_files(
     context: Context, arguments: Arguments, default: tuple[str, ...] = ()
 ) -> tuple[tuple[Path, ...], Choice]:
     """Return the files given with -c. Without -c, use `default`, or else the files of the nearest project."""
-    names = arguments.texts("compose_file") or default
+    names = arguments.get_texts("compose_file") or default
     if names and not any(names):
         raise CommandFailed("-c requires a file name")
     selection = select(context, Scope.FILES, ProjectOptions(files=tuple(filter(None, names))))
     if not selection.files:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -c")
-    return selection.files, Choice(profiles=arguments.texts("profile"), piped=selection.piped)
+    return selection.files, Choice(profiles=arguments.get_texts("profile"), piped=selection.piped)

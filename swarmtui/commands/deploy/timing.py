@@ -15,12 +15,12 @@ RECREATE_ADVICE = (
 )
 
 
-def with_timing(file: ClusterFile | None, asked: str, existing: Manifest | None) -> ClusterFile | None:
+def with_timing_profile(file: ClusterFile | None, profile: str, existing: Manifest | None) -> ClusterFile | None:
     """Apply the timing profile to the file. Raises CommandFailed if the cluster exists with another profile."""
-    if existing is not None and asked not in ("", existing.profile):
-        advice = f"{RECREATE_ADVICE} --timing {asked}; to slow down the running cluster: swarmtui pace 5"
+    if existing is not None and profile not in ("", existing.profile):
+        advice = f"{RECREATE_ADVICE} --timing {profile}; to slow down the running cluster: swarmtui pace 5"
         raise CommandFailed(f"{existing.name} uses the timing profile {existing.profile}; {advice}")
-    name = asked if existing is None else existing.raft.timing
+    name = profile if existing is None else existing.raft.timing
     if file is None or name not in PROFILES:
         return file
     times = attrs.asdict(PROFILES[name], recurse=False)

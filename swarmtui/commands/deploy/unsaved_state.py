@@ -25,7 +25,7 @@ NAMES_MAX = 5  # names shown for each kind of record
 TABLES = (KeyValue.TABLE, Secret.TABLE, Config.TABLE, Service.TABLE)
 
 
-async def describe_unsaved(context: Context, directory: Path) -> str:
+async def describe_unsaved_data(context: Context, directory: Path) -> str:
     """Describe the data that would be lost, or return "" if the project's files can recreate all of it."""
     records = await _read_records(context, directory)
     if records is None:

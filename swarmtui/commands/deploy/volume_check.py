@@ -21,11 +21,11 @@ async def check_declared_volumes(
     mounts = {(one.source, one.external): one for one in used if one.must_exist or one.driver or one.driver_opts}
     if not mounts:
         return
-    from swarmtui.commands.deploy.declared_volumes import compare_volumes  # loads an HTTP client
+    from swarmtui.commands.deploy.declared_volumes import find_volume_problems  # loads an HTTP client
     from swarmtui.commands.interactive.one_off import Project
 
-    around = Project(project, "", manifest, {}).surroundings(context.place.environment)
-    errors, warnings = await compare_volumes(mounts.values(), around)
+    around = Project(project, "", manifest, {}).task_environment(context.place.environment)
+    errors, warnings = await find_volume_problems(mounts.values(), around)
     if errors:
         raise CommandFailed("\n".join(errors))
     for warning in warnings:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.deploy.unsaved_state import describe_unsaved
+from swarmtui.commands.deploy.unsaved_state import describe_unsaved_data
 from swarmtui.commands.framework.command import YES, Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
@@ -75,18 +75,18 @@ def _file_sizes(path: Path) -> Iterator[int]:
 
 
 async def confirm_deletion(
-    context: Context, arguments: Arguments, directory: Path, more: Sequence[Volume] = ()
+    context: Context, arguments: Arguments, directory: Path, engine_volumes: Sequence[Volume] = ()
 ) -> None:
     """List the volumes to be deleted. In a terminal, also list other unsaved data and ask for confirmation.
 
     Raises CommandFailed if the user declines.
     """
-    volumes = [*list_volumes(directory), *more]
+    volumes = [*list_volumes(directory), *engine_volumes]
     if volumes:
         context.out.show(Note(f"volumes to be deleted: {', '.join(map(str, volumes))}"))
     if arguments.get(YES) or context.confirm is None or not is_interactive():
         return
-    if unsaved := await describe_unsaved(context, directory):
+    if unsaved := await describe_unsaved_data(context, directory):
         context.out.show(Note(unsaved))
     if (volumes or unsaved) and not context.confirm("Delete them?"):
         raise CommandFailed("nothing was changed")

@@ -13,7 +13,7 @@ import msgspec
 import trio
 
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Send, Stream
-from swarmtui.commands.docker_api.reads import select
+from swarmtui.commands.docker_api.reads import filter_objects
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches
 from swarmtui.objects.quantities import SECOND_NS
@@ -49,20 +49,20 @@ FILTERS: Mapping[str, Match[Change]] = {
 }
 
 
-async def stream(context: Context, request: Request) -> Stream:
-    since, until, filters = request.time("since"), request.time("until"), request.filters()
+async def stream_events(context: Context, request: Request) -> Stream:
+    since, until, filters = request.get_time("since"), request.get_time("until"), request.filters()
     first = since if since is not None else context.wall() if until is None else 0.0
     last = math.inf if until is None else until
     if first > last:
         raise ApiError("since cannot be after until")
-    select([], filters, FILTERS)  # rejects an invalid filter before the stream begins
+    filter_objects([], filters, FILTERS)  # rejects an invalid filter before the stream begins
 
     async def write(send: Send) -> None:
         tracker = Tracker()
         with trio.CancelScope() as watching:
             async for step in context.cluster.watch_records(*TABLES):
                 watching.deadline = math.inf  # do not time out in the middle of sending
-                for change in select(tracker.changes(step, context.wall()), filters, FILTERS):
+                for change in filter_objects(tracker.changes(step, context.wall()), filters, FILTERS):
                     if first <= change.time <= last:
                         await send(msgspec.json.encode(_event_json(change)) + b"\n")
                 if not step.more:
@@ -80,15 +80,15 @@ class Tracker:
         self._current: dict[str, Watched] = {}
         self._index = 0
 
-    def changes(self, step: RecordsChanged, now: float) -> list[Change]:
-        if step.reset:
+    def changes(self, update: RecordsChanged, now: float) -> list[Change]:
+        if update.reset:
             self._current = {}
-        self._current |= {record.id: record for record in step.records if isinstance(record, Watched)}
-        for _, id in step.removed:
+        self._current |= {record.id: record for record in update.records if isinstance(record, Watched)}
+        for _, id in update.removed:
             self._current.pop(id, None)
-        if step.more or step.index < self._index:  # the new manager may be behind
+        if update.more or update.index < self._index:  # the new manager may be behind
             return []
-        before, self._reported, self._index = self._reported, dict(self._current), step.index
+        before, self._reported, self._index = self._reported, dict(self._current), update.index
         found = [change for id, record in self._current.items() for change in _diff_record(before.get(id), record)]
         found += [_make_change(record, "remove", now) for id, record in before.items() if id not in self._current]
         return sorted(found, key=lambda change: change.time)
@@ -100,7 +100,7 @@ def _diff_record(before: Watched | None, record: Watched) -> Iterator[Change]:
         if record.updated_at != record.created_at:
             yield _make_change(record, "update", record.updated_at)
     elif before.version != record.version:
-        old, new = _reported_values(before), _reported_values(record)
+        old, new = _event_attributes(before), _event_attributes(record)
         changed = {
             f"{key}.{side}": str(value)
             for key in new
@@ -110,7 +110,7 @@ def _diff_record(before: Watched | None, record: Watched) -> Iterator[Change]:
         yield _make_change(record, "update", record.updated_at, changed)
 
 
-def _reported_values(record: Watched) -> Mapping[str, object]:
+def _event_attributes(record: Watched) -> Mapping[str, object]:
     if isinstance(record, Node):
         return {"availability": record.spec.availability, "desiredrole": record.spec.role, "state": record.status.state}
     if isinstance(record, Service):

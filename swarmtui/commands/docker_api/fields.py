@@ -113,7 +113,7 @@ def service_shape(is_container: bool) -> Json:
     return {**_SERVICE, "TaskTemplate": task_shape(is_container)}
 
 
-def known_fields(value: Json, shape: Json) -> tuple[Json, list[str]]:
+def split_known_fields(value: Json, shape: Json) -> tuple[Json, list[str]]:
     """Return the fields that `shape` has, and the paths of all other fields that are set.
 
     As in Go, names match in any case and empty values are left out. Raises ApiError for a wrong type.
@@ -122,12 +122,12 @@ def known_fields(value: Json, shape: Json) -> tuple[Json, list[str]]:
     return _filter_fields(value, shape, "", others), list(dict.fromkeys(others))
 
 
-def _filter_fields(value: Any, shape: Any, path: str, others: list[str]) -> Any:
+def _filter_fields(value: Any, shape: Any, path: str, unknown_paths: list[str]) -> Any:
     _check_type(value, shape, path)
     if shape is dict:
-        return {key: _filter_fields(item, str, f"{path}.{key}", others) for key, item in value.items()}
+        return {key: _filter_fields(item, str, f"{path}.{key}", unknown_paths) for key, item in value.items()}
     if isinstance(shape, list):
-        return [_filter_fields(item, shape[0], path, others) for item in value]
+        return [_filter_fields(item, shape[0], path, unknown_paths) for item in value]
     if not isinstance(shape, dict):
         return value
     names, kept = {name.lower(): name for name in shape}, {}
@@ -135,9 +135,9 @@ def _filter_fields(value: Any, shape: Any, path: str, others: list[str]) -> Any:
         name = names.get(key.lower(), key)
         inner = f"{path}.{name}" if path else name
         if name not in shape:
-            others += [inner] if _is_set(item) else []
+            unknown_paths += [inner] if _is_non_empty(item) else []
         elif item is not False and item not in (None, "", []):
-            kept[name] = _filter_fields(item, shape[name], inner, others)
+            kept[name] = _filter_fields(item, shape[name], inner, unknown_paths)
     return kept
 
 
@@ -151,6 +151,6 @@ def _check_type(value: Any, shape: Any, path: str) -> None:
         raise ApiError(f"invalid {path}: expected {_EXPECTED[kind]}")
 
 
-def _is_set(value: Any) -> bool:
+def _is_non_empty(value: Any) -> bool:
     """Whether the value is non-empty. Go sends an unused struct as an object of empty fields."""
     return any(value.values()) if isinstance(value, dict) else bool(value)

@@ -10,7 +10,7 @@ from functools import partial
 
 import trio
 
-from swarmtui.commands.docker_api.routes import answer, explain
+from swarmtui.commands.docker_api.routes import route_request, to_api_error
 from swarmtui.commands.docker_api.server import Connection
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -21,11 +21,11 @@ SOCKET_MODE = 0o600
 
 
 @asynccontextmanager
-async def serving(context: Context, name: str) -> AsyncIterator[str]:
+async def serve_api(context: Context, name: str) -> AsyncIterator[str]:
     """Serve the API and yield its address. The socket is outside the project, because socket paths must be short."""
 
     async def serve(stream: trio.SocketStream) -> None:
-        await Connection(stream, partial(answer, context), partial(explain, context)).serve()
+        await Connection(stream, partial(route_request, context), partial(to_api_error, context)).serve()
 
     path = f"{local_sockets.socket_directory()}/{OWN_API_PREFIX}{name}"
     listener = _listen(path)

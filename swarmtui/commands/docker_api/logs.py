@@ -8,7 +8,7 @@ import attrs
 import trio
 
 from swarmtui.commands.docker_api.messages import ApiError, Request, Send, Stream
-from swarmtui.commands.docker_api.reads import find, read
+from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Document, Item
 from swarmtui.commands.logs.lines import parse_tail
@@ -21,13 +21,13 @@ STDOUT, STDERR, SERVER_ERROR = 1, 2, 3
 
 
 async def service_logs(context: Context, request: Request) -> Stream:
-    service = find("service", request.name, (await read(context, "service")).services)
+    service = find_object("service", request.name, (await read_tables(context, "service")).services)
     lines = _LogBuffer(context, request, service.id, service.spec.task_template.container_spec.tty)
     return _log_response(lines, Kind.SERVICE, service.id)
 
 
 async def task_logs(context: Context, request: Request) -> Stream:
-    task = find("task", request.name, (await read(context, "task")).tasks)
+    task = find_object("task", request.name, (await read_tables(context, "task")).tasks)
     return _log_response(
         _LogBuffer(context, request, task.service_id, task.spec.container_spec.tty), Kind.TASK, task.id
     )
@@ -48,14 +48,14 @@ def _log_response(lines: _LogBuffer, kind: Kind, id: str) -> Stream:
 
 
 def _log_arguments(request: Request) -> Arguments:
-    if not (request.flag("stdout") or request.flag("stderr")):
+    if not (request.get_flag("stdout") or request.get_flag("stderr")):
         raise ApiError("choose at least one of stdout and stderr")
-    since, tail = request.time("since"), request.query.get("tail", "all")
+    since, tail = request.get_time("since"), request.query.get("tail", "all")
     try:
         count = parse_tail("all" if tail.startswith("-") else tail)
     except ValueError as error:
         raise ApiError(str(error)) from None
-    return Arguments({"raw": True, "follow": request.flag("follow"), "tail": count, "since": lambda now: since})
+    return Arguments({"raw": True, "follow": request.get_flag("follow"), "tail": count, "since": lambda now: since})
 
 
 @attrs.define
@@ -75,7 +75,7 @@ class _LogBuffer:
     def show(self, item: Item) -> None:
         if not isinstance(item, Document):
             self.context.out.show(item)  # a note, such as that a node does not respond
-        elif item.value and self.request.flag("stderr" if item.to_error else "stdout"):
+        elif item.value and self.request.get_flag("stderr" if item.to_error else "stdout"):
             key = (item.value["task_id"], item.to_error)
             self._unfinished[key] = item
             if not item.is_partial:
@@ -97,8 +97,8 @@ class _LogBuffer:
             await send(data)
 
     def _add_line(self, line: Document) -> None:
-        head = f"{format_api_time(line.value['time'])[:-1]}000Z " if self.request.flag("timestamps") else ""
-        if self.request.flag("details"):
+        head = f"{format_api_time(line.value['time'])[:-1]}000Z " if self.request.get_flag("timestamps") else ""
+        if self.request.get_flag("details"):
             node = self.context.cluster.manifest.node(line.value["node"])
             ids = {"node": node.id if node else "", "service": self.service_id, "task": line.value["task_id"]}
             head += ",".join(f"com.docker.swarm.{kind}.id={id}" for kind, id in ids.items()) + " "

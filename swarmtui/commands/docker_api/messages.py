@@ -36,10 +36,10 @@ class Request:
     body: bytes = attrs.field(default=b"", repr=False)
     name: str = ""
 
-    def flag(self, key: str) -> bool:
+    def get_flag(self, key: str) -> bool:
         return self.query.get(key, "").lower() not in ("", "0", "no", "false", "none")
 
-    def time(self, key: str) -> float | None:
+    def get_time(self, key: str) -> float | None:
         """Return a query parameter as a Unix time, or None if it is missing."""
         if not (text := self.query.get(key)):
             return None
@@ -56,11 +56,11 @@ class Request:
         return [(key, value) for key, values in found.items() for value in values]
 
 
-def _decode(text: bytes | str, shape: type[Json], what: str) -> Json:
+def _decode(text: bytes | str, shape: type[Json], description: str) -> Json:
     try:
         return msgspec.json.decode(text, type=shape)
     except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
-        raise ApiError(f"invalid {what}: {error}") from None
+        raise ApiError(f"invalid {description}: {error}") from None
 
 
 @attrs.frozen

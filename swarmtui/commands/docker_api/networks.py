@@ -17,9 +17,9 @@ import msgspec
 
 from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict
-from swarmtui.commands.docker_api.fields import NETWORK, known_fields
+from swarmtui.commands.docker_api.fields import NETWORK, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
-from swarmtui.commands.docker_api.reads import find, read, select
+from swarmtui.commands.docker_api.reads import filter_objects, find_object, read_tables
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches
 from swarmtui.engine.labels import name_with_id
@@ -53,7 +53,7 @@ class Network:
     def driver(self) -> str:
         return self.name if self.name in BUILT_IN_NETWORKS else "overlay"
 
-    def spec_for(self, stack: str, manifest: Manifest) -> NetworkSpec:
+    def spec_for_stack(self, stack: str, manifest: Manifest) -> NetworkSpec:
         if stack == self.stack:
             return self.spec
         return attrs.evolve(self.spec, name=network_name(self.spec, manifest, self.stack))
@@ -83,22 +83,22 @@ async def all_networks(context: Context, services: Sequence[Service]) -> list[Ne
         found += task_networks(service.spec.task_template, context.cluster.manifest)
     for record in await read_consistent(context.cluster.kv.list, KEY_PREFIX):
         with suppress(ValueError, msgspec.DecodeError, ApiError):  # skip invalid entries: any client can write keys
-            found.append(_parse_network(known_fields(msgspec.json.decode(record.value), NETWORK)[0]))
+            found.append(_parse_network(split_known_fields(msgspec.json.decode(record.value), NETWORK)[0]))
     return list({network.name: network for network in found}.values())
 
 
 async def list_all(context: Context, request: Request) -> Response:
-    networks = await all_networks(context, (await read(context, "service")).services)
-    return Response([_network_json(network) for network in select(networks, request.filters(), FILTERS)])
+    networks = await all_networks(context, (await read_tables(context, "service")).services)
+    return Response([_network_json(network) for network in filter_objects(networks, request.filters(), FILTERS)])
 
 
 async def inspect(context: Context, request: Request) -> Response:
-    networks = await all_networks(context, (await read(context, "service")).services)
+    networks = await all_networks(context, (await read_tables(context, "service")).services)
     return Response(_network_json(find_network(request.name, networks)))
 
 
 async def create(context: Context, request: Request) -> Response:
-    fields, ignored = known_fields(request.json(), NETWORK)
+    fields, ignored = split_known_fields(request.json(), NETWORK)
     if fields.get("Driver", "overlay") not in ("overlay", "bridge"):
         raise ApiError(f"network driver {fields['Driver']} is not supported", HTTPStatus.NOT_IMPLEMENTED)
     try:
@@ -116,7 +116,7 @@ async def create(context: Context, request: Request) -> Response:
 
 
 async def remove(context: Context, request: Request) -> Response:
-    services = (await read(context, "service")).services
+    services = (await read_tables(context, "service")).services
     network = find_network(request.name, await all_networks(context, services))
     for service in services:
         if any(one.name == network.name for one in task_networks(service.spec.task_template, context.cluster.manifest)):
@@ -127,9 +127,10 @@ async def remove(context: Context, request: Request) -> Response:
     return Response(status=HTTPStatus.NO_CONTENT)
 
 
-def find_network(word: str, networks: Sequence[Network]) -> Network:
+def find_network(name_or_id: str, networks: Sequence[Network]) -> Network:
     """Find a network by name or short ID. Other prefixes do not match, so `back` does not find `backend`."""
-    return find("network", word, [one for one in networks if word in (one.name, one.id[:SHORT_ID_LENGTH])])
+    matches = [one for one in networks if name_or_id in (one.name, one.id[:SHORT_ID_LENGTH])]
+    return find_object("network", name_or_id, matches)
 
 
 def _parse_network(fields: Json) -> Network:

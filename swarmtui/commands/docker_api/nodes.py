@@ -7,9 +7,9 @@ from http import HTTPStatus
 import attrs
 
 from swarmtui.client.status import ClusterStatus
-from swarmtui.commands.docker_api.fields import NODE, known_fields
+from swarmtui.commands.docker_api.fields import NODE, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
-from swarmtui.commands.docker_api.reads import check_version, find, read, select, versioned_json
+from swarmtui.commands.docker_api.reads import check_version, filter_objects, find_object, read_tables, versioned_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import NODE_FILTERS
 from swarmtui.commands.query.inspect_json import manager_fields
@@ -22,7 +22,7 @@ from swarmtui.objects.states import NodeRole
 
 
 async def list_all(context: Context, request: Request) -> Response:
-    nodes = select((await read(context, "node")).nodes, request.filters(), NODE_FILTERS)
+    nodes = filter_objects((await read_tables(context, "node")).nodes, request.filters(), NODE_FILTERS)
     status = await context.cluster.status()
     return Response([_node_json(node, status) for node in nodes])
 
@@ -50,7 +50,8 @@ async def update(context: Context, request: Request) -> Response:
 
 
 async def remove(context: Context, request: Request) -> Response:
-    await context.cluster.nodes.remove((await _find_requested_node(context, request)).id, force=request.flag("force"))
+    node = await _find_requested_node(context, request)
+    await context.cluster.nodes.remove(node.id, force=request.get_flag("force"))
     return Response()
 
 
@@ -59,11 +60,11 @@ def node_ip_address(node: Node) -> str:
 
 
 async def _find_requested_node(context: Context, request: Request) -> Node:
-    return find("node", request.name, (await read(context, "node")).nodes)
+    return find_object("node", request.name, (await read_tables(context, "node")).nodes)
 
 
 def _posted_spec(request: Request, node: Node) -> NodeSpec:
-    fields, _ = known_fields(request.json(), NODE)
+    fields, _ = split_known_fields(request.json(), NODE)
     if not {"Role", "Availability"} <= fields.keys():
         raise ApiError("a node's spec needs a Role and an Availability")
     if fields.get("Name", node.name) != node.name:

@@ -8,7 +8,7 @@ from http import HTTPStatus
 
 import attrs
 
-from swarmtui.commands.docker_api.fields import known_fields, service_shape
+from swarmtui.commands.docker_api.fields import service_shape, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json
 from swarmtui.commands.docker_api.networks import Network, find_network
 from swarmtui.commands.docker_api.service_json import LOG_OPTIONS
@@ -31,7 +31,7 @@ RESTRICTING_FIELDS = ("readonly", "capabilitydrop", "privileges", "readonlyforce
 
 
 def requested_runtime(body: Json, default: Runtime) -> Runtime:
-    word = known_fields(body, {"Labels": dict})[0].get("Labels", {}).get(RUNTIME_LABEL, default)
+    word = split_known_fields(body, {"Labels": dict})[0].get("Labels", {}).get(RUNTIME_LABEL, default)
     if word not in tuple(Runtime):
         raise ApiError(f"invalid label {RUNTIME_LABEL}={word}: expected {' or '.join(Runtime)}")
     return Runtime(word)
@@ -42,7 +42,7 @@ def read_spec(
 ) -> tuple[ServiceSpec, list[str]]:
     """Convert the posted spec, and return it with the paths of the ignored fields. Raises ApiError."""
     is_container = runtime is Runtime.CONTAINER
-    fields, ignored = known_fields(_with_task_networks(body), service_shape(is_container))
+    fields, ignored = split_known_fields(_with_task_networks(body), service_shape(is_container))
     if refused := [path for path in ignored if path.rpartition(".")[2].lower() in RESTRICTING_FIELDS]:
         raise ApiError(f"not supported for a {runtime}: {', '.join(refused)}", HTTPStatus.NOT_IMPLEMENTED)
     for key in ("UpdateConfig", "RollbackConfig"):
@@ -103,7 +103,7 @@ def _with_networks(spec: ContainerSpec, networks: Sequence[Network], manifest: M
         if network.name in BUILT_IN_NETWORKS:
             mode = network.name
         else:
-            attachments.append(attrs.evolve(one, network=network.spec_for(stack_of(spec.labels), manifest)))
+            attachments.append(attrs.evolve(one, network=network.spec_for_stack(stack_of(spec.labels), manifest)))
     return attrs.evolve(spec, networks=tuple(attachments), network_mode=mode)
 
 

@@ -26,26 +26,28 @@ class Named(Protocol):
 N = TypeVar("N", bound=Named)
 
 
-async def read(context: Context, *tables: str, service_id: str = "") -> Tables:
+async def read_tables(context: Context, *tables: str, service_id: str = "") -> Tables:
     """Read the tables, waiting out an election. Fails without a quorum, as the API cannot mark a result as stale."""
     return await fetch(context, *tables, service_id=service_id, consistent=True)
 
 
-def find(kind: str, word: str, objects: Sequence[N]) -> N:
+def find_object(kind: str, name_or_id: str, objects: Sequence[N]) -> N:
     """Find one object by ID, then by name, then by ID prefix. Raises ApiError."""
     found = (
-        [one for one in objects if one.id == word]
-        or [one for one in objects if one.name.lower() == word.lower()]
-        or [one for one in objects if word and one.id.startswith(word)]
+        [one for one in objects if one.id == name_or_id]
+        or [one for one in objects if one.name.lower() == name_or_id.lower()]
+        or [one for one in objects if name_or_id and one.id.startswith(name_or_id)]
     )
     if not found:
-        raise ApiError(f"{kind} {word} not found", HTTPStatus.NOT_FOUND)
+        raise ApiError(f"{kind} {name_or_id} not found", HTTPStatus.NOT_FOUND)
     if len(found) > 1:
-        raise ApiError(f"{kind} {word} is ambiguous ({len(found)} matches found)")
+        raise ApiError(f"{kind} {name_or_id} is ambiguous ({len(found)} matches found)")
     return found[0]
 
 
-def select(objects: Iterable[N], filters: Sequence[tuple[str, str]], matches: Mapping[str, Match[N]]) -> list[N]:
+def filter_objects(
+    objects: Iterable[N], filters: Sequence[tuple[str, str]], matches: Mapping[str, Match[N]]
+) -> list[N]:
     """Return the objects that match the filters. Values of one filter are alternatives, but labels must all match."""
     for key, value in filters:
         if key.endswith("label"):

@@ -22,7 +22,7 @@ from swarmtui.version import rank
 Handler = Callable[[Context, Request], Awaitable[Response | Stream]]
 
 
-def _value_routes(kind: str) -> dict[str, Handler]:
+def _secret_or_config_routes(kind: str) -> dict[str, Handler]:
     return {
         f"GET /{kind}s": partial(secrets.list_all, kind),
         f"POST /{kind}s/create": partial(secrets.create, kind),
@@ -35,12 +35,12 @@ def _value_routes(kind: str) -> dict[str, Handler]:
 ROUTES: dict[str, Handler] = {
     "HEAD /_ping": system.ping,
     "GET /_ping": system.ping,
-    "GET /version": system.version,
-    "GET /info": system.info,
-    "GET /swarm": system.swarm,
-    "GET /swarm/unlockkey": system.unlock_key,
-    "GET /distribution/.+/json": system.image_digest,
-    "GET /events": events.stream,
+    "GET /version": system.get_version,
+    "GET /info": system.get_system_info,
+    "GET /swarm": system.inspect_swarm,
+    "GET /swarm/unlockkey": system.get_unlock_key,
+    "GET /distribution/.+/json": system.get_image_digest,
+    "GET /events": events.stream_events,
     "GET /nodes": nodes.list_all,
     "GET /nodes/NAME": nodes.inspect,
     "POST /nodes/NAME/update": nodes.update,
@@ -58,8 +58,8 @@ ROUTES: dict[str, Handler] = {
     "POST /networks/create": networks.create,
     "GET /networks/NAME": networks.inspect,
     "DELETE /networks/NAME": networks.remove,
-    **_value_routes("secret"),
-    **_value_routes("config"),
+    **_secret_or_config_routes("secret"),
+    **_secret_or_config_routes("config"),
 }
 
 _STATUS_OF_RULE: dict[str, int] = {
@@ -70,7 +70,7 @@ _STATUS_OF_RULE: dict[str, int] = {
 _STATUS_OF_EXIT_CODE = {TRY_LATER: HTTPStatus.SERVICE_UNAVAILABLE, UNKNOWN: HTTPStatus.GATEWAY_TIMEOUT}
 
 
-async def answer(context: Context, request: Request) -> Response | Stream:
+async def route_request(context: Context, request: Request) -> Response | Stream:
     path = _strip_api_version(request.path)
     line = f"{request.method} {path}"
     for pattern, handler in ROUTES.items():
@@ -91,7 +91,7 @@ def _strip_api_version(path: str) -> str:
     return path[found.end() :]
 
 
-def explain(context: Context, error: BaseException) -> ApiError:
+def to_api_error(context: Context, error: BaseException) -> ApiError:
     if isinstance(error, ApiError):
         return error
     if isinstance(error, Refused) and error.rule in _STATUS_OF_RULE:

@@ -9,9 +9,9 @@ from http import HTTPStatus
 import attrs
 
 from swarmtui.commands.deploy.apply_secrets import value_store
-from swarmtui.commands.docker_api.fields import VALUE, known_fields
+from swarmtui.commands.docker_api.fields import VALUE, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Request, Response
-from swarmtui.commands.docker_api.reads import check_version, find, read, select, versioned_json
+from swarmtui.commands.docker_api.reads import check_version, filter_objects, find_object, read_tables, versioned_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches
 from swarmtui.objects.operations import Transaction, Update
@@ -27,19 +27,19 @@ FILTERS: Mapping[str, Match[Secret | Config]] = {
 
 
 async def list_all(kind: str, context: Context, request: Request) -> Response:
-    newest = await _read_newest(kind, context)
-    return Response([versioned_json(value) for value in select(newest, request.filters(), FILTERS)])
+    newest = await _read_newest_versions(kind, context)
+    return Response([versioned_json(value) for value in filter_objects(newest, request.filters(), FILTERS)])
 
 
 async def inspect(kind: str, context: Context, request: Request) -> Response:
-    return Response(versioned_json(find(kind, request.name, await _read_newest(kind, context))))
+    return Response(versioned_json(find_object(kind, request.name, await _read_newest_versions(kind, context))))
 
 
 async def create(kind: str, context: Context, request: Request) -> Response:
-    name, labels, data = _read_posted(kind, request)
+    name, labels, data = _parse_name_labels_and_data(kind, request)
     if not data:
         raise ApiError(f"{kind} data must be larger than 0 bytes")
-    await read(context, "cluster")  # waits out an election
+    await read_tables(context, "cluster")  # waits out an election
     return Response({"ID": await value_store(context, kind).create(name, data, labels=labels)}, HTTPStatus.CREATED)
 
 
@@ -48,9 +48,10 @@ async def update(kind: str, context: Context, request: Request) -> Response:
 
     Unchanged data is ignored, because each `docker stack deploy` posts it again.
     """
-    found, values = find(kind, request.name, await _read_newest(kind, context)), value_store(context, kind)
+    found = find_object(kind, request.name, await _read_newest_versions(kind, context))
+    values = value_store(context, kind)
     check_version(request, found)
-    name, labels, data = _read_posted(kind, request)
+    name, labels, data = _parse_name_labels_and_data(kind, request)
     if name != found.name:
         raise ApiError(f"a {kind} cannot be renamed")
     if data and data != found.data:
@@ -64,16 +65,18 @@ async def update(kind: str, context: Context, request: Request) -> Response:
 
 
 async def remove(kind: str, context: Context, request: Request) -> Response:
-    await value_store(context, kind).remove(find(kind, request.name, await _read_newest(kind, context)).name)
+    await value_store(context, kind).remove(
+        find_object(kind, request.name, await _read_newest_versions(kind, context)).name
+    )
     return Response(status=HTTPStatus.NO_CONTENT)
 
 
-async def _read_newest(kind: str, context: Context) -> list[Secret | Config]:
-    return list(newest((await read(context, kind)).values).values())
+async def _read_newest_versions(kind: str, context: Context) -> list[Secret | Config]:
+    return list(newest((await read_tables(context, kind)).values).values())
 
 
-def _read_posted(kind: str, request: Request) -> tuple[str, dict[str, str], bytes]:
-    fields, others = known_fields(request.json(), VALUE)
+def _parse_name_labels_and_data(kind: str, request: Request) -> tuple[str, dict[str, str], bytes]:
+    fields, others = split_known_fields(request.json(), VALUE)
     if others:  # reject unsupported fields, because this response cannot carry warnings
         raise ApiError(f"not supported for a {kind}: {', '.join(others)}", HTTPStatus.NOT_IMPLEMENTED)
     try:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from swarmtui.commands.docker_api.fields import known_fields, service_shape, task_shape
+from swarmtui.commands.docker_api.fields import service_shape, split_known_fields, task_shape
 from swarmtui.commands.docker_api.messages import Json
 from swarmtui.commands.docker_api.networks import task_networks
 from swarmtui.commands.docker_api.reads import versioned_json
@@ -43,8 +43,8 @@ def idle_reason(service: Service) -> str:
     return ""
 
 
-def counts_json(service: Service, tasks: Sequence[Task], down: Collection[str]) -> Json:
-    running, desired = docker_replica_counts(service, tasks, down)
+def task_counts_json(service: Service, tasks: Sequence[Task], down_nodes: Collection[str]) -> Json:
+    running, desired = docker_replica_counts(service, tasks, down_nodes)
     completed = run_progress(service, tasks).completed if service.is_job else 0
     return {"RunningTasks": running, "DesiredTasks": desired, "CompletedTasks": completed}
 
@@ -53,7 +53,7 @@ def spec_json(spec: ServiceSpec, manifest: Manifest) -> Json:
     shown = {**service_spec_json(spec), "TaskTemplate": template_json(spec.task_template, manifest)}
     if isinstance(spec.mode, JobMode):
         del shown["UpdateConfig"], shown["RollbackConfig"]
-    return known_fields(shown, service_shape(spec.task_template.is_container))[0]
+    return split_known_fields(shown, service_shape(spec.task_template.is_container))[0]
 
 
 def template_json(task: TaskSpec, manifest: Manifest) -> Json:
@@ -64,4 +64,4 @@ def template_json(task: TaskSpec, manifest: Manifest) -> Json:
         shown["Networks"] = [{"Target": container.network_mode}]
     options = container.engine_options
     shown["LogDriver"] = {name: options[field] for name, field in LOG_OPTIONS.items() if field in options} or None
-    return known_fields(shown, task_shape(task.is_container))[0]
+    return split_known_fields(shown, task_shape(task.is_container))[0]

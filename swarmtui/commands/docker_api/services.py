@@ -12,8 +12,8 @@ from swarmtui.commands.deploy.port_choice import with_chosen_ports
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
 from swarmtui.commands.docker_api.networks import all_networks
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, requested_runtime
-from swarmtui.commands.docker_api.reads import check_version, find, read, select
-from swarmtui.commands.docker_api.service_json import counts_json, idle_reason, service_json, spec_json
+from swarmtui.commands.docker_api.reads import check_version, filter_objects, find_object, read_tables
+from swarmtui.commands.docker_api.service_json import idle_reason, service_json, spec_json, task_counts_json
 from swarmtui.commands.docker_api.spec_patch import patch_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import SERVICE_FILTERS
@@ -31,35 +31,37 @@ from swarmtui.objects.updates import apply_force, apply_resume, has_open_update,
 
 
 async def list_all(context: Context, request: Request) -> Response:
-    tables = await read(context, "service", *(("task", "node") if request.flag("status") else ()))
+    tables = await read_tables(context, "service", *(("task", "node") if request.get_flag("status") else ()))
     tasks, down, found = tables.tasks_by_service(), down_nodes(tables.nodes), []
-    for service in select(tables.services, request.filters(), SERVICE_FILTERS):
-        counts = {"ServiceStatus": counts_json(service, tasks[service.id], down)} if request.flag("status") else {}
+    for service in filter_objects(tables.services, request.filters(), SERVICE_FILTERS):
+        counts = (
+            {"ServiceStatus": task_counts_json(service, tasks[service.id], down)} if request.get_flag("status") else {}
+        )
         found.append(service_json(service, context.cluster.manifest) | counts)
     return Response(found)
 
 
 async def inspect(context: Context, request: Request) -> Response:
-    tables = await read(context, "service", "cluster")
-    service = find("service", request.name, tables.services)
-    if request.flag("insertDefaults"):
+    tables = await read_tables(context, "service", "cluster")
+    service = find_object("service", request.name, tables.services)
+    if request.get_flag("insertDefaults"):
         service = with_defaults(service, tables.clusters[0])
     return Response(service_json(service, context.cluster.manifest))
 
 
 async def create(context: Context, request: Request) -> Response:
     body = request.json()
-    networks = await all_networks(context, (await read(context, "service")).services)
+    networks = await all_networks(context, (await read_tables(context, "service")).services)
     spec, ignored = read_spec(body, requested_runtime(body, Runtime.CONTAINER), networks, context.cluster.manifest)
     spec = await _choose_ports(context, attrs.evolve(spec, name=spec.name or random_service_name()))
     check_spec(spec)
     id = await context.cluster.services.create(spec.name, spec=spec)
-    return Response({"ID": id, "Warnings": _warnings(ignored) or None}, HTTPStatus.CREATED)
+    return Response({"ID": id, "Warnings": _ignored_field_warnings(ignored) or None}, HTTPStatus.CREATED)
 
 
 async def update(context: Context, request: Request) -> Response:
-    body, tables = request.json(), await read(context, "service", "cluster")
-    service = find("service", request.name, tables.services)
+    body, tables = request.json(), await read_tables(context, "service", "cluster")
+    service = find_object("service", request.name, tables.services)
     check_version(request, service)
     if (rollback := request.query.get("rollback", "none")) != "none":
         return await _roll_back(context, service, rollback)
@@ -74,7 +76,7 @@ async def update(context: Context, request: Request) -> Response:
 
 
 async def remove(context: Context, request: Request) -> Response:
-    service = find("service", request.name, (await read(context, "service")).services)
+    service = find_object("service", request.name, (await read_tables(context, "service")).services)
     await context.cluster.transact(Transaction((Remove(Service.TABLE, service.id),)))
     return Response()
 
@@ -106,13 +108,13 @@ async def _updated_spec(
     served, ignored_before = read_spec(spec_json(shown, manifest), runtime, networks, manifest)
     spec = patch_spec(stored, served, await _choose_ports(context, posted, served.endpoint_spec.ports))
     check_spec(spec, stored.task_template.container_spec.mounts)
-    return spec, _warnings(path for path in ignored if path not in ignored_before)
+    return spec, _ignored_field_warnings(path for path in ignored if path not in ignored_before)
 
 
-async def _choose_ports(context: Context, spec: ServiceSpec, known: Sequence[PortConfig] = ()) -> ServiceSpec:
+async def _choose_ports(context: Context, spec: ServiceSpec, old_ports: Sequence[PortConfig] = ()) -> ServiceSpec:
     """Assign a published port to each new port that lacks one."""
-    old = tuple(port for port in spec.endpoint_spec.ports if port in known)
-    new = tuple(port for port in spec.endpoint_spec.ports if port not in known)
+    old = tuple(port for port in spec.endpoint_spec.ports if port in old_ports)
+    new = tuple(port for port in spec.endpoint_spec.ports if port not in old_ports)
     chosen = await with_chosen_ports(context, {spec.name: attrs.evolve(spec, endpoint_spec=EndpointSpec(new))})
     return attrs.evolve(spec, endpoint_spec=EndpointSpec(old + chosen[spec.name].endpoint_spec.ports))
 
@@ -129,5 +131,5 @@ def _with_spec(service: Service, spec: ServiceSpec) -> Service:
     return changed if attrs.evolve(service.spec, mode=spec.mode) == spec else apply_resume(changed)
 
 
-def _warnings(ignored: Iterable[str]) -> list[str]:
-    return [f"swarmtui ignores {path}" for path in ignored]
+def _ignored_field_warnings(paths: Iterable[str]) -> list[str]:
+    return [f"swarmtui ignores {path}" for path in paths]

@@ -21,16 +21,18 @@ UNORDERED_OPTIONS = ("HostConfig.Ulimits", "HostConfig.CapAdd", "HostConfig.CapD
 
 
 def patch_spec(stored: ServiceSpec, served: ServiceSpec, posted: ServiceSpec) -> ServiceSpec:
-    spec: ServiceSpec = _patch("", stored, served, posted)
+    spec: ServiceSpec = _patch_field("", stored, served, posted)
     return attrs.evolve(spec, task_template=with_image_label(spec.task_template, before=stored.task_template))
 
 
-def _patch(name: str, stored: Any, served: Any, posted: Any) -> Any:
+def _patch_field(name: str, stored: Any, served: Any, posted: Any) -> Any:
     if served == posted or (name == "image" and _normalize_image(served) == _normalize_image(posted)):
         return stored
     if type(stored) is type(served) is type(posted) and attrs.has(type(stored)):
         sides, names = (stored, served, posted), attrs.fields_dict(type(stored))
-        return attrs.evolve(stored, **{one: _patch(one, *(getattr(side, one) for side in sides)) for one in names})
+        return attrs.evolve(
+            stored, **{one: _patch_field(one, *(getattr(side, one) for side in sides)) for one in names}
+        )
     if isinstance(stored, Mapping):
         removed = {key for key in served if key not in posted and not key.startswith(OWN_LABEL_PREFIX)}
         changed = {key: value for key, value in posted.items() if not _is_unchanged(key, served.get(key), value)}

@@ -8,7 +8,7 @@ import platform
 from swarmtui.client.errors import NoQuorum
 from swarmtui.commands.docker_api.messages import API_VERSION, API_VERSION_MIN, Json, Request, Response
 from swarmtui.commands.docker_api.nodes import node_ip_address
-from swarmtui.commands.docker_api.reads import read, versioned_json
+from swarmtui.commands.docker_api.reads import read_tables, versioned_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.inspect_json import format_api_time
 from swarmtui.commands.query.listings import manager_status
@@ -24,7 +24,7 @@ async def ping(context: Context, request: Request) -> Response:
     return Response(b"OK")
 
 
-async def version(context: Context, request: Request) -> Response:
+async def get_version(context: Context, request: Request) -> Response:
     return Response(
         {
             "Platform": {"Name": "swarmtui"},
@@ -38,12 +38,12 @@ async def version(context: Context, request: Request) -> Response:
     )
 
 
-async def image_digest(context: Context, request: Request) -> Response:
+async def get_image_digest(context: Context, request: Request) -> Response:
     """Return no digest, because all nodes share one engine. An error would make docker warn that images may differ."""
     return Response({"Descriptor": {}, "Platforms": []})
 
 
-async def info(context: Context, request: Request) -> Response:
+async def get_system_info(context: Context, request: Request) -> Response:
     return Response(
         {
             "ID": context.cluster.manifest.id,
@@ -63,13 +63,13 @@ async def info(context: Context, request: Request) -> Response:
     )
 
 
-async def swarm(context: Context, request: Request) -> Response:
+async def inspect_swarm(context: Context, request: Request) -> Response:
     """Describe the swarm. Clients use this request to check that they are connected to a manager."""
-    cluster = (await read(context, "cluster")).clusters[0]
+    cluster = (await read_tables(context, "cluster")).clusters[0]
     return Response(versioned_json(cluster) | {"JoinTokens": dict.fromkeys(("Worker", "Manager"), NO_JOIN_TOKEN)})
 
 
-async def unlock_key(context: Context, request: Request) -> Response:
+async def get_unlock_key(context: Context, request: Request) -> Response:
     """Return an empty key, as Docker does for a swarm that is not locked."""
     return Response({"UnlockKey": ""})
 

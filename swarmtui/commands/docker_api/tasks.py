@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from swarmtui.commands.docker_api.messages import Json, Request, Response
-from swarmtui.commands.docker_api.reads import find, read, select
+from swarmtui.commands.docker_api.reads import filter_objects, find_object, read_tables
 from swarmtui.commands.docker_api.service_json import template_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches, task_filters
@@ -18,17 +18,19 @@ from swarmtui.objects.states import TaskState
 
 
 async def list_all(context: Context, request: Request) -> Response:
-    tables = await read(context, "service", "node")
+    tables = await read_tables(context, "service", "node")
     named: dict[str, tuple[Service | Node, ...]] = {"service": tables.services, "node": tables.nodes}
-    filters = [(key, find(key, word, named[key]).id if key in named else word) for key, word in request.filters()]
+    filters = [
+        (key, find_object(key, word, named[key]).id if key in named else word) for key, word in request.filters()
+    ]
     service_ids = [word for key, word in filters if key == "service"]
-    tasks = (await read(context, "task", service_id=service_ids[0] if len(service_ids) == 1 else "")).tasks
-    found = select(tasks, filters, _task_filters(tables))
+    tasks = (await read_tables(context, "task", service_id=service_ids[0] if len(service_ids) == 1 else "")).tasks
+    found = filter_objects(tasks, filters, _task_filters(tables))
     return Response([_task_json(task, context.cluster.manifest) for task in found])
 
 
 async def inspect(context: Context, request: Request) -> Response:
-    task = find("task", request.name, (await read(context, "task")).tasks)
+    task = find_object("task", request.name, (await read_tables(context, "task")).tasks)
     return Response(_task_json(task, context.cluster.manifest))
 
 

@@ -14,17 +14,17 @@ import attrs
 from swarmtui.commands.deploy.stack_files import Translated, translate_project
 from swarmtui.commands.docker_swarm.confirmation import confirm, format_announcement, needs_confirmation
 from swarmtui.commands.docker_swarm.deploy_checks import (
+    check_ignored_restrictions,
     check_networks,
-    check_restrictions,
-    check_subpaths,
+    check_volume_subpaths,
     volume_warnings,
 )
-from swarmtui.commands.docker_swarm.deploy_diff import compare, read_deployed
+from swarmtui.commands.docker_swarm.deploy_diff import diff_service, read_deployed_stack
 from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, plan_services
 from swarmtui.commands.docker_swarm.deploy_preview import Preview, preview_deploy
 from swarmtui.commands.docker_swarm.deploy_report import Report
-from swarmtui.commands.docker_swarm.deploy_secrets import ValueReader, Values, plan_values, set_labels
+from swarmtui.commands.docker_swarm.deploy_secrets import ValueReader, Values, plan_secrets_and_configs, set_labels
 from swarmtui.commands.docker_swarm.deploy_wait import StackWatch
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
 from swarmtui.commands.framework.command import Arguments, Context
@@ -65,9 +65,9 @@ class _Deploy:
 async def deploy(context: Context, arguments: Arguments) -> None:
     context.interrupted = "nothing was changed"
     project, reader = translate_project(context, arguments, to_deploy=True), ValueReader()
-    ready = await _prepare_deploy(context, arguments, project, reader, shown=())
+    ready = await _prepare_deploy(context, arguments, project, reader, shown_warnings=())
     stack = ready.plan.stack
-    if arguments.flag("dry_run"):
+    if arguments.get_flag("dry_run"):
         context.out.show(Document(ready.report.json(), text=_diff_text(context, ready)))
         return
     if needs_confirmation(context, arguments):
@@ -76,8 +76,8 @@ async def deploy(context: Context, arguments: Arguments) -> None:
         for line in _diff_text(context, ready).splitlines():
             context.out.show(Note(line))
 
-    watch = StackWatch(context.swarm, stack, context.out, quiet=arguments.flag("quiet"))
-    await watch.remember_exits()
+    watch = StackWatch(context.swarm, stack, context.out, quiet=arguments.get_flag("quiet"))
+    await watch.record_earlier_exits()
     context.interrupted = "no service was changed"
     await set_labels(context.swarm, ready.values.relabelled)
     context.interrupted = f"stack {stack} may be partly deployed; deploy it again to finish"
@@ -85,32 +85,32 @@ async def deploy(context: Context, arguments: Arguments) -> None:
         await _execute_deploy(context, arguments, ready)
     except (CommandFailed, SwarmError) as error:
         raise FailedWith(f"{error}; {context.interrupted}", error.exit_code) from None
-    if not arguments.flag("detach"):
+    if not arguments.get_flag("detach"):
         see = f"swarmtui --docker {context.swarm.context} stack ps {stack}"
         context.interrupted = f"Docker continues the deploy; see: {see}"
         names = [ready.plan.full_name(key) for key in ready.plan.tables["services"]]
         await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S)
 
 
-def _diff_text(context: Context, ready: _Deploy) -> str:
-    return format_announcement(context, f"deploy stack {ready.plan.stack}", ready.report.lines())
+def _diff_text(context: Context, prepared: _Deploy) -> str:
+    return format_announcement(context, f"deploy stack {prepared.plan.stack}", prepared.report.lines())
 
 
 async def _confirm_diff(
-    context: Context, arguments: Arguments, project: Translated, reader: ValueReader, ready: _Deploy
+    context: Context, arguments: Arguments, project: Translated, reader: ValueReader, prepared: _Deploy
 ) -> _Deploy:
     """Ask for confirmation, and again if another user or a new image changed the diff meanwhile."""
     while True:
-        agreed = ready.report.lines()
-        await confirm(context, arguments, f"deploy stack {ready.plan.stack}", agreed)
-        ready = await _prepare_deploy(context, arguments, project, reader, shown=ready.plan.warnings)
-        if ready.report.lines() == agreed:
-            return ready
+        agreed = prepared.report.lines()
+        await confirm(context, arguments, f"deploy stack {prepared.plan.stack}", agreed)
+        prepared = await _prepare_deploy(context, arguments, project, reader, shown_warnings=prepared.plan.warnings)
+        if prepared.report.lines() == agreed:
+            return prepared
         context.out.show(Note("the diff has changed in the meantime"))
 
 
 async def _prepare_deploy(
-    context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown: Sequence[str]
+    context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown_warnings: Sequence[str]
 ) -> _Deploy:
     """Plan and check the deploy. Print errors and new warnings, and raise CommandFailed if there are errors."""
     swarm, registries = context.swarm, Registries(context.swarm, context.place.environment)
@@ -124,13 +124,13 @@ async def _prepare_deploy(
             )
             plan.warnings += _docker_warnings(preview)
             report = await _build_report(context, project, plan, preview, services)
-            check_subpaths(plan, preview.specs, report.services)
+            check_volume_subpaths(plan, preview.specs, report.services)
             check_networks(plan, preview.created)
             plan.warnings += [text for diff in report.services for text in volume_warnings(diff)]
             if not plan.errors:
                 return _Deploy(plan, values, file, preview, report)
     finally:
-        for warning in (warning for warning in plan.warnings if warning not in shown):
+        for warning in (warning for warning in plan.warnings if warning not in shown_warnings):
             context.out.show(Note(warning))
     for error in plan.errors:
         context.out.show(Failure(error))
@@ -145,9 +145,9 @@ async def _make_plan(
     services: Mapping[str, Any],
     registries: Registries,
 ) -> tuple[Plan, Values]:
-    swarm, prune = context.swarm, arguments.flag("prune")
+    swarm, prune = context.swarm, arguments.get_flag("prune")
     try:
-        stack = arguments.text("stack") or check_stack_name(file.project)
+        stack = arguments.get_text("stack") or check_stack_name(file.project)
     except ValueError as error:
         raise WrongUsage(f"{error}; specify one: stack deploy STACK") from None
     existing = {
@@ -160,14 +160,16 @@ async def _make_plan(
     }
 
     plan = Plan(stack, unescaped(file.tables), existing, warnings=list(file.notes))
-    deployed = {name.removeprefix(plan.full_name("")): services[name]["Spec"] for name in plan.in_stack("services")}
+    deployed = {
+        name.removeprefix(plan.full_name("")): services[name]["Spec"] for name in plan.stack_objects("services")
+    }
     plan.conversions = [*file.conversions, *keep_earlier_readings(plan.tables, file.earlier_readings, deployed)]
     plan_services(plan, file, prune=prune)
-    check_restrictions(plan, file)
-    values = plan_values(plan, file.sources, reader, swarm.cluster_id, prune=prune)
-    logins = [await registries.login(service.get("image", "")) for service in plan.tables["services"].values()]
+    check_ignored_restrictions(plan, file)
+    values = plan_secrets_and_configs(plan, file.sources, reader, swarm.cluster_id, prune=prune)
+    logins = [await registries.get_login(service.get("image", "")) for service in plan.tables["services"].values()]
     plan.sends_logins = any(login.header for login in logins)
-    if arguments.text("resolve_image") != "never":
+    if arguments.get_text("resolve_image") != "never":
         await check_images(plan, swarm, file.built, registries)
     if built := ", ".join(sorted(file.built - file.left_out)):
         plan.warnings.append(f"{built}: a deploy does not build images; after a change, run: swarmtui build --push")
@@ -182,9 +184,9 @@ async def _build_report(
     specs = [preview.specs[name] for name in sorted(preview.specs)]
     networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
     updated = {name: service for name, service in services.items() if name in preview.specs}
-    deployed = await read_deployed(context.swarm, updated, networks)
+    deployed = await read_deployed_stack(context.swarm, updated, networks)
     known = set(credentials.find_in_pairs(project.variables))  # redacted even inside a command line
-    diffs = [compare(spec, deployed, known) for spec in specs]
+    diffs = [diff_service(spec, deployed, known) for spec in specs]
     for diff in (diff for diff in diffs if diff.dropped):
         engine = f"Docker Engine {context.swarm.engine_version}"
         plan.warnings.append(f"{diff.name}: {engine} is too old for {', '.join(diff.dropped)}, and ignores it")
@@ -212,7 +214,7 @@ def _file_for_docker(plan: Plan) -> bytes:
 
 
 def _docker_arguments(arguments: Arguments, plan: Plan, *options: str) -> tuple[str, ...]:
-    resolve = f"--resolve-image={arguments.text('resolve_image') or 'always'}"
+    resolve = f"--resolve-image={arguments.get_text('resolve_image') or 'always'}"
     return ("stack", "deploy", resolve, *options, "--compose-file=-", plan.stack)
 
 
@@ -220,9 +222,9 @@ def _docker_warnings(preview: Preview) -> list[str]:
     return list(filter(None, _REDUNDANT_WARNINGS.sub("", preview.stderr).splitlines()))
 
 
-async def _execute_deploy(context: Context, arguments: Arguments, ready: _Deploy) -> None:
-    plan, quiet = ready.plan, arguments.flag("quiet")
-    for value in ready.values.new:
+async def _execute_deploy(context: Context, arguments: Arguments, prepared: _Deploy) -> None:
+    plan, quiet = prepared.plan, arguments.get_flag("quiet")
+    for value in prepared.values.new:
         words = (value.kind, "create", *value.options, "--", value.name, "-")
         await run_docker(context, words, stdin=value.data, quiet=True)
         if not quiet:
@@ -234,8 +236,8 @@ async def _execute_deploy(context: Context, arguments: Arguments, ready: _Deploy
     await run_docker(
         context,
         _docker_arguments(arguments, plan, *(["--with-registry-auth"] if plan.sends_logins else [])),
-        specs=list(ready.preview.specs.values()),
-        stdin=ready.file,
+        specs=list(prepared.preview.specs.values()),
+        stdin=prepared.file,
         quiet=quiet,
-        ignore=re.compile("|".join([_REDUNDANT_WARNINGS.pattern, *map(re.escape, _docker_warnings(ready.preview))])),
+        ignore=re.compile("|".join([_REDUNDANT_WARNINGS.pattern, *map(re.escape, _docker_warnings(prepared.preview))])),
     )

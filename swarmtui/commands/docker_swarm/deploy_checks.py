@@ -32,12 +32,12 @@ def check_networks(plan: Plan, created: Sequence[tuple[str, str]]) -> None:
         name = declared.get("name") or plan.full_name(key)
         if external_name(key, declared) or stack_of(existing.get(name, {}).get("Labels") or {}) != plan.stack:
             continue
-        if keys := ", ".join(_different_keys(declared, existing[name])):
+        if keys := ", ".join(_changed_network_settings(declared, existing[name])):
             problem = f"network {name} differs from the file in {keys}, and Docker cannot change a network"
             plan.warnings.append(f"{problem}; give it a new name, or remove the stack first")
 
 
-def _different_keys(declared: Json, network: Json) -> list[str]:
+def _changed_network_settings(declared: Json, network: Json) -> list[str]:
     """Return the declared settings that differ. Options, labels and subnets that Docker added are ignored."""
     subnets = {pool["subnet"] for pool in declared.get("ipam", {}).get("config", ()) if "subnet" in pool}
     is_equal = {
@@ -60,15 +60,15 @@ def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
             yield f"{diff.name}: {problem}; give the volume a new name, or remove it there"
 
 
-def check_restrictions(plan: Plan, file: SwarmFile) -> None:
+def check_ignored_restrictions(plan: Plan, file: SwarmFile) -> None:
     """Add an error for each restriction that Docker would ignore, except in services that are already deployed."""
-    deployed = plan.in_stack("services")
+    deployed = plan.stack_objects("services")
     for service, key in file.ignored_restrictions:
         if plan.full_name(service) not in deployed:
             plan.errors.append(f"{service}: {key} {UNSUPPORTED}; remove it to deploy without it")
 
 
-def check_subpaths(plan: Plan, posted: Mapping[str, Any], diffs: Sequence[ServiceDiff]) -> None:
+def check_volume_subpaths(plan: Plan, posted: Mapping[str, Any], diffs: Sequence[ServiceDiff]) -> None:
     """Add an error for each volume subpath that an older Docker would ignore. `posted` is keyed by service name."""
     too_old = {diff.name for diff in diffs if any(field.endswith("Subpath") for field in diff.dropped)}
     for key, service in plan.tables["services"].items():

@@ -43,7 +43,7 @@ class Deployed:
     form: StoredForm
 
 
-async def read_deployed(swarm: DockerSwarm, services: Mapping[str, Json], networks: Collection[str]) -> Deployed:
+async def read_deployed_stack(swarm: DockerSwarm, services: Mapping[str, Json], networks: Collection[str]) -> Deployed:
     """Read the services' tasks, nodes and networks. `networks` are the names or IDs that the new specs refer to."""
     ids = [service["ID"] for service in services.values()]
     tasks = await swarm.get_unredacted("/tasks", filters(service=ids)) if ids else []
@@ -67,7 +67,7 @@ async def _outdated_task_ids(swarm: DockerSwarm, services: Mapping[str, Json], t
     return {task["ID"] for task in tasks if task["ServiceID"] in ids} - {task["ID"] for task in current}
 
 
-def compare(posted: Json, deployed: Deployed, credentials: Collection[str]) -> ServiceDiff:
+def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str]) -> ServiceDiff:
     """Compare a posted spec with the deployed service, hiding `credentials` wherever they appear."""
     name, new = posted["Name"], deployed.form.stored_service(posted)
     dropped = tuple(dict.fromkeys(map(field_name, deployed.form.unsupported_fields(posted))))

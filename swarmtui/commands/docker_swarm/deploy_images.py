@@ -29,16 +29,16 @@ class Registries:
         self._logins: dict[str, Login] = {}
         self._answers: dict[str, Any] = {}
 
-    async def login(self, image: str) -> Login:
+    async def get_login(self, image: str) -> Login:
         if (registry := image_registry(image)) not in self._logins:
             self._logins[registry] = await find_login(image, self._environment)
         return self._logins[registry]
 
-    async def look_up(self, image: str) -> Any:
+    async def look_up_image(self, image: str) -> Any:
         """Return the image's digest and platforms. Raises Refused, or Unreachable if the registry does not respond."""
         tagged = image if ":" in image.rpartition("/")[2] else f"{image}:latest"
         if tagged not in self._answers:
-            header = (await self.login(image)).header
+            header = (await self.get_login(image)).header
             try:
                 self._answers[tagged] = await self._swarm.get(
                     f"/distribution/{tagged}/json", headers={"X-Registry-Auth": header} if header else {}
@@ -51,7 +51,7 @@ class Registries:
 
 
 async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], registries: Registries) -> None:
-    deployed = plan.in_stack("services")
+    deployed = plan.stack_objects("services")
     for key, service in plan.tables["services"].items():
         image = service.get("image", "")
         if not (refusal := await _pull_error(registries, image)):
@@ -60,7 +60,7 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], r
         old = deployed.get(plan.full_name(key))
         in_use = old["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] if old else ""
         is_unchanged = bool({image, f"{image}:latest"} & {in_use, in_use.partition("@")[0]})
-        if is_unchanged and "@" in in_use and plan.sends_logins and not (await registries.login(image)).header:
+        if is_unchanged and "@" in in_use and plan.sends_logins and not (await registries.get_login(image)).header:
             plan.errors.append(
                 f"{problem}; run docker login, or this deploy would erase the login that the service has"
             )
@@ -80,9 +80,9 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], r
 async def _pull_error(registries: Registries, image: str) -> str:
     """Return Docker's error, or "" if the image can be pulled."""
     try:
-        await registries.look_up(image)
+        await registries.look_up_image(image)
     except (Refused, Unreachable) as error:
-        return "; ".join(filter(None, (" ".join(str(error).split()), (await registries.login(image)).problem)))
+        return "; ".join(filter(None, (" ".join(str(error).split()), (await registries.get_login(image)).problem)))
     return ""
 
 

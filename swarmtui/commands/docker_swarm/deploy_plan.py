@@ -41,7 +41,7 @@ class Plan:
     sends_logins: bool = False
 
     @property
-    def variables(self) -> dict[str, list[str]]:
+    def env_to_redact(self) -> dict[str, list[str]]:
         """The variables of all services as a spec's `Env`, used to redact docker's error messages."""
         tables = (service.get("environment", {}) for service in self.tables["services"].values())
         return {"Env": [f"{name}={value}" for table in tables for name, value in table.items()]}
@@ -49,24 +49,24 @@ class Plan:
     def full_name(self, key: str) -> str:
         return prefix_of(self.stack) + key
 
-    def in_stack(self, kind: str) -> dict[str, Any]:
+    def stack_objects(self, kind: str) -> dict[str, Any]:
         return {name: one for name, one in self.existing[kind].items() if stack_of(get_labels(one)) == self.stack}
 
-    def remove(self, kind: str, one: Mapping[str, Any]) -> None:
-        self.removals.append((kind, one))
-        self.changes.append(f"remove {kind} {one['Spec']['Name']}")
+    def add_removal(self, kind: str, docker_object: Mapping[str, Any]) -> None:
+        self.removals.append((kind, docker_object))
+        self.changes.append(f"remove {kind} {docker_object['Spec']['Name']}")
 
 
-def get_labels(one: Mapping[str, Any]) -> Mapping[str, str]:
-    return one["Spec"].get("Labels") or {}
+def get_labels(docker_object: Mapping[str, Any]) -> Mapping[str, str]:
+    return docker_object["Spec"].get("Labels") or {}
 
 
 def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
-    deployed = plan.in_stack("services")
+    deployed = plan.stack_objects("services")
     # Prune here, because Docker's own --prune would also remove the services of an inactive profile.
     for name in sorted(deployed.keys() - map(plan.full_name, (*plan.tables["services"], *file.left_out))):
         if prune:
-            plan.remove("service", deployed[name])
+            plan.add_removal("service", deployed[name])
         else:
             plan.warnings.append(f"{name} is not in the file and keeps running; remove it with --prune")
     for key, service in plan.tables["services"].items():

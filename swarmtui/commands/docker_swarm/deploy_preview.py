@@ -58,7 +58,7 @@ async def preview_deploy(
     if recorder.failure:
         raise recorder.failure
     preview = recorder.preview
-    preview.stderr = redacted_error(done.stderr.decode(errors="replace"), [plan.variables, *preview.specs.values()])
+    preview.stderr = redacted_error(done.stderr.decode(errors="replace"), [plan.env_to_redact, *preview.specs.values()])
     if done.returncode:
         raise CommandFailed(f"{preview.stderr.strip() or 'the docker command failed'}; nothing was changed")
     return preview
@@ -83,13 +83,13 @@ class _Recorder:
             case "GET", "info":
                 return Response(MANAGER_INFO)
             case "GET", "services":
-                return Response(list(self._plan.in_stack("services").values()))
+                return Response(list(self._plan.stack_objects("services").values()))
             case "GET", "secrets" | "configs" as kind:
                 return Response([_stub_json(name) for name in self._names[kind]])
             case "GET", "secrets" | "configs" as kind, name if name in self._names[kind]:
                 return Response(_stub_json(name))
             case "GET", "distribution", *image, "json":
-                return Response(await self._registries.look_up("/".join(image)))
+                return Response(await self._registries.look_up_image("/".join(image)))
             case "GET", "networks", *name:
                 return Response(await self._answer_read("/".join(["/networks", *name]), request.query))
             case "POST", "services", *_:

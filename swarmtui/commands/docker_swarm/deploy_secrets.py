@@ -72,12 +72,12 @@ class _DeclaredValue:
     cluster_id: str
     _digests: dict[tuple[str, ...], str] = attrs.field(factory=dict, init=False)
 
-    def options(self, labels: Mapping[str, str]) -> tuple[str, ...]:
+    def docker_options(self, labels: Mapping[str, str]) -> tuple[str, ...]:
         driver = [f"--template-driver={self.template_driver}"] if self.template_driver else []
         return (*(f"--label={key}={text}" for key, text in labels.items() if key != DIGEST_LABEL), *driver)
 
     def digest(self, labels: Mapping[str, str]) -> str:
-        salt = (self.cluster_id, self.base, *sorted(self.options(labels)))
+        salt = (self.cluster_id, self.base, *sorted(self.docker_options(labels)))
         if salt not in self._digests:
             self._digests[salt] = _digest(self.data, salt)
         return self._digests[salt]
@@ -103,7 +103,7 @@ class ValueReader:
         return self._values[key]
 
 
-def plan_values(
+def plan_secrets_and_configs(
     plan: Plan, sources: Sequence[ValueSource], reader: ValueReader, cluster_id: str, *, prune: bool
 ) -> Values:
     """Rewrite the plan's secrets and configs as external ones, and return the values to create or relabel."""
@@ -115,7 +115,7 @@ def plan_values(
             identity = (wanted.kind, wanted.base, wanted.data)
             if identity not in names:
                 if stored := next(filter(wanted.may_equal, _reusable_versions(plan, wanted)), None):
-                    relabelled += _plan_reuse(plan, wanted, stored)
+                    relabelled += _plan_value_reuse(plan, wanted, stored)
                 else:
                     missing.append(_plan_new_value(plan, wanted))
                 names[identity] = stored["Spec"]["Name"] if stored else missing[-1].name
@@ -134,7 +134,8 @@ def _declared_value(plan: Plan, source: ValueSource, data: bytes, cluster_id: st
 
 def _reusable_versions(plan: Plan, wanted: _DeclaredValue) -> list[Mapping[str, Any]]:
     """Return the stored values that may be reused. Values already used by the stack come first."""
-    used, own = _referenced_names(plan.in_stack("services"), wanted.kind, "Spec"), plan.in_stack(f"{wanted.kind}s")
+    used = _referenced_names(plan.stack_objects("services"), wanted.kind, "Spec")
+    own = plan.stack_objects(f"{wanted.kind}s")
     versions = {
         name: one
         for name, one in plan.existing[f"{wanted.kind}s"].items()
@@ -149,14 +150,14 @@ def _plan_new_value(plan: Plan, wanted: _DeclaredValue) -> NewValue:
     name = _next_version_name(wanted.base, plan.existing[f"{wanted.kind}s"])
     effect = " with a new value; tasks that use it are replaced" if name != wanted.base else ""
     plan.changes.append(f"create {wanted.kind} {name}{effect}")
-    options = (*wanted.options(wanted.labels), f"--label={DIGEST_LABEL}={wanted.digest(wanted.labels)}")
+    options = (*wanted.docker_options(wanted.labels), f"--label={DIGEST_LABEL}={wanted.digest(wanted.labels)}")
     return NewValue(wanted.kind, name, options, wanted.data)
 
 
-def _plan_reuse(plan: Plan, wanted: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
+def _plan_value_reuse(plan: Plan, wanted: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
     kind, name, old = wanted.kind, stored["Spec"]["Name"], get_labels(stored)
     is_compared = kind == CONFIG or DIGEST_LABEL in old
-    labels = dict(wanted.labels if name in plan.in_stack(f"{kind}s") else old)  # keep other stacks' labels
+    labels = dict(wanted.labels if name in plan.stack_objects(f"{kind}s") else old)  # keep other stacks' labels
     if kind != CONFIG or DIGEST_LABEL in old:
         labels[DIGEST_LABEL] = wanted.digest(labels)
     if not is_compared:
@@ -232,6 +233,6 @@ def _plan_pruning(plan: Plan) -> None:
     for kind in KINDS:
         needed = _referenced_names(plan.existing["services"], kind, "Spec", "PreviousSpec")
         needed |= {external_name(key, one) for key, one in plan.tables.get(f"{kind}s", {}).items()}
-        for name, one in plan.in_stack(f"{kind}s").items():
+        for name, one in plan.stack_objects(f"{kind}s").items():
             if DIGEST_LABEL in get_labels(one) and name not in needed:
-                plan.remove(kind, one)
+                plan.add_removal(kind, one)

@@ -21,7 +21,7 @@ OUTAGE_MAX_S = 120.0  # an election takes Docker up to a minute
 
 
 class StackWatch:
-    """Waits for a deployed stack. Call `remember_exits` before the deploy, so that earlier failures are not counted."""
+    """Waits for a deployed stack. Call `record_earlier_exits` before the deploy, so that they are not counted."""
 
     def __init__(self, swarm: DockerSwarm, stack: str, out: Output, *, quiet: bool) -> None:
         self._swarm, self._stack, self._out, self._quiet = swarm, stack, out, quiet
@@ -30,7 +30,7 @@ class StackWatch:
         self._states: list[SlotProgress] = []
         self._outage = ""
 
-    async def remember_exits(self) -> None:
+    async def record_earlier_exits(self) -> None:
         tasks = await self._swarm.get("/tasks", filters(label=self._label))
         self._old_exits = {task["ID"] for task in tasks if has_ended(task)}
 

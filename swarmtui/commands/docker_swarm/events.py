@@ -25,7 +25,7 @@ async def show(context: Context, arguments: Arguments) -> None:
     if has_filter(arguments.repeated(EVENT_FILTER), "node"):
         raise WrongUsage("the events of a Docker swarm do not come from single nodes; filter by text=NODE instead")
     span = requested_span(arguments, now)
-    end = min(now if arguments.flag("no_follow") else math.inf, math.inf if span.until is None else span.until)
+    end = min(now if arguments.get_flag("no_follow") else math.inf, math.inf if span.until is None else span.until)
 
     def show_event(event: Event) -> None:
         if is_wanted(event) and event.time in span:

@@ -20,17 +20,17 @@ from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import ServiceSpec
 
 
-async def services(context: Context, arguments: Arguments) -> None:
+async def inspect_services(context: Context, arguments: Arguments) -> None:
     tables = await fetch(context, "service")
-    found, missing = look_up_all(arguments.texts("services"), lambda word: find_service(word, tables.services))
+    found, missing = look_up_all(arguments.get_texts("services"), lambda word: find_service(word, tables.services))
     objects = [await context.swarm.get(f"/services/{one.id}", {"insertDefaults": "true"}) for one in found]
-    shown = (attrs.evolve(one, spec=_shown_spec(raw["Spec"], one)) for one, raw in zip(found, objects, strict=True))
+    shown = (attrs.evolve(one, spec=_pretty_spec(raw["Spec"], one)) for one, raw in zip(found, objects, strict=True))
     pretty = (pretty_service(one, on_docker=True) for one in shown)
-    context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.flag("pretty") else ""))
+    context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.get_flag("pretty") else ""))
     report_missing(context, missing)
 
 
-def _shown_spec(raw: dict[str, Any], record: Service) -> ServiceSpec:
+def _pretty_spec(raw: dict[str, Any], record: Service) -> ServiceSpec:
     """Return the spec for --pretty, with the network names and assigned ports from `record`.
 
     A missing stop signal stays empty, because Docker then uses the image's stop signal, which is unknown here.
@@ -43,14 +43,14 @@ def _shown_spec(raw: dict[str, Any], record: Service) -> ServiceSpec:
     return attrs.evolve(spec, task_template=template, endpoint_spec=record.spec.endpoint_spec)
 
 
-async def nodes(context: Context, arguments: Arguments) -> None:
+async def inspect_nodes(context: Context, arguments: Arguments) -> None:
     view = await read_view(context.swarm, tasks=False)
 
     def find(word: str) -> Node:
         return find_node(context.swarm.node_id if word == "self" else resolve_node(word, view).id, view.nodes)
 
-    found, missing = look_up_all(arguments.texts("nodes"), find)
+    found, missing = look_up_all(arguments.get_texts("nodes"), find)
     objects = [await context.swarm.get(f"/nodes/{node.id}") for node in found]
     pretty = (pretty_node(node, manager_status(node, view.status)) for node in found)
-    context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.flag("pretty") else ""))
+    context.out.show(Inspection(objects, "\n\n".join(pretty) if arguments.get_flag("pretty") else ""))
     report_missing(context, missing)

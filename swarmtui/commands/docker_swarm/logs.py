@@ -33,11 +33,13 @@ SILENCE_S = 10.0  # timeout for a silent stream: Docker keeps it open while wait
 
 
 async def show(context: Context, arguments: Arguments) -> None:
-    await _show_logs(context, arguments, arguments.texts("targets"), EVERY_KIND, split_streams=False)
+    await _show_logs(context, arguments, arguments.get_texts("targets"), EVERY_KIND, split_streams=False)
 
 
 async def show_service(context: Context, arguments: Arguments) -> None:
-    await _show_logs(context, arguments, (arguments.text("service"),), (Kind.TASK, Kind.SERVICE), split_streams=True)
+    await _show_logs(
+        context, arguments, (arguments.get_text("service"),), (Kind.TASK, Kind.SERVICE), split_streams=True
+    )
 
 
 async def _show_logs(

@@ -9,7 +9,7 @@ from http import HTTPStatus
 import trio
 
 from swarmtui.commands.docker_swarm.confirmation import confirm, describe_unchanged_quorum
-from swarmtui.commands.docker_swarm.patching import with_labels, write
+from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import wait_until
 from swarmtui.commands.framework.command import Arguments, Context
@@ -70,10 +70,10 @@ async def _change_nodes(
     arguments: Arguments,
     verb: str,
     values: Values,
-    result: Callable[[str, bool], str] = lambda name, changed: name,
+    format_result: Callable[[str, bool], str] = lambda name, changed: name,
 ) -> None:
     view = await read_view(context.swarm, tasks=False)
-    nodes = [resolve_node(word, view) for word in arguments.texts("nodes") or (arguments.text("node"),)]
+    nodes = [resolve_node(word, view) for word in arguments.get_texts("nodes") or (arguments.get_text("node"),)]
     changes = {}
     # Change the node that we are connected to last, because once demoted it accepts no more changes.
     for node in sorted(nodes, key=lambda node: node.id == context.swarm.node_id):
@@ -83,7 +83,7 @@ async def _change_nodes(
     drained = nodes if values.get(AVAILABILITY) is Availability.DRAIN else ()
     losses = [loss for node in drained for loss in await drain_warnings(context, node.id)]
     if names:
-        _check_role(values, names, view)
+        _check_role_change(values, names, view)
         details = [f"{name}: {line}" for name in names for line in changes[name].describe()]
         details += [loss.text.partition(";")[0] for loss in losses]
         if values.get(ROLE) is NodeRole.WORKER and any(node.id == context.swarm.node_id for node in nodes):
@@ -97,18 +97,18 @@ async def _change_nodes(
     async def change_one(name: str) -> None:
         change = changes[name]
         if change.is_needed:
-            await write(context, change)
-        if ROLE in values and not arguments.flag("detach"):
+            await write_change(context, change)
+        if ROLE in values and not arguments.get_flag("detach"):
             timeout_s = arguments.get(node_options.ROLE_TIMEOUT)
             await _wait_for_role(context, change, ROLE_TIMEOUT_S if timeout_s is None else timeout_s)
-        context.out.show(Line(result(name, change.is_needed)))
+        context.out.show(Line(format_result(name, change.is_needed)))
 
     await for_each(context, list(changes), change_one)
     for loss in losses:
         context.out.show(loss)
 
 
-def _check_role(values: Values, names: Sequence[str], view: View) -> None:
+def _check_role_change(values: Values, names: Sequence[str], view: View) -> None:
     if values.get(ROLE) is NodeRole.WORKER and (effect := predict_demotion(view, names)).loses_quorum:
         raise CommandFailed(f"cannot demote {', '.join(names)}: {effect.text}")
     for node in view.nodes if values.get(ROLE) is NodeRole.MANAGER else ():
@@ -117,7 +117,7 @@ def _check_role(values: Values, names: Sequence[str], view: View) -> None:
 
 
 def _describe_effects(values: Values, names: Sequence[str], view: View) -> list[str]:
-    _check_role(values, names, view)  # a manager may have failed during the prompt
+    _check_role_change(values, names, view)  # a manager may have failed during the prompt
     lines = []
     if values.get(AVAILABILITY) is Availability.DRAIN:
         lines = _drain_effects(view, names)

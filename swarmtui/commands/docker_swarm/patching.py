@@ -11,13 +11,13 @@ from swarmtui.docker_swarm.changes import Change, apply_change
 
 def with_labels(change: Change, arguments: Arguments) -> Change:
     """Add --label-rm and --label-add to the change."""
-    for key in arguments.texts("label_rm"):
+    for key in arguments.get_texts("label_rm"):
         if change.old_value(("Labels", key)) is None:
             raise CommandFailed(f"{change.name} has no label {key!r} to remove")
-    labels = dict.fromkeys(arguments.texts("label_rm")) | dict(arguments.repeated(LABEL_ADD))
+    labels = dict.fromkeys(arguments.get_texts("label_rm")) | dict(arguments.repeated(LABEL_ADD))
     return change.with_values({("Labels", key): value for key, value in labels.items()})
 
 
-async def write(context: Context, change: Change) -> None:
+async def write_change(context: Context, change: Change) -> None:
     for warning in await apply_change(context.swarm, change):
         context.out.show(Note(warning))

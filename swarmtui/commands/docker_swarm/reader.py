@@ -61,8 +61,8 @@ def swarm_status(
     return ClusterStatus(swarm.cluster_id, swarm.context, 0, leader, quorum, not quorum.held, nodes, (), {}, ())
 
 
-def _node_status(node: Node, found: Snapshot) -> NodeStatus:
-    manager = found.quorum.find_manager(node.id)
+def _node_status(node: Node, snapshot: Snapshot) -> NodeStatus:
+    manager = snapshot.quorum.find_manager(node.id)
     if manager is not None and manager.reachability == "reachable":
         state = "leader" if manager.is_leader else "follower"
     elif manager is None and node.status.state is NodeState.READY:

@@ -33,7 +33,7 @@ Contents = dict[str, dict[str, str]]
 
 async def remove_services(context: Context, arguments: Arguments) -> None:
     services = (await fetch(context, "service")).services
-    found = {word: find_service(word, services) for word in arguments.texts("services")}
+    found = {word: find_service(word, services) for word in arguments.get_texts("services")}
     await confirm(context, arguments, f"remove {', '.join(one.name for one in found.values())}", [PERMANENT])
 
     async def remove(word: str) -> None:
@@ -45,12 +45,12 @@ async def remove_services(context: Context, arguments: Arguments) -> None:
 
 async def remove_stacks(context: Context, arguments: Arguments) -> None:
     """Remove exactly the objects that the confirmation prompt listed."""
-    stacks = {stack: await _fetch_stack_contents(context, stack) for stack in arguments.texts("stacks")}
+    stacks = {stack: await _fetch_stack_contents(context, stack) for stack in arguments.get_texts("stacks")}
     details = [f"{kind}s: {', '.join(ids)}" for contents in stacks.values() for kind, ids in contents.items() if ids]
     await confirm(context, arguments, f"remove stack {', '.join(stacks)}", [*details, PERMANENT])
 
     async def remove(stack: str) -> None:
-        await _remove_stack(context, stack, stacks[stack], detach=arguments.flag("detach"))
+        await _remove_stack(context, stack, stacks[stack], detach=arguments.get_flag("detach"))
 
     await for_each(context, list(stacks), remove)
 

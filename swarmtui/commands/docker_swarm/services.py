@@ -12,7 +12,7 @@ import attrs
 from swarmtui.commands.docker_swarm.confirmation import confirm, make_effects_callback
 from swarmtui.commands.docker_swarm.deploy_images import find_login
 from swarmtui.commands.docker_swarm.docker_cli import docker_command_line, run_docker
-from swarmtui.commands.docker_swarm.patching import with_labels, write
+from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import wait_until_converged
 from swarmtui.commands.framework.command import Arguments, Context
@@ -55,7 +55,7 @@ async def scale(context: Context, arguments: Arguments) -> None:
 
     async def scale_one(word: str) -> None:
         if changes[word].is_needed:  # skip a no-op write, which would overwrite the spec saved for rollback
-            await write(context, changes[word])
+            await write_change(context, changes[word])
         context.out.show(Line(f"{word} scaled to {counts[word]}"))
         scaled.append(changes[word].seen["ID"])
 
@@ -65,11 +65,11 @@ async def scale(context: Context, arguments: Arguments) -> None:
 
 
 async def restart(context: Context, arguments: Arguments) -> None:
-    if not arguments.texts("targets"):
+    if not arguments.get_texts("targets"):
         raise WrongUsage("on a Docker swarm, name the services to restart")
     view = await read_view(context.swarm, tasks=True)
     changes = {}
-    for word in arguments.texts("targets"):
+    for word in arguments.get_texts("targets"):
         target = resolve(word, view)
         if not isinstance(target, ServiceTarget):
             raise CommandFailed(f"only services can be restarted on a Docker swarm; {target.name} is a {target.kind}")
@@ -78,7 +78,7 @@ async def restart(context: Context, arguments: Arguments) -> None:
     await confirm(context, arguments, f"restart {', '.join(changes)}", details)
 
     async def restart_one(name: str) -> None:
-        await write(context, changes[name])
+        await write_change(context, changes[name])
         context.out.show(Line(name))
 
     await for_each(context, list(changes), restart_one)
@@ -93,28 +93,28 @@ async def rollback(context: Context, arguments: Arguments) -> None:
     await confirm(
         context, arguments, f"roll back {service.name}", details, make_effects_callback(rollback_effect, arguments)
     )
-    await write(context, change)
-    context.out.show(Line(arguments.text("service")))
-    for line in () if arguments.flag("quiet") else details:
+    await write_change(context, change)
+    context.out.show(Line(arguments.get_text("service")))
+    for line in () if arguments.get_flag("quiet") else details:
         context.out.show(Note(line))
     await wait_until_converged(context, arguments, [service.id], until_updated=True, is_rollback=True)
 
 
 async def update(context: Context, arguments: Arguments) -> None:
-    if arguments.flag("rollback"):
+    if arguments.get_flag("rollback"):
         refuse_changes_with_rollback(arguments)
         await rollback(context, arguments)
         return
     options = changed_options(arguments)
     if others := [name for name in options if name not in PATCHED | HANDED_OVER]:
-        flag = _flag("args" if others[0] == "command" else others[0])
+        flag = _option_flag("args" if others[0] == "command" else others[0])
         instead = docker_command_line(context.swarm.context, f"service update {flag}")
         raise CommandFailed(f"service update {flag} is not available with --docker; use: {instead}")
     service = await _find_named_service(context, arguments)
     change = with_labels(await _begin_change(context, service), arguments)
     if (replicas := arguments.get(REPLICAS)) is not None:
         change = _with_replicas(change, replicas)
-    if arguments.flag("force"):
+    if arguments.get_flag("force"):
         change = _with_forced_update(change)
     handed_over = _docker_options(arguments, [name for name in options if name in HANDED_OVER], hide_values=True)
     is_needed = bool(handed_over) or change.is_needed or _is_paused(change)
@@ -127,19 +127,19 @@ async def update(context: Context, arguments: Arguments) -> None:
         )
         if handed_over:
             words = _docker_options(arguments, options)
-            if (image := arguments.text("image")) and (await find_login(image, context.place.environment)).header:
+            if (image := arguments.get_text("image")) and (await find_login(image, context.place.environment)).header:
                 words.append("--with-registry-auth")
             specs = [change.seen, {"Env": _option_values(arguments, "env_add")}]
             await run_docker(context, ("service", "update", "--detach", *words, service.id), specs=specs, quiet=True)
         else:
-            await write(context, change)
-    context.out.show(Line(arguments.text("service")))
+            await write_change(context, change)
+    context.out.show(Line(arguments.get_text("service")))
     await wait_until_converged(context, arguments, [service.id], until_updated=is_needed)
 
 
 def _docker_options(arguments: Arguments, names: Sequence[str], *, hide_values: bool = False) -> list[str]:
     given = ((name, text) for name in names for text in _option_values(arguments, name))
-    return [f"{_flag(name)}={_redact_option(name, text) if hide_values else text}" for name, text in given]
+    return [f"{_option_flag(name)}={_redact_option(name, text) if hide_values else text}" for name, text in given]
 
 
 def _option_values(arguments: Arguments, name: str) -> list[str]:
@@ -152,12 +152,12 @@ def _redact_option(name: str, text: str) -> str:
     return text.partition("=")[0] if name.startswith("env") else redacted_error(text, None)
 
 
-def _flag(name: str) -> str:
+def _option_flag(name: str) -> str:
     return f"--{name.replace('_', '-')}"
 
 
 async def _find_named_service(context: Context, arguments: Arguments) -> Service:
-    return find_service(arguments.text("service"), (await fetch(context, "service")).services)
+    return find_service(arguments.get_text("service"), (await fetch(context, "service")).services)
 
 
 async def _begin_change(context: Context, service: Service) -> Change:

@@ -59,7 +59,7 @@ async def wait_until_converged(
     until_updated: bool = False,
     is_rollback: bool = False,
 ) -> None:
-    if arguments.flag("detach"):
+    if arguments.get_flag("detach"):
         return
     for id in ids:
         outcome = DockerUpdateOutcome(fails_on_rollback=until_updated and not is_rollback)
@@ -68,7 +68,7 @@ async def wait_until_converged(
             context,
             id,
             outcome,
-            quiet=arguments.flag("quiet"),
+            quiet=arguments.get_flag("quiet"),
             until_updated=until_updated,
             stall_timeout_s=PULL_STALL_TIMEOUT_S,
         )

@@ -152,15 +152,15 @@ class Arguments:
 
     values: Mapping[str, Any]
 
-    def text(self, name: str) -> str:
+    def get_text(self, name: str) -> str:
         """Read by name, as `texts` and `flag` do, a parameter that is defined inline or differs between commands."""
         value = self.values.get(name)
         return "" if value is None else str(value)
 
-    def texts(self, name: str) -> tuple[str, ...]:
+    def get_texts(self, name: str) -> tuple[str, ...]:
         return tuple(self.values.get(name) or ())
 
-    def flag(self, name: str) -> bool:
+    def get_flag(self, name: str) -> bool:
         return bool(self.values.get(name))
 
     def get(self, parameter: Parameter[T]) -> T | None:
@@ -223,7 +223,7 @@ class Place:
     project: ProjectOptions = ProjectOptions()
 
     @property
-    def has_screen(self) -> bool:
+    def can_show_console(self) -> bool:
         """Whether the terminal can display the console. An editor's shell window, for example, cannot."""
         return self.is_terminal and self.environment.get("TERM", "").lower() not in DUMB_TERMINALS
 

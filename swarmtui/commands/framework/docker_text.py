@@ -50,9 +50,9 @@ def human_bytes(count: int, step: int = 1024) -> str:
     return f"{size:.3g}{unit.lower() if unit == 'K' else unit}B"
 
 
-def ago(then: float, now: float) -> str:
+def time_ago(timestamp: float, now: float) -> str:
     """Format a past time as `3 minutes ago`. Return "" if the time is unset."""
-    return f"{human_duration(now - then).lower()} ago" if then else ""
+    return f"{human_duration(now - timestamp).lower()} ago" if timestamp else ""
 
 
 def short_id(id: str, no_trunc: bool = False) -> str:

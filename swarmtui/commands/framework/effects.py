@@ -81,8 +81,8 @@ def predict_node_loss(
     up = _live_voters(view)
     lost = [name for name in names if name in up]
     before = _count_reachable_managers(view)
-    largest_before = _largest_connected_group(up, view.cuts)
-    after = max(0, before - largest_before + _largest_connected_group(up.difference(lost), view.cuts))
+    largest_before = _largest_group_size(up, view.cuts)
+    after = max(0, before - largest_before + _largest_group_size(up.difference(lost), view.cuts))
     on_nodes = _tasks_on_nodes(view, names)
     endings = _services_losing_all_tasks(view, on_nodes | set(task_ids))
     if pauses:  # the managers do not replace a paused task on a healthy node
@@ -91,13 +91,13 @@ def predict_node_loss(
     return _build_effect(view, before, after, lost, "a node comes back", endings)
 
 
-def predict_service_stop(view: View, services: Collection[Service], how_long: str = "permanently") -> Effect:
+def predict_service_stop(view: View, services: Collection[Service], duration_text: str = "permanently") -> Effect:
     ids = {service.id for service in services}
     ended = {task.id for task in view.tasks if task.service_id in ids}
     endings = tuple(
         attrs.evolve(ending, comes_back=False) for ending in _services_losing_all_tasks(view, ended, of_any_mode=True)
     )
-    text = "; ".join(f"{ending.service}: {_describe_ended_tasks(ending.running)} {how_long}" for ending in endings)
+    text = "; ".join(f"{ending.service}: {_describe_ended_tasks(ending.running)} {duration_text}" for ending in endings)
     return Effect(text, endings=endings)
 
 
@@ -134,7 +134,7 @@ def predict_node_removal(view: View, names: Collection[str]) -> Effect:
     """Predict the effect of removing these nodes from the swarm: managers are demoted, and all their tasks end."""
     effect = predict_demotion(view, names)
     endings = _services_losing_all_tasks(view, _tasks_on_nodes(view, names))
-    joined = "; ".join(filter(None, [effect.text, _describe_endings(endings)]))
+    joined = "; ".join(filter(None, [effect.text, _describe_last_task_losses(endings)]))
     return attrs.evolve(effect, text=joined, endings=endings)
 
 
@@ -150,18 +150,18 @@ def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:
         sides.append(rest)
     else:
         sides[-1] |= rest
-    largest = max(sides, key=lambda side: _largest_connected_group(side & up, view.cuts))
+    largest = max(sides, key=lambda side: _largest_group_size(side & up, view.cuts))
     before = _count_reachable_managers(view)
-    after = min(before, _largest_connected_group(largest & up, view.cuts))
+    after = min(before, _largest_group_size(largest & up, view.cuts))
     return _build_effect(view, before, after, sorted(up - largest), "it is healed", ())
 
 
-def predict_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
+def predict_link_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
     """Predict the effect of cutting these network links. A one-way cut counts as two-way, as it breaks every call."""
     up = _live_voters(view)
     cut = frozenset(map(frozenset, pairs))
     before = _count_reachable_managers(view)
-    after = min(before, _largest_connected_group(up, view.cuts | cut))
+    after = min(before, _largest_group_size(up, view.cuts | cut))
     touched = sorted(name for pair in cut for name in pair if name in up)
     return _build_effect(view, before, after, touched, "it is healed", ())
 
@@ -199,40 +199,40 @@ def describe_tolerance(status: ClusterStatus) -> str:
     if quorum.health is QuorumHealth.UNKNOWN:
         return "unknown"
     if quorum.health.stops_writes:
-        return quorum.word.lower()
+        return quorum.health_label.lower()
     return f"{quorum.may_fail} may fail" if quorum.may_fail else "at risk"
 
 
 def _build_effect(
-    view: View, before: int, after: int, voters: Sequence[str], until: str, endings: tuple[Ending, ...]
+    view: View, up_before: int, up_after: int, lost: Sequence[str], recovery: str, endings: tuple[Ending, ...]
 ) -> Effect:
     quorum = view.status.quorum
     sentences = []
     leader = view.status.leader
-    if leader is not None and leader in voters:
+    if leader is not None and leader in lost:
         sentences.append(f"{leader} is the leader")
-    loses = after < quorum.needed
-    if before != after or sentences:
-        sentences.append(f"reachable voters {before} of {quorum.voters} -> {after} of {quorum.voters}")
-        outcome = f"writes stop until {until}" if loses else _describe_spare_managers(after - quorum.needed)
+    loses = up_after < quorum.needed
+    if up_before != up_after or sentences:
+        sentences.append(f"reachable voters {up_before} of {quorum.voters} -> {up_after} of {quorum.voters}")
+        outcome = f"writes stop until {recovery}" if loses else _describe_spare_managers(up_after - quorum.needed)
         sentences.append(f"{quorum.needed} needed: {outcome}")
-    text = "; ".join(filter(None, [*sentences, _describe_endings(endings)]))
-    change = Voters(before, after, quorum.voters, quorum.needed) if before != after else None
-    return Effect(text, loses and (before != after or bool(voters)), endings, change)
+    text = "; ".join(filter(None, [*sentences, _describe_last_task_losses(endings)]))
+    change = Voters(up_before, up_after, quorum.voters, quorum.needed) if up_before != up_after else None
+    return Effect(text, loses and (up_before != up_after or bool(lost)), endings, change)
 
 
 def _count_reachable_managers(view: View) -> int:
     """Count the managers that a write can reach. The count in `status` also includes partitioned managers."""
     reachable = view.status.quorum.reachable
-    return min(reachable, _largest_connected_group(_live_voters(view), view.cuts)) if view.cuts else reachable
+    return min(reachable, _largest_group_size(_live_voters(view), view.cuts)) if view.cuts else reachable
 
 
-def _largest_connected_group(names: Collection[str], cuts: Collection[frozenset[str]]) -> int:
+def _largest_group_size(names: Collection[str], cuts: Collection[frozenset[str]]) -> int:
     """Return the most managers that any one of `names` can reach, counting itself."""
     return max((sum(frozenset((name, other)) not in cuts for other in names) for name in names), default=0)
 
 
-def _describe_endings(endings: Sequence[Ending]) -> str:
+def _describe_last_task_losses(endings: Sequence[Ending]) -> str:
     if not endings:
         return ""
     names = ", ".join(ending.service for ending in endings)
@@ -253,8 +253,8 @@ def _tasks_on_nodes(view: View, names: Collection[str]) -> set[str]:
     return {task.id for task in view.tasks if task.node_id in ids}
 
 
-def _services_losing_all_tasks(view: View, ended: set[str], *, of_any_mode: bool = False) -> tuple[Ending, ...]:
-    """Return the services whose running tasks are all in `ended`, a set of task IDs.
+def _services_losing_all_tasks(view: View, task_ids: set[str], *, of_any_mode: bool = False) -> tuple[Ending, ...]:
+    """Return the services whose running tasks are all in `task_ids`.
 
     Global services are skipped unless `of_any_mode`, because they need no task on a node that is gone.
     """
@@ -265,7 +265,7 @@ def _services_losing_all_tasks(view: View, ended: set[str], *, of_any_mode: bool
     endings = []
     for service in sorted(view.services, key=lambda service: service.name):
         tasks = running.get(service.id, [])
-        if tasks and ended.issuperset(tasks):
+        if tasks and task_ids.issuperset(tasks):
             mode = service.mode
             if isinstance(mode, ReplicatedMode) or of_any_mode:
                 wanted = mode.replicas if isinstance(mode, ReplicatedMode) else len(tasks)

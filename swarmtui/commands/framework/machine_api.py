@@ -77,9 +77,9 @@ class Machine(Protocol):
         """Terminate the nodes and tasks that outlived the host process, and return a description of each."""
         ...
 
-    async def wait_gone(self, directory: Path, limit_s: float) -> bool: ...
+    async def wait_for_host_exit(self, directory: Path, limit_s: float) -> bool: ...
     def remove(self, directory: Path) -> None: ...
-    def survey(self, directory: Path) -> Sequence[Survey]:
+    def survey_managers(self, directory: Path) -> Sequence[Survey]:
         """Inspect the stored state of every manager. Running managers are listed without their state."""
         ...
 
@@ -88,7 +88,7 @@ class Machine(Protocol):
         ...
 
     def connect(self, directory: Path) -> AbstractAsyncContextManager[Cluster]: ...
-    async def accepts(self, port: int) -> bool: ...
+    async def is_port_open(self, port: int) -> bool: ...
 
     def describe_port_holder(self, port: int) -> str:
         """Describe the process that listens on this port, or return "" if it is unknown."""
@@ -114,7 +114,7 @@ class Machine(Protocol):
 
     async def wait_for_pid(self, pid: int) -> None: ...
 
-    async def usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
+    async def measure_usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
         """Return the resource usage of the tasks with these main processes, omitting those that have exited."""
         ...
 
@@ -124,11 +124,11 @@ class Machine(Protocol):
         """Attach this terminal to a task until it exits or the user types `keys`. Return the exit code."""
         ...
 
-    def as_user(self, user: str, command: Sequence[str]) -> tuple[str, ...]:
+    def command_as_user(self, user: str, command: Sequence[str]) -> tuple[str, ...]:
         """Wrap a command so that it runs as `user`, as a task would. Raises CommandFailed."""
         ...
 
-    def one_off(
+    def prepare_one_off(
         self, service: ServiceSpec, command: Sequence[str], project: Project, shell: Mapping[str, str]
     ) -> AbstractContextManager[Program]:
         """Prepare a program to run in the environment of this service's tasks. Raises FailedWith."""

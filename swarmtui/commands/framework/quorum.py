@@ -71,13 +71,13 @@ class Quorum:
         return QuorumHealth.MAY_FAIL if self.may_fail else QuorumHealth.AT_RISK
 
     @property
-    def word(self) -> str:
+    def health_label(self) -> str:
         if self.health is QuorumHealth.MAY_FAIL:
             return f"{self.may_fail} MAY FAIL"
         return str(self.health.value)
 
     @property
-    def sentence(self) -> str:
+    def description(self) -> str:
         """A description such as `5 of 5 up, 3 needed: 2 may fail`."""
         if self.health is QuorumHealth.UNKNOWN:
             return (

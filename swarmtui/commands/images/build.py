@@ -111,7 +111,7 @@ async def build_image(context: Context, name: str, build: Build, directory: Path
             if build.dockerfile_inline:
                 build = _with_dockerfile(build, scratch / "inline" / DOCKERFILES[0])
             files = BuildContext.of(build, directory)
-            if not _holds_a_cluster(files.top, directory):
+            if not _contains_cluster_directory(files.top, directory):
                 named = ("--file", build.file_argument) if build.dockerfile else ()
                 source = (*named, build.context)
             elif await _has_buildkit(shell):
@@ -147,9 +147,9 @@ def _with_dockerfile(build: Build, file: Path) -> Build:
     return attrs.evolve(build, dockerfile=str(file))
 
 
-def _holds_a_cluster(top: Path, project: Path) -> bool:
-    bases = (project.resolve(), *project.resolve().parents, top)
-    return any(base.is_relative_to(top) and os.path.exists(base / DIRECTORY_NAME) for base in bases)
+def _contains_cluster_directory(context_root: Path, project: Path) -> bool:
+    bases = (project.resolve(), *project.resolve().parents, context_root)
+    return any(base.is_relative_to(context_root) and os.path.exists(base / DIRECTORY_NAME) for base in bases)
 
 
 async def _has_buildkit(shell: Mapping[str, str]) -> bool:

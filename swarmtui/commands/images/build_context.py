@@ -37,7 +37,7 @@ class BuildContext:
         files = [top / name for name in ((build.dockerfile,) if build.dockerfile else DOCKERFILES)]
         return cls(top, next(filter(os.path.exists, files), files[0]))
 
-    def ignore_lines(self) -> list[str]:
+    def read_ignore_file(self) -> list[str]:
         """Return the lines of the ignore file that BuildKit would use."""
         own = Path(f"{self.dockerfile}{IGNORE_FILE}")
         return _read_lines(own if own.exists() else self.top / IGNORE_FILE)
@@ -46,7 +46,7 @@ class BuildContext:
         """Copy the Dockerfile to `scratch` for BuildKit, with an ignore file that also excludes `.swarmtui/`."""
         copy = scratch / self.dockerfile.name
         shutil.copyfile(self.dockerfile, copy)
-        _write_lines(Path(f"{copy}{IGNORE_FILE}"), [*self.ignore_lines(), f"**/{DIRECTORY_NAME}"])
+        _write_lines(Path(f"{copy}{IGNORE_FILE}"), [*self.read_ignore_file(), f"**/{DIRECTORY_NAME}"])
         return copy
 
     def pack(self, archive: Path) -> str:
@@ -70,14 +70,14 @@ class BuildContext:
                 tar.add(path, name, recursive=False, filter=_with_root_owner)
         return inside
 
-    def _walk(self, below: str, ignore: DockerIgnore) -> Iterator[str]:
-        for entry in sorted(os.scandir(self.top / below), key=lambda entry: entry.name):
-            name = below + entry.name
+    def _walk(self, prefix: str, ignore: DockerIgnore) -> Iterator[str]:
+        for entry in sorted(os.scandir(self.top / prefix), key=lambda entry: entry.name):
+            name = prefix + entry.name
             if entry.name == DIRECTORY_NAME:
                 continue
             if not ignore.ignores(name):
                 yield name
-            if entry.is_dir(follow_symlinks=False) and ignore.enters(name):
+            if entry.is_dir(follow_symlinks=False) and ignore.should_enter(name):
                 yield from self._walk(f"{name}/", ignore)
 
 

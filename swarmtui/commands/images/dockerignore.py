@@ -31,7 +31,7 @@ class DockerIgnore:
     def ignores(self, path: str) -> bool:
         return next((ignores for ignores, pattern in reversed(self._patterns) if pattern.fullmatch(path)), False)
 
-    def enters(self, directory: str) -> bool:
+    def should_enter(self, directory: str) -> bool:
         """Whether the classic builder enters the directory: it is not ignored, or a `!` pattern starts with it."""
         return not self.ignores(directory) or any(f"{one}/".startswith(f"{directory}/") for one in self._exceptions)
 

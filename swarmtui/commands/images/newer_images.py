@@ -18,7 +18,7 @@ async def newer_images(context: Context, services: Iterable[Service]) -> dict[st
     if not pinned:
         return {}
     from swarmtui.commands.interactive.attach import NotReached
-    from swarmtui.commands.interactive.containers import engine_at  # loads an HTTP client
+    from swarmtui.commands.interactive.containers import connect_to_engine  # loads an HTTP client
     from swarmtui.engine.address import NoEngine, find_engine
     from swarmtui.engine.leftovers import node_engines
 
@@ -27,7 +27,7 @@ async def newer_images(context: Context, services: Iterable[Service]) -> dict[st
         addresses = addresses or [str(find_engine(context.place.environment))]
     for address in addresses:
         with suppress(NotReached):  # the tasks report an unreachable engine
-            async with engine_at(address) as engine:
+            async with connect_to_engine(address) as engine:
                 images = {name: await engine.image(name) for name in set(map(_image_name, pinned))}
                 for service in pinned:
                     image = images[_image_name(service)]

@@ -35,7 +35,7 @@ async def missing_images(context: Context, images: Iterable[str]) -> set[str]:
     return {image for image in images if not await image_id(context.place.environment, image)}
 
 
-async def run_for_images(
+async def run_docker_per_image(
     context: Context,
     verb: str,
     images: Iterable[str],
@@ -67,4 +67,4 @@ async def pull_images(
     if policy == "never" and wanted:
         raise CommandFailed(f"no such image: {', '.join(sorted(wanted))}; get it with: swarmtui pull")
     platforms = {tagged_image(spec): spec.task_template.container_spec.platform for spec in file.services.values()}
-    await run_for_images(context, "pull", wanted, quiet=quiet, may_fail=may_fail, platforms=platforms)
+    await run_docker_per_image(context, "pull", wanted, quiet=quiet, may_fail=may_fail, platforms=platforms)

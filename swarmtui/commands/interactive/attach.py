@@ -15,9 +15,9 @@ from swarmtui.agent.launcher.frames import BadFrame, FrameReader, pack
 from swarmtui.commands.interactive.local_terminal import (
     STANDARD_INPUT,
     STANDARD_OUTPUT,
-    follow_size,
     raw_terminal,
     read_input,
+    watch_terminal_size,
     write_all,
 )
 
@@ -34,7 +34,7 @@ class DetachFilter:
         self._held = b""
         self.is_over = False
 
-    def take(self, data: bytes) -> bytes:
+    def filter_input(self, data: bytes) -> bytes:
         """Return the input to forward to the task. Set `is_over` when the detach sequence is complete."""
         passed = bytearray()
         for byte in data:
@@ -112,14 +112,14 @@ async def _receive_frames(stream: trio.SocketStream) -> AsyncIterator[dict[str, 
                     yield frame
 
 
-async def _forward_input(task: TaskEndpoint, typed: DetachFilter, is_raw: bool, scope: trio.CancelScope) -> None:
+async def _forward_input(task: TaskEndpoint, detach: DetachFilter, is_raw: bool, scope: trio.CancelScope) -> None:
     """Forward standard input to the task, and cancel `scope` on the detach sequence."""
     with contextlib.suppress(trio.BrokenResourceError):
         while data := await read_input():
-            passed = typed.take(data) if is_raw else data
+            passed = detach.filter_input(data) if is_raw else data
             if passed:
                 await task.send(type=passed.decode("latin-1"))
-            if typed.is_over:
+            if detach.is_over:
                 scope.cancel()
                 return
         await task.send(eof=True)
@@ -127,4 +127,4 @@ async def _forward_input(task: TaskEndpoint, typed: DetachFilter, is_raw: bool, 
 
 async def _send_size_changes(task: TaskEndpoint) -> None:
     with contextlib.suppress(trio.BrokenResourceError):
-        await follow_size(lambda rows, columns: task.send(size=[rows, columns]))
+        await watch_terminal_size(lambda rows, columns: task.send(size=[rows, columns]))

@@ -32,7 +32,7 @@ SIZES_TIMEOUT_S = 10.0  # the engine measures all its volumes, not only ours
 
 
 @contextlib.asynccontextmanager
-async def engine_at(address: str) -> AsyncIterator[Engine]:
+async def connect_to_engine(address: str) -> AsyncIterator[Engine]:
     """Connect to a container engine, translating its errors into NotReached."""
     try:
         async with contextlib.aclosing(Engine(address)) as engine:
@@ -46,7 +46,7 @@ async def engine_at(address: str) -> AsyncIterator[Engine]:
 async def remove_stack_network(directory: Path, cluster_id: str, stack: str) -> None:
     """Remove a stopped stack's networks, because an engine has room for only about 30 networks. Raises NotReached."""
     for address in node_engines(directory):
-        async with engine_at(address) as engine:
+        async with connect_to_engine(address) as engine:
             for network in await engine.networks(network_labels(cluster_id, stack)):
                 await engine.remove_network(network)
     stack_file_path(directory, BRIDGE_NAME, stack).unlink(missing_ok=True)
@@ -80,7 +80,7 @@ class _ContainerEndpoint:
 async def attach(address: str, id: str, *, is_terminal: bool, keys: bytes | None) -> int:
     """Attach to a container. The exit code is requested in advance, because the node removes exited containers."""
     async with (
-        engine_at(address) as engine,
+        connect_to_engine(address) as engine,
         engine.begin_wait(id) as exit_code,
         contextlib.aclosing(await engine.attach(id, is_terminal=is_terminal)) as attachment,
     ):
@@ -94,7 +94,7 @@ async def attach(address: str, id: str, *, is_terminal: bool, keys: bytes | None
 async def usage_of_container(address: str, id: str) -> Usage | None:
     """Return a container's resource usage, or None if it has exited or the engine does not respond."""
     with trio.move_on_after(USAGE_TIMEOUT_S), contextlib.suppress(NotReached):
-        async with engine_at(address) as engine:
+        async with connect_to_engine(address) as engine:
             return read_usage(await engine.stats(id))
     return None
 
@@ -121,7 +121,7 @@ def read_usage(stats: Mapping[str, Any]) -> Usage:
 # ------------------------------------------------------------------------------------------------------------- volumes
 
 
-async def _own_volumes(engine: Engine, directory: Path, cluster_id: str) -> list[str]:
+async def _cluster_volume_names(engine: Engine, directory: Path, cluster_id: str) -> list[str]:
     adopted = [name for name in sorted(adopted_volumes(directory)) if await engine.volume(name)]
     kept = kept_volumes(directory)
     return [name for name in (*await engine.volumes({CLUSTER: cluster_id}), *adopted) if name not in kept]
@@ -132,7 +132,7 @@ async def volume_sizes(directory: Path, cluster_id: str) -> dict[str, int | None
     found: dict[str, int | None] = {}
     for address in volume_engines(directory):
         async with _engine_for_volumes(address, directory) as engine:
-            names, sizes = await _own_volumes(engine, directory, cluster_id), {}
+            names, sizes = await _cluster_volume_names(engine, directory, cluster_id), {}
             with trio.move_on_after(SIZES_TIMEOUT_S), contextlib.suppress(EngineRefused):
                 sizes = await engine.volume_sizes() if names else {}
             found |= {name: sizes.get(name) for name in names}
@@ -144,7 +144,7 @@ async def remove_volumes(directory: Path, manifest: Manifest) -> list[str]:
     kept = []
     for address in volume_engines(directory):
         async with _engine_for_volumes(address, directory) as engine:
-            for name in await _own_volumes(engine, directory, manifest.id):
+            for name in await _cluster_volume_names(engine, directory, manifest.id):
                 await engine.remove_volume(name)
             if manifest.uses_compose_volumes:
                 kept += await compose_volumes(engine, manifest)
@@ -154,7 +154,7 @@ async def remove_volumes(directory: Path, manifest: Manifest) -> list[str]:
 @contextlib.asynccontextmanager
 async def _engine_for_volumes(address: str, directory: Path) -> AsyncIterator[Engine]:
     try:
-        async with engine_at(address) as engine:
+        async with connect_to_engine(address) as engine:
             yield engine
     except NotReached as error:
         problem = f"cannot delete the container volumes, so the cluster's data was kept: {error}"

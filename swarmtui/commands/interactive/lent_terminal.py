@@ -23,13 +23,13 @@ class SavedTerminal:
             return
         before = signal.signal(signal.SIGTTOU, signal.SIG_IGN)
         with suppress(OSError, termios.error):  # the terminal was closed
-            if not _is_another_job(os.tcgetpgrp(0)):  # after Ctrl-Z and bg, leave the terminal to its new owner
+            if not _is_other_live_group(os.tcgetpgrp(0)):  # after Ctrl-Z and bg, leave the terminal to its new owner
                 termios.tcsetattr(0, termios.TCSANOW, self._modes)
                 os.tcsetpgrp(0, os.getpgrp())
         signal.signal(signal.SIGTTOU, before)
 
 
-def _is_another_job(group: int) -> bool:
+def _is_other_live_group(group: int) -> bool:
     from swarmtui.platforms.processes import scan
 
     return group != os.getpgrp() and any(one.group == group and not one.zombie for one in scan().values())

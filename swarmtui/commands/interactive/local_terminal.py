@@ -37,7 +37,7 @@ def write_all(descriptor: int, data: bytes) -> None:
             select.select([], [descriptor], [])
 
 
-async def follow_size(resize: Callable[[int, int], Awaitable[None]]) -> None:
+async def watch_terminal_size(resize: Callable[[int, int], Awaitable[None]]) -> None:
     """Call `resize` with the terminal's rows and columns, now and whenever they change."""
     with trio.open_signal_receiver(signal.SIGWINCH) as changes:
         while True:

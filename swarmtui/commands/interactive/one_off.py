@@ -32,7 +32,7 @@ from swarmtui.objects.secret_references import TaskFile
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import NodeRole
 
-__all__ = ["CannotRun", "Program", "Project", "as_user", "one_off"]
+__all__ = ["CannotRun", "Program", "Project", "command_as_user", "prepare_one_off"]
 
 CLUSTER_VARIABLES = ("SWARMTUI_CLUSTER", "SWARMTUI_NODE_STATE", "SWARMTUI_NODE")  # removed if there is no cluster
 
@@ -54,14 +54,14 @@ class Project:
     addresses: Mapping[str, str]
     files: Sequence[tuple[TaskFile, bytes]] = attrs.field(default=(), repr=False)  # the service's secrets and configs
 
-    def surroundings(self, shell: Mapping[str, str]) -> TaskEnvironment:
+    def task_environment(self, shell: Mapping[str, str]) -> TaskEnvironment:
         """Return the environment that a task would have on the first node."""
         manifest = self.manifest or _placeholder_manifest(self.file)
         node = manifest.nodes[0]
         return TaskEnvironment(manifest, node, Layout(self.base / DIRECTORY_NAME).node(node.name).directory, shell)
 
 
-def as_user(user: str, command: Sequence[str]) -> tuple[str, ...]:
+def command_as_user(user: str, command: Sequence[str]) -> tuple[str, ...]:
     """Wrap a command to run as `user`, if this process may switch users. Raises CannotRun."""
     try:
         return run_as(find_account(user), command) if user and can_switch_user() else tuple(command)
@@ -70,11 +70,11 @@ def as_user(user: str, command: Sequence[str]) -> tuple[str, ...]:
 
 
 @contextmanager
-def one_off(
+def prepare_one_off(
     service: ServiceSpec, command: Sequence[str], project: Project, shell: Mapping[str, str]
 ) -> Iterator[Program]:
     """Yield the program to start: `command`, or the service's own if that is empty. Raises CannotRun."""
-    env = project.surroundings(shell)
+    env = project.task_environment(shell)
     private = Path(tempfile.mkdtemp(prefix="swarmtui-run-"), PRIVATE_NAME)
     try:
         private.mkdir(mode=0o700)

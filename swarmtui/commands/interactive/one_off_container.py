@@ -27,7 +27,7 @@ from swarmtui.agent.containers.volumes import ensure_volumes
 from swarmtui.agent.task.executor import OnProgress, TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.commands.interactive.attach import NotReached
-from swarmtui.commands.interactive.containers import engine_at
+from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.commands.interactive.one_off import CannotRun, Project
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.scratch import scratch_directory
@@ -53,19 +53,19 @@ class Request:
 
 
 @contextlib.asynccontextmanager
-async def one_off_container(
-    service: ServiceSpec, request: Request, project: Project, shell: Mapping[str, str], tell: OnProgress
+async def create_one_off_container(
+    service: ServiceSpec, request: Request, project: Project, shell: Mapping[str, str], on_progress: OnProgress
 ) -> AsyncIterator[tuple[Engine, str]]:
     """Create the container without starting it, and yield its engine and ID. Raises CannotRun."""
-    env = project.surroundings(shell)
+    env = project.task_environment(shell)
     task = Task(id=new_id(), service_id=new_id(), service_name=service.name, spec=service.task_template)
     labels = {CLUSTER: env.manifest.id or task.id, TASK: task.id}
     wanted = service.endpoint_spec.ports if request.publishes_ports else ()
     ports = tuple(one for one in wanted if _can_publish(one))
     try:
         with scratch_directory(project.base, "run") as private:
-            async with engine_at(find_engine(shell)) as engine:
-                image = await ensure_images(engine, task.spec.container_spec, shell, tell)
+            async with connect_to_engine(find_engine(shell)) as engine:
+                image = await ensure_images(engine, task.spec.container_spec, shell, on_progress)
                 config = _apply_request(make_config(task, env, "", ports, image), request, labels)
                 write_files(Path(private, SECRETS_NAME), project.files)
                 add_secrets(config, task, Path(private), image)

@@ -49,9 +49,11 @@ class LogRequest:
     def of(cls, arguments: Arguments, now: float, split_streams: bool) -> LogRequest:
         span = requested_span(arguments, now)
         tail = arguments.get(TAIL)
-        follows = arguments.flag("follow") and (span.until is None or span.until > now)
+        follows = arguments.get_flag("follow") and (span.until is None or span.until > now)
         line_count = OUTPUT_TAIL_MAX if tail is None else tail
-        return cls(span, line_count, follows, arguments.flag("timestamps"), arguments.flag("raw"), split_streams)
+        return cls(
+            span, line_count, follows, arguments.get_flag("timestamps"), arguments.get_flag("raw"), split_streams
+        )
 
     @property
     def needs_client_side_tail(self) -> bool:
@@ -86,7 +88,7 @@ class LinePrinter:
         shown = _make_document(source, line, whole, self._request, is_partial=is_partial)
         self._context.out.show(attrs.evolve(shown, shade=shade))
 
-    async def preview(self) -> None:
+    async def preview_unfinished_lines(self) -> None:
         """Periodically show unfinished lines, such as prompts. Each is printed again in full when it ends."""
         while True:
             before = dict(self._unfinished)
@@ -111,7 +113,7 @@ def _join_parts(before: OutputLine, line: OutputLine) -> OutputLine:
 
 
 def _make_document(
-    source: Source, line: OutputLine, whole: OutputLine, request: LogRequest, *, is_partial: bool = False
+    source: Source, line: OutputLine, joined_line: OutputLine, request: LogRequest, *, is_partial: bool = False
 ) -> Document:
     head = "" if request.raw else f"{source.prefix}    | "
     if request.with_time:
@@ -126,8 +128,8 @@ def _make_document(
         "text": line.text,
         "partial": line.partial,
     }
-    data = head.encode() + whole.raw + b"\n" if whole.raw else None
+    data = head.encode() + joined_line.raw + b"\n" if joined_line.raw else None
     to_error = request.split_streams and line.stream == "stderr"
     return Document(
-        value, head + whole.text, data=data, prefix_length=len(head), to_error=to_error, is_partial=is_partial
+        value, head + joined_line.text, data=data, prefix_length=len(head), to_error=to_error, is_partial=is_partial
     )

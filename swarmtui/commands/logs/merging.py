@@ -36,7 +36,7 @@ class _Backlog:
     latest: float = 0.0  # time of the latest line queued for printing
     room: trio.Event = attrs.field(factory=trio.Event)
 
-    def next_time(self) -> float:
+    def next_line_time(self) -> float:
         """Return the time by which to sort the next line. It never decreases, so a task's lines keep their order."""
         self.latest = max(self.latest, self.lines[0].time)
         return self.latest
@@ -125,7 +125,7 @@ class PastMerger:
             self._awaited[backlog.source.task.id] = backlog
 
     def _enqueue_backlog(self, backlog: _Backlog) -> None:
-        heapq.heappush(self._ready, (backlog.next_time(), next(self._numbers), backlog))
+        heapq.heappush(self._ready, (backlog.next_line_time(), next(self._numbers), backlog))
 
     def _drop_backlog(self, backlog: _Backlog) -> None:
         self._backlogs.pop(backlog.source.task.id, None)

@@ -20,7 +20,7 @@ class ReadPosition:
     count: int = 0
     _to_skip: int = 0  # repeated lines that remain to be skipped after a reconnect
 
-    def restart(self) -> None:
+    def expect_repeated_lines(self) -> None:
         self._to_skip = self.count
 
     def advance(self, lines: Sequence[OutputLine]) -> list[OutputLine]:

@@ -71,8 +71,8 @@ async def show_logs(
     """
     request = LogRequest.of(arguments, context.wall(), as_docker)
     lines = LinePrinter(context, request)
-    is_all = as_docker or arguments.flag("all") or request.span.since is not None
-    started_at = 0.0 if is_all else await _started_at(context)
+    is_all = as_docker or arguments.get_flag("all") or request.span.since is not None
+    started_at = 0.0 if is_all else await _cluster_start_time(context)
 
     def find(now: View) -> list[Source]:
         return resolve_sources(words, now, arguments, kinds, started_at)
@@ -96,13 +96,13 @@ async def show_stored_logs(context: Context, arguments: Arguments, stream: Strea
     """Run `logs` on a stopped cluster, ignoring -f."""
     request = attrs.evolve(LogRequest.of(arguments, context.wall(), split_streams=False), follow=False)
     lines, view = LinePrinter(context, request), await fetch_view(context, "node", "service", "task")
-    since = 0.0 if arguments.flag("all") or request.span.since is not None else started_at
-    sources = resolve_sources(arguments.texts("targets"), view, arguments, since=since)
+    since = 0.0 if arguments.get_flag("all") or request.span.since is not None else started_at
+    sources = resolve_sources(arguments.get_texts("targets"), view, arguments, since=since)
     await _show_past_output(context, request, sources, lines.show, stream, math.inf)
     lines.finish()
 
 
-async def _started_at(context: Context) -> float:
+async def _cluster_start_time(context: Context) -> float:
     """Return the time at which the cluster last started, or 0 if it is unknown or lies in the future."""
     try:
         started_at = (await context.cluster.host.report()).started_at
@@ -184,20 +184,20 @@ async def _follow_logs(
             await past.show_all(FOLLOW_FIRST_RESPONSE_TIMEOUT_S)
             nursery.start_soon(live.run)
             if not request.raw:  # programs that parse raw output need whole lines
-                nursery.start_soon(lines.preview)
+                nursery.start_soon(lines.preview_unfinished_lines)
             await notes.flush()
             nursery.start_soon(poll_new_tasks)
     past.show_held()  # --until may have cancelled the merge
 
 
-async def _refresh_sources(context: Context, before: View, find: Callable[[View], list[Source]]) -> list[Source]:
+async def _refresh_sources(context: Context, old_view: View, resolve: Callable[[View], list[Source]]) -> list[Source]:
     """Resolve the targets again. Return [] after a temporary failure or if a target is gone.
 
     Raises NoHost or NoCluster once the cluster has stopped.
     """
     try:
         tables = await fetch(context, "node", "service", "task")
-        return find(attrs.evolve(before, nodes=tables.nodes, services=tables.services, tasks=tables.tasks))
+        return resolve(attrs.evolve(old_view, nodes=tables.nodes, services=tables.services, tasks=tables.tasks))
     except (NoCluster, NoHost):
         raise
     except ExpectedError:
@@ -231,11 +231,11 @@ class _MissingOutputNotes:
             [(source, missing) for source, missing in held if source.task.service_id not in self._with_output]
         )
 
-    async def _print_notes(self, silent: Sequence[tuple[Source, str]]) -> None:
+    async def _print_notes(self, sources_without_output: Sequence[tuple[Source, str]]) -> None:
         errors = await self._fetch_task_errors(
-            {source.task.service_id for source, _ in silent if not source.task.status.error}
+            {source.task.service_id for source, _ in sources_without_output if not source.task.status.error}
         )
-        for source, missing in silent:
+        for source, missing in sources_without_output:
             cause = source.task.status.error or errors.get(source.task.id)
             text = f"{source.prefix}: {cause}; {missing}" if cause else f"{source.prefix}: {missing}"
             if text not in self._printed:
@@ -283,5 +283,5 @@ async def _stream_task_output(
                 return
         if position.count:
             tail = OUTPUT_TAIL_MAX
-            position.restart()
+            position.expect_repeated_lines()
         await trio.sleep(RETRY_S)

@@ -14,7 +14,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.interactive import containers
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.interactive.one_off import CannotRun, Project
-from swarmtui.commands.interactive.one_off_container import Request, one_off_container
+from swarmtui.commands.interactive.one_off_container import Request, create_one_off_container
 from swarmtui.commands.machine.foreground_container import run_in_foreground
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
@@ -34,7 +34,7 @@ async def run_container(context: Context, service: ServiceSpec, request: Request
     shell = context.place.environment
     grace_s = service.task_template.container_spec.stop_grace_period_ns / SECOND_NS
     try:
-        async with one_off_container(service, request, project, shell, show_note) as (engine, id):
+        async with create_one_off_container(service, request, project, shell, show_note) as (engine, id):
             return await run_in_foreground(engine, id, is_terminal=request.is_terminal, grace_s=grace_s)
     except CannotRun as error:
         raise FailedWith(str(error), CANNOT_RUN) from None

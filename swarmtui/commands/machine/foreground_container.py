@@ -13,7 +13,7 @@ from functools import partial
 import trio
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.interactive.local_terminal import follow_size, raw_terminal, read_input, write_all
+from swarmtui.commands.interactive.local_terminal import raw_terminal, read_input, watch_terminal_size, write_all
 from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -37,7 +37,7 @@ async def run_in_foreground(engine: Engine, container: str, *, is_terminal: bool
                 nursery.start_soon(_forward_signals, signals, engine, container, max(grace_s, GRACE_MIN_S))
                 nursery.start_soon(_forward_input, attachment)
                 if is_terminal:
-                    nursery.start_soon(follow_size, partial(_resize, engine, container))
+                    nursery.start_soon(watch_terminal_size, partial(_resize, engine, container))
                 code = await engine.wait(container) if await _forward_output(attachment) else SIGNALED + signal.SIGPIPE
                 nursery.cancel_scope.cancel()
     return code

@@ -167,10 +167,10 @@ class ThisMachine:
         except PermissionError:
             return ()  # without write permission, nothing can have been started here
 
-    async def wait_gone(self, directory: Path, limit_s: float) -> bool:
-        from swarmtui.commands.machine.start_host import wait_gone
+    async def wait_for_host_exit(self, directory: Path, limit_s: float) -> bool:
+        from swarmtui.commands.machine.start_host import wait_for_host_exit
 
-        return await wait_gone(directory, limit_s)
+        return await wait_for_host_exit(directory, limit_s)
 
     def remove(self, directory: Path) -> None:
         from swarmtui.client.discovery import holds_cluster
@@ -193,7 +193,7 @@ class ThisMachine:
         except OSError as error:
             raise CommandFailed(f"cannot delete {directory}: {error.strerror}") from None
 
-    def survey(self, directory: Path) -> Sequence[Survey]:
+    def survey_managers(self, directory: Path) -> Sequence[Survey]:
         from swarmtui.datadir.manifest_file import UnreadableCluster
         from swarmtui.host.provision.recovery import survey_managers
 
@@ -222,7 +222,7 @@ class ThisMachine:
             raise TryLater(f"the cluster {self.manifest(directory).name} is not running; start it with: swarmtui up")
         return connect_to(directory, prefers_socket=True)
 
-    async def accepts(self, port: int) -> bool:
+    async def is_port_open(self, port: int) -> bool:
         from swarmtui.client.silent_tasks import accepts
 
         return await accepts(port)
@@ -254,7 +254,7 @@ class ThisMachine:
 
         await wait_for_pid(pid)
 
-    async def usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
+    async def measure_usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
         from swarmtui.agent.processes.usage import measure_usage
         from swarmtui.util.threads import run_in_thread
 
@@ -273,23 +273,23 @@ class ThisMachine:
         except NotReached as error:
             raise CommandFailed(str(error)) from None
 
-    def as_user(self, user: str, command: Sequence[str]) -> tuple[str, ...]:
-        from swarmtui.commands.interactive.one_off import CannotRun, as_user
+    def command_as_user(self, user: str, command: Sequence[str]) -> tuple[str, ...]:
+        from swarmtui.commands.interactive.one_off import CannotRun, command_as_user
 
         try:
-            return as_user(user, command)
+            return command_as_user(user, command)
         except CannotRun as error:
             raise CommandFailed(str(error)) from None
 
     @contextmanager
-    def one_off(
+    def prepare_one_off(
         self, service: ServiceSpec, command: Sequence[str], project: Project, shell: Mapping[str, str]
     ) -> Iterator[Program]:
-        from swarmtui.commands.interactive.one_off import CannotRun, one_off
+        from swarmtui.commands.interactive.one_off import CannotRun, prepare_one_off
         from swarmtui.commands.machine.child import NOT_FOUND
 
         try:
-            with one_off(service, command, project, shell) as program:
+            with prepare_one_off(service, command, project, shell) as program:
                 yield program
         except CannotRun as error:
             raise FailedWith(str(error), NOT_FOUND) from None

@@ -59,7 +59,7 @@ async def _stop_host(context: Context, directory: Path, name: str, progress: Dow
         if error.exit_code == CommandFailed.exit_code:
             raise  # the host responded, but refused
         context.machine.force_shutdown(directory)
-    if not await context.machine.wait_gone(directory, EXIT_TIMEOUT_S):
+    if not await context.machine.wait_for_host_exit(directory, EXIT_TIMEOUT_S):
         raise CommandFailed(f"{name} did not stop within {EXIT_TIMEOUT_S:g} s; see {directory / 'host.log'}")
 
 

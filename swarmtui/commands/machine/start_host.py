@@ -86,7 +86,7 @@ def _last_log_line(layout: Layout) -> str:
     return _TIME.sub("", last_line(layout.host_log), count=1)
 
 
-async def wait_gone(directory: Path, limit_s: float) -> bool:
+async def wait_for_host_exit(directory: Path, limit_s: float) -> bool:
     """Wait until no host process holds the directory's lock. Return False on timeout."""
     with trio.move_on_after(limit_s):
         while True:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.interactive.attach import NotReached
-from swarmtui.commands.interactive.containers import engine_at
+from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, SERVICE, SLOT, slot_key
 from swarmtui.engine.leftovers import node_engines
@@ -65,7 +65,7 @@ async def remove_stopped_containers(directory: Path, cluster_id: str, services: 
 @asynccontextmanager
 async def _connect_engine(address: str) -> AsyncIterator[Engine]:
     try:
-        async with engine_at(address) as engine:
+        async with connect_to_engine(address) as engine:
             yield engine
     except NotReached as error:
         raise CommandFailed(str(error)) from None

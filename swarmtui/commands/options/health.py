@@ -48,7 +48,7 @@ _FIELDS = {
 def with_health_options(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
     """Apply the given health check options to `container`, keeping the other settings. Raises WrongUsage."""
     written = {field: value for field, name in _FIELDS.items() if (value := arguments.by_name(name)) is not None}
-    if arguments.flag("no_healthcheck"):
+    if arguments.get_flag("no_healthcheck"):
         if written:
             raise WrongUsage("--no-healthcheck cannot be used with --health-* options")
         return attrs.evolve(container, healthcheck=None)

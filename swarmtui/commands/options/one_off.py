@@ -48,15 +48,15 @@ OVERRIDES = (
 
 
 def wants_terminal(arguments: Arguments) -> bool:
-    return not arguments.flag("no_tty") and os.isatty(0) and os.isatty(1)
+    return not arguments.get_flag("no_tty") and os.isatty(0) and os.isatty(1)
 
 
 def check_process_options(arguments: Arguments, service: str) -> None:
     """Reject the options that apply only to containers, and --user without root."""
     for name in ("volume", "detach", "privileged"):
-        if arguments.flag(name):
+        if arguments.get_flag(name):
             raise WrongUsage(f"--{name} applies only to containers, and {service} is a process; omit it")
-    user = arguments.text("user").partition(":")[0]
+    user = arguments.get_text("user").partition(":")[0]
     if user and os.geteuid() != 0 and not _is_current_user(user):
         raise CommandFailed(f"only root can run a process as {user}; omit --user")
 
@@ -70,12 +70,12 @@ def _is_current_user(user: str) -> bool:
 
 def with_overrides(service: ServiceSpec, arguments: Arguments, cwd: Path) -> ServiceSpec:
     spec = service.task_template.container_spec
-    spec = attrs.evolve(spec, user=arguments.text("user") or spec.user)
+    spec = attrs.evolve(spec, user=arguments.get_text("user") or spec.user)
     if service.task_template.is_container:
         mounts = {mount.target: mount for mount in spec.mounts}
         for mount in arguments.repeated(VOLUME):
             mounts[mount.target] = attrs.evolve(mount, source=os.path.abspath(cwd / os.path.expanduser(mount.source)))
-        spec = attrs.evolve(spec, dir=arguments.text("workdir") or spec.dir, mounts=tuple(mounts.values()))
+        spec = attrs.evolve(spec, dir=arguments.get_text("workdir") or spec.dir, mounts=tuple(mounts.values()))
         if (entrypoint := arguments.get(ENTRYPOINT)) is not None:
             spec = attrs.evolve(spec, command=tuple(entrypoint) or ("",), args=())  # [""] clears the image's entrypoint
     else:

@@ -63,7 +63,7 @@ def _added_references(kind: str, arguments: Arguments) -> tuple[FileReference, .
 
 
 def _edit_references(current: tuple[FileReference, ...], kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
-    removed, added = arguments.texts(f"{kind}_rm"), _added_references(kind, arguments)
+    removed, added = arguments.get_texts(f"{kind}_rm"), _added_references(kind, arguments)
     for name in removed:
         if all(one.name != name for one in current):
             raise CommandFailed(f"the service has no {kind} {name!r} to remove")

@@ -217,7 +217,7 @@ def build_spec(
     warn: Callable[[str], None] = lambda text: None,
 ) -> Spec:
     """Build the spec for `service create`, passing warnings to `warn`. Raises WrongUsage or CommandFailed."""
-    args = arguments.texts("command")
+    args = arguments.get_texts("command")
     if not args:
         raise WrongUsage("missing command; put it after --, for example: service create --name web -- sleep 1000")
     _check_command(args)
@@ -226,20 +226,20 @@ def build_spec(
         labels=dict(arguments.repeated(LABEL)),
         task_template=TaskSpec(
             container_spec=ContainerSpec(
-                image=arguments.text("image"),
+                image=arguments.get_text("image"),
                 args=args,
                 env=merge_env(
-                    _env_from_files(arguments.texts("env_file"), surroundings, warn),
-                    _env_from_arguments(arguments.texts("env"), surroundings),
+                    _env_from_files(arguments.get_texts("env_file"), surroundings, warn),
+                    _env_from_arguments(arguments.get_texts("env"), surroundings),
                 ),
                 labels=dict(arguments.repeated(CONTAINER_LABEL)),
-                tty=arguments.flag("tty"),
+                tty=arguments.get_flag("tty"),
             )
         ),
         mode=new_service_mode(arguments),
     )
     spec = _with_common_options(spec, arguments)
-    constraints, preferences = arguments.texts("constraint"), arguments.texts("placement_pref")
+    constraints, preferences = arguments.get_texts("constraint"), arguments.get_texts("placement_pref")
     placement = attrs.evolve(spec.task_template.placement, constraints=constraints, preferences=preferences)
     spec = _with_ports(spec, arguments.repeated(PUBLISH))
     template = attrs.evolve(spec.task_template, placement=placement)
@@ -249,15 +249,15 @@ def build_spec(
 def updated_spec(spec: Spec, arguments: Arguments, surroundings: ServiceInputs = NO_SURROUNDINGS) -> Spec:
     """Apply the options of `service update` to `spec`. Raises WrongUsage."""
     container = spec.task_template.container_spec
-    args = arguments.texts("command") or arguments.get(ARGS) or ()
+    args = arguments.get_texts("command") or arguments.get(ARGS) or ()
     _check_command(args)
     changed = attrs.evolve(
         container,
         args=args or container.args,
-        image=arguments.text("image") or container.image,
+        image=arguments.get_text("image") or container.image,
         env=merge_env(
-            _without_keys(container.env, arguments.texts("env_rm")),
-            _env_from_arguments(arguments.texts("env_add"), surroundings),
+            _without_keys(container.env, arguments.get_texts("env_rm")),
+            _env_from_arguments(arguments.get_texts("env_add"), surroundings),
         ),
         labels=_edit_labels(container.labels, arguments, "container_label"),
     )
@@ -267,7 +267,7 @@ def updated_spec(spec: Spec, arguments: Arguments, surroundings: ServiceInputs =
         constraints=_edit_list(placement.constraints, arguments, "constraint"),
         preferences=_edit_list(placement.preferences, arguments, "placement_pref"),
     )
-    force_update = spec.task_template.force_update + arguments.flag("force")
+    force_update = spec.task_template.force_update + arguments.get_flag("force")
     template = attrs.evolve(spec.task_template, container_spec=changed, placement=placement, force_update=force_update)
     spec_new = attrs.evolve(spec, labels=_edit_labels(spec.labels, arguments, "label"), task_template=template)
     spec_new = _with_common_options(spec_new, arguments)
@@ -358,17 +358,17 @@ def _edited_ports(ports: Iterable[PortConfig], arguments: Arguments) -> tuple[Po
 
 
 def _edit_list(values: Sequence[str], arguments: Arguments, option_name: str) -> tuple[str, ...]:
-    removed = arguments.texts(f"{option_name}_rm")
+    removed = arguments.get_texts(f"{option_name}_rm")
     for value in removed:
         if value not in values:
             raise CommandFailed(f"there is no {option_name.replace('_', ' ')} {value!r} to remove")
     kept = [value for value in values if value not in removed]
-    return tuple(dict.fromkeys((*kept, *arguments.texts(f"{option_name}_add"))))
+    return tuple(dict.fromkeys((*kept, *arguments.get_texts(f"{option_name}_add"))))
 
 
 def _edit_labels(labels: Mapping[str, str], arguments: Arguments, option_name: str) -> dict[str, str]:
     """Add and remove labels. Removing a missing label is an error, as in `docker node update`."""
-    removed = arguments.texts(f"{option_name}_rm")
+    removed = arguments.get_texts(f"{option_name}_rm")
     for key in removed:
         if key not in labels:
             raise CommandFailed(f"there is no label {key!r} to remove")

@@ -53,7 +53,7 @@ def headline(quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Rep
     if quorum.health is QuorumHealth.HEALTHY and (short := [one for one in replicas if one.lacks_tasks]):
         word = f"{short[0].running}/{short[0].wanted}" if len(short) == 1 else "INCOMPLETE"
         return Headline(Cause.MISSING_TASKS, word, _name_or_count([one.service for one in short]))
-    return Headline(Cause.QUORUM, quorum.word)
+    return Headline(Cause.QUORUM, quorum.health_label)
 
 
 def _name_or_count(names: Collection[str]) -> str:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import attrs
 
 from swarmtui.client.targets import LIVE_MANAGER_STATES
-from swarmtui.commands.framework.docker_text import ago, format_ports, short_id
+from swarmtui.commands.framework.docker_text import format_ports, short_id, time_ago
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.container_state import container_state
 from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_ports
@@ -172,7 +172,7 @@ def task_listing(
     for task in sorted(tasks, key=sort_key):
         name = names[task.id]
         runs = task.status.state is TaskState.RUNNING and task.status.pid > 0 and task.node_id not in down
-        state = f"{task.status.state.word} {ago(task.status.timestamp, row_format.now)}".rstrip()
+        state = f"{task.status.state.word} {time_ago(task.status.timestamp, row_format.now)}".rstrip()
         values = {
             "ID": short_id(task.id, row_format.no_trunc),
             "Name": f"{name}.{task.id}" if row_format.no_trunc else name,

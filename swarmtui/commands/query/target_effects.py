@@ -58,7 +58,7 @@ def predict_effect(command: Command, view: View, arguments: Arguments) -> Effect
 
 def power_off_effect(view: View, arguments: Arguments, *, pauses: bool = False) -> Effect:
     """Predict the effect of killing, stopping or pausing the target nodes, tasks and services."""
-    targets = [resolve(word, view) for word in arguments.texts("targets")]
+    targets = [resolve(word, view) for word in arguments.get_texts("targets")]
     tasks = {target.task.id for target in targets if isinstance(target, TaskTarget)}
     for target in targets:
         if isinstance(target, ServiceTarget):
@@ -73,13 +73,13 @@ def pause_effect(view: View, arguments: Arguments) -> Effect:
 
 def restart_effect(view: View, arguments: Arguments) -> Effect:
     """Like `power_off_effect`, but ignore services, whose tasks are restarted one at a time."""
-    words = [word for word in arguments.texts("targets") if not isinstance(resolve(word, view), ServiceTarget)]
+    words = [word for word in arguments.get_texts("targets") if not isinstance(resolve(word, view), ServiceTarget)]
     return power_off_effect(view, Arguments({"targets": words}))
 
 
 def stop_effect(view: View, arguments: Arguments) -> Effect:
     """Like `power_off_effect`, but a stopped service stays down, even a global one."""
-    targets = [resolve(word, view) for word in arguments.texts("targets") or [one.id for one in view.services]]
+    targets = [resolve(word, view) for word in arguments.get_texts("targets") or [one.id for one in view.services]]
     stopped = predict_service_stop(
         view, [target.service for target in targets if isinstance(target, ServiceTarget)], "until it is started again"
     )
@@ -89,7 +89,7 @@ def stop_effect(view: View, arguments: Arguments) -> Effect:
 
 
 def removal_effect(view: View, arguments: Arguments) -> Effect:
-    return predict_service_stop(view, [find_service(word, view.services) for word in arguments.texts("services")])
+    return predict_service_stop(view, [find_service(word, view.services) for word in arguments.get_texts("services")])
 
 
 def scale_effect(view: View, arguments: Arguments) -> Effect:
@@ -101,16 +101,16 @@ def scale_effect(view: View, arguments: Arguments) -> Effect:
 
 def update_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `service update`, which is risky only with `--replicas 0` or `--rollback`."""
-    if arguments.flag("rollback"):
+    if arguments.get_flag("rollback"):
         return rollback_effect(view, arguments)
     if arguments.get(REPLICAS) != 0:
         return Effect()
-    return predict_service_stop(view, [find_service(arguments.text("service"), view.services)])
+    return predict_service_stop(view, [find_service(arguments.get_text("service"), view.services)])
 
 
 def rollback_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `service rollback`, whose previous spec may have zero replicas."""
-    service = find_service(arguments.text("service"), view.services)
+    service = find_service(arguments.get_text("service"), view.services)
     before = service.previous_spec
     if before is None or not attrs.evolve(service, spec=before).wants_no_tasks:
         return Effect()
@@ -118,7 +118,7 @@ def rollback_effect(view: View, arguments: Arguments) -> Effect:
 
 
 def _target_node_names(view: View, arguments: Arguments) -> set[str]:
-    return {resolve_node(word, view).name for word in arguments.texts("nodes")}
+    return {resolve_node(word, view).name for word in arguments.get_texts("nodes")}
 
 
 def drain_effect(view: View, arguments: Arguments) -> Effect:

@@ -55,12 +55,14 @@ class Tables:
         return found
 
     def row_format(self, context: Context, arguments: Arguments) -> RowFormat:
-        return RowFormat(context.wall(), arguments.flag("no_trunc"), self.stale, context.place.docker is not None)
+        return RowFormat(context.wall(), arguments.get_flag("no_trunc"), self.stale, context.place.docker is not None)
 
 
 async def fetch_for_listing(context: Context, arguments: Arguments, *tables: str) -> Tables:
     """Fetch tables for a listing, with a warning if they are stale. With --consistent, fail at once instead."""
-    return await fetch(context, *tables, quiet=False, consistent=arguments.flag("consistent"), wait_for_leader=False)
+    return await fetch(
+        context, *tables, quiet=False, consistent=arguments.get_flag("consistent"), wait_for_leader=False
+    )
 
 
 async def fetch(

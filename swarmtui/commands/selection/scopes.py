@@ -49,8 +49,8 @@ _DOCKER_VERBS = {"info", "version", "events", "ls", "list", "ps", "inspect", "lo
 
 def command_scope(command: Command, arguments: Arguments) -> Scope:
     """Return a command's scope. Commands that are not in SCOPES get the most restrictive scope."""
-    if command.words == "stack deploy" and arguments.flag("prune") and not arguments.text("stack"):
+    if command.words == "stack deploy" and arguments.get_flag("prune") and not arguments.get_text("stack"):
         return Scope.OWN_CLUSTER  # in a nested project, --prune would remove the parent project's services
-    if command.words == "docker" and _DOCKER_VERBS.intersection(arguments.texts("args")[:2]):
+    if command.words == "docker" and _DOCKER_VERBS.intersection(arguments.get_texts("args")[:2]):
         return Scope.NEAREST_CLUSTER
     return SCOPES.get(command.words, Scope.OWN_CLUSTER)

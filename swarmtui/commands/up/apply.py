@@ -122,7 +122,7 @@ async def _apply_project(context: Context, deployment: Deployment, file: Cluster
         await change_spec(context, name, partial(scaled_spec, replicas=replicas))
     await recreate(context, marked)
     await _restart_changed_programs(context, deployment.changed_programs)
-    if deployment.was_running and not options.names and plan.path is not None and is_yaml(plan.path.name):
+    if deployment.was_running and not options.names and plan.first_path is not None and is_yaml(plan.first_path.name):
         await start_if_all_stopped(context, file.services)
     await start_or_report_stopped(context, file.services, by_name=bool(options.names) and not options.for_run)
     return len(settings) + refused

@@ -48,7 +48,7 @@ async def bring_up(context: Context, options: UpOptions) -> OpenConsole | None:
         await report_taken_names(context, deployment)
     if options.in_foreground:
         await _up_in_foreground(context, deployment)
-    elif context.place.has_screen and not (options.detach or options.wait or options.watch):
+    elif context.place.can_show_console and not (options.detach or options.wait or options.watch):
         return await _up_with_console(context, deployment)
     else:
         await up_detached(context, deployment)

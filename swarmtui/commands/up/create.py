@@ -9,7 +9,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.commands.deploy.apply_secrets import withhold_variables
+from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
 from swarmtui.commands.deploy.file_choice import remember_project_files
 from swarmtui.commands.deploy.plan import UpPlan
 from swarmtui.commands.framework.command import Context
@@ -93,7 +93,7 @@ def _ensure_cluster(context: Context, plan: UpPlan) -> Manifest:
     if created is not None:
         context.out.show(Line(f"created cluster {_describe_cluster(created)}{_describe_source_backup(plan)}"))
         # Withhold secret variables now, because restored services start at once.
-        withhold_variables(plan.directory, (plan.file or file).sources)
+        withhold_secret_variables(plan.directory, (plan.file or file).sources)
         _warn_of_lost_secrets(context, plan)
         return created
     found = context.machine.manifest(plan.directory)

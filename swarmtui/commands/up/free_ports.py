@@ -49,7 +49,7 @@ async def apply_with_free_port(context: Context, services: Mapping[str, ServiceS
 
 
 async def _next_free_port(context: Context, port: int, last: int) -> int:
-    while port < last and await context.machine.accepts(port):
+    while port < last and await context.machine.is_port_open(port):
         port += 1
     return port
 

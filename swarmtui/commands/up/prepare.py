@@ -13,10 +13,10 @@ import attrs
 
 from swarmtui.commands.deploy.file_choice import plan_with_chosen_files
 from swarmtui.commands.deploy.network_check import check_declared_networks
-from swarmtui.commands.deploy.other_project import refuse_second_project
+from swarmtui.commands.deploy.other_project import refuse_other_project_files
 from swarmtui.commands.deploy.plan import UpPlan
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
-from swarmtui.commands.deploy.timing import with_timing
+from swarmtui.commands.deploy.timing import with_timing_profile
 from swarmtui.commands.deploy.volume_check import check_declared_volumes
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
@@ -37,14 +37,14 @@ VENV_NAMES = (".venv", "venv")
 
 async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
     plan = _apply_scale_option(plan_with_chosen_files(context, options), options)
-    refuse_second_project(context, options, plan)
+    refuse_other_project_files(context, options, plan)
     return await prepare_plan(context, options, plan)
 
 
 async def prepare_plan(context: Context, options: UpOptions, plan: UpPlan) -> UpPlan:
     """Check a project that has been read, and build or pull its images."""
     existing = context.machine.manifest(plan.directory) if plan.cluster_exists else None
-    file = with_timing(plan.file, options.timing, existing)
+    file = with_timing_profile(plan.file, options.timing, existing)
     running = is_running(context, plan)
     if file is not None:
         refuse_port_conflicts(file.services)
@@ -129,7 +129,7 @@ async def _refuse_ports_of_other_clusters(
     for name in sorted(needed_by.keys() & services.keys()):
         fixed = (one for one in services[name].endpoint_spec.ports if not one.published_range)
         for port in (one.published_port for one in fixed if one.protocol == "tcp"):
-            other = context.machine.cluster_at_port(port) if await context.machine.accepts(port) else None
+            other = context.machine.cluster_at_port(port) if await context.machine.is_port_open(port) else None
             if other is not None and not is_same_directory(other, directory):
                 raise CommandFailed(
                     f"port {port} of {name} is taken by the cluster in {other.parent}, and {needed_by[name]} "

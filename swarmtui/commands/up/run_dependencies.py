@@ -15,7 +15,7 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.deploy.apply_file import is_applied
+from swarmtui.commands.deploy.apply_file import is_written_from_file
 from swarmtui.commands.deploy.plan import UpPlan
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
@@ -133,7 +133,7 @@ class _Dependencies:
         assert self._plan.file is not None
         file = attrs.evolve(self._plan.file, services={one.name: self._services[one.name] for one in services})
         wanted = (await provide_images(self._context, file, self._plan.env_file.parent, self._options)).services
-        return not all(is_applied(wanted[one.name], one.spec) for one in services)
+        return not all(is_written_from_file(wanted[one.name], one.spec) for one in services)
 
     async def start(self) -> None:
         names = tuple(one.service for one in self._direct)

@@ -34,7 +34,7 @@ async def run_attach(context: Context, arguments: Arguments) -> None:
     task, _, found = await locate_task(context, arguments.value(TARGET), attach=True)
     spec = task.spec.container_spec
     reads = (spec.tty or spec.open_stdin) if found.container else found.reads
-    keys = None if arguments.flag("no_stdin") else arguments.get(DETACH_KEYS)
+    keys = None if arguments.get_flag("no_stdin") else arguments.get(DETACH_KEYS)
     if keys is not None and not reads:
         name = task.service_name
         context.out.show(Note(f"{name} does not accept input; set `tty: true` on the service (in TOML `tty = true`)"))

@@ -76,7 +76,7 @@ def parse_shell(text: str) -> str:
 
 
 async def run_completion(context: Context, arguments: Arguments) -> None:
-    context.out.show(Line(SCRIPTS[arguments.text("shell")], "Script"))
+    context.out.show(Line(SCRIPTS[arguments.get_text("shell")], "Script"))
 
 
 COMMANDS: tuple[Command, ...] = (

@@ -13,7 +13,7 @@ from swarmtui.commands.selection.scopes import SCOPES
 def _require_screen(context: Context) -> None:
     if not context.place.is_terminal:
         raise CommandFailed("the console needs a terminal; in a script, use: swarmtui status")
-    if not context.place.has_screen:
+    if not context.place.can_show_console:
         term = context.place.environment.get("TERM", "")
         raise CommandFailed(f"the console cannot draw on this terminal (TERM is {term!r}); use: swarmtui status")
 
@@ -22,7 +22,7 @@ async def run_docker_console(context: Context, arguments: Arguments) -> None:
     target = context.place.docker
     assert target is not None
     _require_screen(context)
-    context.follow_up = OpenDockerConsole(target.context, target.may_write and not arguments.flag("read_only"))
+    context.follow_up = OpenDockerConsole(target.context, target.may_write and not arguments.get_flag("read_only"))
 
 
 async def run_console(context: Context, arguments: Arguments) -> None:
@@ -31,7 +31,7 @@ async def run_console(context: Context, arguments: Arguments) -> None:
     if not context.machine.is_running(directory):
         name = context.machine.manifest(directory).name
         raise TryLater(f"{name} is not running; start it with: swarmtui up")
-    context.follow_up = OpenConsole(directory, watch=arguments.flag("read_only"))
+    context.follow_up = OpenConsole(directory, watch=arguments.get_flag("read_only"))
 
 
 COMMANDS: tuple[Command, ...] = (

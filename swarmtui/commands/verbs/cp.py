@@ -34,7 +34,7 @@ async def run_cp(context: Context, arguments: Arguments) -> None:
 
 async def copy_files(context: Context, arguments: Arguments, directory: Path) -> None:
     """Copy files to or from a task of the cluster in `directory`, which need not be running."""
-    ends = [split_path(arguments.text(name)) for name in ("source", "destination")]
+    ends = [split_path(arguments.get_text(name)) for name in ("source", "destination")]
     (source, source_path), (destination, _) = ends
     if bool(source) == bool(destination) or not all(path for _, path in ends):
         raise WrongUsage("expected one local path and one SERVICE:PATH")
@@ -85,7 +85,7 @@ async def _task_surroundings(context: Context, directory: Path, task: Task) -> A
 def _copy_command(
     context: Context, arguments: Arguments, task: TaskSurroundings, operands: list[tuple[str, str]]
 ) -> list[str]:
-    archive, follow = arguments.flag("archive"), arguments.flag("follow_link")
+    archive, follow = arguments.get_flag("archive"), arguments.get_flag("follow_link")
     if task.container:
         flags = [*(["--archive"] if archive else []), *(["--follow-link"] if follow else [])]
         paths = [f"{task.container}:{path}" if service else path for service, path in operands]

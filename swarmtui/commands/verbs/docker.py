@@ -17,18 +17,18 @@ CONNECTION_VARIABLES = ("DOCKER_HOST", "DOCKER_CONTEXT", "DOCKER_TLS", "DOCKER_T
 
 
 async def run_docker(context: Context, arguments: Arguments) -> None:
-    words = arguments.texts("args")
-    if bool(words) == arguments.flag("serve"):
+    words = arguments.get_texts("args")
+    if bool(words) == arguments.get_flag("serve"):
         raise WrongUsage("expected either a docker command or --serve, for example: swarmtui docker node ls")
     context.cluster.check_runs()
     await (_run_docker_cli(context, words) if words else _serve(context))
 
 
 async def _run_docker_cli(context: Context, words: tuple[str, ...]) -> None:
-    from swarmtui.commands.docker_api.listener import serving
+    from swarmtui.commands.docker_api.listener import serve_api
 
     environment = {key: value for key, value in context.place.environment.items() if key not in CONNECTION_VARIABLES}
-    async with serving(context, new_id()[:NAME_LENGTH]) as address:
+    async with serve_api(context, new_id()[:NAME_LENGTH]) as address:
         # Pass --host rather than DOCKER_HOST, so that docker rejects a --host or --context among the user's arguments.
         code = await context.machine.run_program(("docker", "--host", address, *words), environment, STOP_GRACE_S)
     if code:
@@ -36,12 +36,12 @@ async def _run_docker_cli(context: Context, words: tuple[str, ...]) -> None:
 
 
 async def _serve(context: Context) -> None:
-    from swarmtui.commands.docker_api.listener import serving
+    from swarmtui.commands.docker_api.listener import serve_api
 
     # Stay immune to SIGHUP under nohup.
     hangup = () if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN else (signal.SIGHUP,)
     with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM, *hangup) as signals:
-        async with serving(context, context.cluster.manifest.id[:NAME_LENGTH]) as address:
+        async with serve_api(context, context.cluster.manifest.id[:NAME_LENGTH]) as address:
             context.out.show(Line(address, "Host"))
             context.out.show(Note("serving the Docker API at this address; press Ctrl-C to stop"))
             await anext(signals)

@@ -16,7 +16,7 @@ from swarmtui.engine.leftovers import clear_exited_marker
 async def run_down(context: Context, arguments: Arguments) -> None:
     from swarmtui.client.discovery import CopiedCluster
 
-    machine, volumes = context.machine, arguments.flag("volumes")
+    machine, volumes = context.machine, arguments.get_flag("volumes")
     try:
         directory = select(context, SCOPES["down"], stopped_default=True).directory
     except CopiedCluster as copy:
@@ -53,7 +53,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
         context.out.show(Line(f"{name} is down; its host had already exited"))
     else:
         context.out.show(Note(f"{name} is not running"))
-    if arguments.flag("rmi"):
+    if arguments.get_flag("rmi"):
         from swarmtui.commands.deploy.down_options import remove_images
 
         await remove_images(context, arguments, directory)

@@ -13,7 +13,7 @@ from swarmtui.objects.events import EVENT_KINDS
 
 async def run_events(context: Context, arguments: Arguments) -> None:
     is_wanted = event_filter(arguments)
-    follow = not arguments.flag("no_follow")
+    follow = not arguments.get_flag("no_follow")
     span = requested_span(arguments, context.wall())
     has_end = span.until is not None or not follow  # as in Docker, a bounded query starts at the oldest event
     oldest = 0.0 if span.since is None and has_end else span.since

@@ -23,7 +23,7 @@ KILLED = 137  # the exit code of `docker exec` when the container exits
 
 
 async def run_exec(context: Context, arguments: Arguments) -> None:
-    command = arguments.texts("command")
+    command = arguments.get_texts("command")
     if not command:
         raise CommandFailed(f"missing command, for example: swarmtui exec {arguments.value(TARGET)} -- env")
     task, node, found = await locate_task(context, replica_name(arguments.value(TARGET), arguments), attach=False)
@@ -38,9 +38,9 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     environment = dict(os.fsdecode(variable).split("=", 1) for variable in found.environment)
     environment |= {name: value for name in ("TERM",) if (value := context.place.environment.get(name))}
     environment |= env_overrides(arguments, context)
-    directory = os.path.join(os.fsdecode(found.directory), arguments.text("workdir"))
-    if user := arguments.text("user") or task.spec.container_spec.user:
-        command = context.machine.as_user(user, command)
+    directory = os.path.join(os.fsdecode(found.directory), arguments.get_text("workdir"))
+    if user := arguments.get_text("user") or task.spec.container_spec.user:
+        command = context.machine.command_as_user(user, command)
     exit_code: int | None = None
 
     async def end_with_task() -> None:
@@ -65,17 +65,17 @@ def _docker_exec_command(context: Context, surroundings: TaskSurroundings, argum
     from swarmtui.commands.machine.docker_command import docker_argv_for_engine
 
     words = [*docker_argv_for_engine(surroundings.engine, context.place.environment), "exec"]
-    words.append("--detach" if arguments.flag("detach") else "--interactive")
+    words.append("--detach" if arguments.get_flag("detach") else "--interactive")
     if wants_terminal(arguments):
         words.append("--tty")
-    if arguments.flag("privileged"):
+    if arguments.get_flag("privileged"):
         words.append("--privileged")
     for name, value in env_overrides(arguments, context).items():
         words += ["--env", f"{name}={value}"]
     for name in ("workdir", "user"):
-        if value := arguments.text(name):
+        if value := arguments.get_text(name):
             words += [f"--{name}", value]
-    return (*words, surroundings.container, *arguments.texts("command"))
+    return (*words, surroundings.container, *arguments.get_texts("command"))
 
 
 COMMANDS: tuple[Command, ...] = (

@@ -25,7 +25,7 @@ FILL_KEY = "count"
 
 
 async def run_offer(context: Context, arguments: Arguments) -> None:
-    node, key, value = arguments.text("node"), arguments.value(KEY), arguments.text("value").encode()
+    node, key, value = arguments.get_text("node"), arguments.value(KEY), arguments.get_text("value").encode()
 
     async def write() -> str:
         call = Propose.of(Transaction((Put(key, value),)), timeout_s=PROPOSAL_TIMEOUT_MAX_S)
@@ -41,7 +41,7 @@ async def run_offer(context: Context, arguments: Arguments) -> None:
 
 
 async def run_ask(context: Context, arguments: Arguments) -> None:
-    node, key = arguments.text("node"), arguments.value(KEY)
+    node, key = arguments.get_text("node"), arguments.value(KEY)
 
     async def read() -> str:
         with context.request_log.track(read_request_label(arguments), key, node=node) as request:

@@ -35,7 +35,7 @@ DIGITS_MAX = 18
 
 
 async def run_explain(context: Context, arguments: Arguments) -> None:
-    explanation = await _explain(context, arguments.texts("what"))
+    explanation = await _explain(context, arguments.get_texts("what"))
     headings = [heading.lower().replace(" ", "_") for heading in explanation.headings]
     value = {
         "title": explanation.title,

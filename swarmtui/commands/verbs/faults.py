@@ -19,7 +19,7 @@ from swarmtui.commands.framework.command import (
     option,
     positional,
 )
-from swarmtui.commands.framework.effects import Effect, View, predict_cut, predict_partition
+from swarmtui.commands.framework.effects import Effect, View, predict_link_cut, predict_partition
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.quorum_advice import recovery_advice
@@ -92,7 +92,7 @@ def resolve_groups(words: Sequence[str], view: View) -> tuple[tuple[End, ...], .
 
 
 def _link_arguments(arguments: Arguments) -> tuple[str, str]:
-    return arguments.text("source"), arguments.text("target")
+    return arguments.get_text("source"), arguments.get_text("target")
 
 
 def _resolve_link_ends(arguments: Arguments, view: View) -> tuple[End, End]:
@@ -108,7 +108,7 @@ def _kind_name(end: End) -> str:
 
 
 async def run_partition(context: Context, arguments: Arguments) -> None:
-    words = arguments.texts("nodes")
+    words = arguments.get_texts("nodes")
     groups = resolve_groups(words, await _fetch_view_for_targets(context, words))
     text = await context.cluster.host.partition(
         [[argument_for(end) for end in group] for group in groups], for_s=arguments.get(FOR)
@@ -118,7 +118,7 @@ async def run_partition(context: Context, arguments: Arguments) -> None:
 
 
 def partition_effect(view: View, arguments: Arguments) -> Effect:
-    groups = resolve_groups(arguments.texts("nodes"), view)
+    groups = resolve_groups(arguments.get_texts("nodes"), view)
     if groups[0][0].kind is not EndKind.NODE:
         return Effect()
     return predict_partition(view, [[end.name for end in group] for group in groups])
@@ -130,7 +130,7 @@ async def run_cut(context: Context, arguments: Arguments) -> None:
 
 def cut_effect(view: View, arguments: Arguments) -> Effect:
     source, target = _resolve_link_ends(arguments, view)
-    return predict_cut(view, [(source.name, target.name)]) if source.kind is EndKind.NODE else Effect()
+    return predict_link_cut(view, [(source.name, target.name)]) if source.kind is EndKind.NODE else Effect()
 
 
 async def _set_link(context: Context, arguments: Arguments, link_settings: Mapping[str, float], *, cut: bool) -> None:
@@ -206,7 +206,7 @@ def link_effect(view: View, arguments: Arguments) -> Effect:
 
 
 async def run_heal(context: Context, arguments: Arguments) -> None:
-    words = arguments.texts("nodes")
+    words = arguments.get_texts("nodes")
     names: list[str] = []
     if words:
         named = ends_named_by(fault.traffic for fault in (await context.cluster.host.report(REPORT_TIMEOUT_S)).faults)

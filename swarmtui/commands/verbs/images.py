@@ -10,7 +10,7 @@ from swarmtui.commands.framework.docker_text import human_bytes
 from swarmtui.commands.framework.output import Column, Listing, Note, Row
 from swarmtui.commands.images.build import tagged_image, with_built_images
 from swarmtui.commands.images.pull_policy import never_pulled_images
-from swarmtui.commands.images.transfer import built_images, local_images, pull_images, run_for_images, used_images
+from swarmtui.commands.images.transfer import built_images, local_images, pull_images, run_docker_per_image, used_images
 from swarmtui.commands.machine.docker_command import docker_output
 from swarmtui.commands.options.compose import SERVICES, parse_pull_policy
 from swarmtui.commands.options.project import FILE_OPTIONS
@@ -30,22 +30,22 @@ async def run_build(context: Context, arguments: Arguments) -> None:
     if not built_images(file):
         context.out.show(Note("no services to build"))
     switches = {"no_cache": "--no-cache", "pull_base": "--pull", "quiet": "--quiet"}
-    flags = [word for name, word in switches.items() if arguments.flag(name)]
-    flags += [f"--build-arg={text}" for text in arguments.texts("build_arg")]
-    flags += [f"--ssh={text}" for text in arguments.texts("ssh")]
+    flags = [word for name, word in switches.items() if arguments.get_flag(name)]
+    flags += [f"--build-arg={text}" for text in arguments.get_texts("build_arg")]
+    flags += [f"--ssh={text}" for text in arguments.get_texts("ssh")]
     await with_built_images(context, file, directory, rebuild=True, message_type=Note, flags=flags)
-    if arguments.flag("push"):
+    if arguments.get_flag("push"):
         await run_push(context, arguments)
 
 
 async def run_pull(context: Context, arguments: Arguments) -> None:
     file, _ = read_project(context, _service_selection(arguments))
-    policy, quiet, built = arguments.text("policy"), arguments.value(QUIET), built_images(file)
-    if not arguments.flag("ignore_buildable"):
+    policy, quiet, built = arguments.get_text("policy"), arguments.value(QUIET), built_images(file)
+    if not arguments.get_flag("ignore_buildable"):
         await pull_images(
             context, file, built - local_images(file) - never_pulled_images(file), policy, quiet=quiet, may_fail=True
         )
-    may_fail = arguments.flag("ignore_pull_failures")
+    may_fail = arguments.get_flag("ignore_pull_failures")
     await pull_images(
         context, file, used_images(file) - built - never_pulled_images(file), policy, quiet=quiet, may_fail=may_fail
     )
@@ -56,8 +56,8 @@ async def run_push(context: Context, arguments: Arguments) -> None:
     images = built_images(file) - local_images(file)
     if not images:
         context.out.show(Note("nothing to push: no service has both build and image"))
-    may_fail = arguments.flag("ignore_push_failures")
-    await run_for_images(context, "push", images, quiet=arguments.value(QUIET), may_fail=may_fail)
+    may_fail = arguments.get_flag("ignore_push_failures")
+    await run_docker_per_image(context, "push", images, quiet=arguments.value(QUIET), may_fail=may_fail)
 
 
 async def run_images(context: Context, arguments: Arguments) -> None:

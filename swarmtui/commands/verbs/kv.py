@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
-from swarmtui.commands.framework.docker_text import ago
+from swarmtui.commands.framework.docker_text import time_ago
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row
@@ -122,11 +122,11 @@ async def run_delete(context: Context, arguments: Arguments) -> None:
             await context.cluster.kv.delete(key)
         context.out.show(Line(key, "key"))
 
-    await for_each(context, arguments.texts("keys"), delete)
+    await for_each(context, arguments.get_texts("keys"), delete)
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
-    prefix = arguments.text("prefix")
+    prefix = arguments.get_text("prefix")
     records = await context.cluster.kv.list(prefix, consistency=requested_consistency(arguments))
     rows = [_key_row(record, context.wall()) for record in sorted(records, key=lambda record: record.id)]
     context.out.show(Listing(KEY_COLUMNS, rows, quiet="key"))
@@ -138,14 +138,14 @@ def _key_row(record: KeyValue, now: float) -> Row:
     cells = {
         "value": shown if len(shown) <= VALUE_SHOWN else shown[: VALUE_SHOWN - 1] + "…",
         "size": str(len(record.value)),
-        "updated": ago(record.updated_at, now),
+        "updated": time_ago(record.updated_at, now),
     }
     return Row(key_json(record), cells)
 
 
 async def run_watch(context: Context, arguments: Arguments) -> None:
     was_missed = False
-    async for change in context.cluster.kv.watch(arguments.text("prefix"), after=arguments.get(AFTER) or 0):
+    async for change in context.cluster.kv.watch(arguments.get_text("prefix"), after=arguments.get(AFTER) or 0):
         if change.missed and not was_missed:
             context.out.show(Note("some changes were skipped; showing the net changes since the last one"))
         was_missed = change.missed

@@ -17,11 +17,11 @@ async def run_lab(context: Context, arguments: Arguments) -> None:
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
-    context.follow_up = ListLab(challenges=arguments.flag("challenges"))
+    context.follow_up = ListLab(challenges=arguments.get_flag("challenges"))
 
 
 async def run_check(context: Context, arguments: Arguments) -> None:
-    context.follow_up = OpenLab(arguments.text("scene"), arguments.get(WITHOUT), check=True)
+    context.follow_up = OpenLab(arguments.get_text("scene"), arguments.get(WITHOUT), check=True)
 
 
 COMMANDS: tuple[Command, ...] = (

@@ -29,7 +29,7 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 async def run_show(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.teaching.catalogue import find_lesson, lesson_text
 
-    if arguments.flag("toml"):
+    if arguments.get_flag("toml"):
         text = lesson_text(arguments.value(LESSON), context.place.start)[2].rstrip()
     else:
         lesson = find_lesson(arguments.value(LESSON), context.place.start)
@@ -60,18 +60,18 @@ def _labelled_paragraph(label: str, text: str) -> str:
 
 async def run_run(context: Context, arguments: Arguments) -> None:
     context.follow_up = OpenLesson(
-        arguments.value(LESSON), check=arguments.flag("check"), notes=arguments.flag("notes")
+        arguments.value(LESSON), check=arguments.get_flag("check"), notes=arguments.get_flag("notes")
     )
 
 
 async def run_check(context: Context, arguments: Arguments) -> None:
-    context.follow_up = OpenLesson(arguments.text("file"), only_read=True)
+    context.follow_up = OpenLesson(arguments.get_text("file"), only_read=True)
 
 
 async def run_demo(context: Context, arguments: Arguments) -> None:
-    if not context.place.has_screen:
+    if not context.place.can_show_console:
         raise CommandFailed("the demo needs a terminal; to start a cluster without one: swarmtui up -d")
-    context.follow_up = OpenLesson("", is_tour=True, loops=arguments.flag("loop"))
+    context.follow_up = OpenLesson("", is_tour=True, loops=arguments.get_flag("loop"))
 
 
 LESSON = positional("lesson", "A number or name from lesson ls, or a file", completes=Completes.FILE)

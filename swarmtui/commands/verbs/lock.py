@@ -25,12 +25,12 @@ def parse_lock_name(text: str) -> str:
 
 async def run_lock(context: Context, arguments: Arguments) -> None:
     timeout_s = arguments.get(TIMEOUT)
-    if arguments.flag("no_wait"):
+    if arguments.get_flag("no_wait"):
         if timeout_s is not None:
             raise WrongUsage("--no-wait and --timeout cannot be used together")
         timeout_s = 0.0
-    name = arguments.text("name")
-    if not arguments.texts("command"):
+    name = arguments.get_text("name")
+    if not arguments.get_texts("command"):
         raise WrongUsage(f"missing command; put it after --, for example: lock {name} -- ./deploy.sh")
     ttl_s = arguments.get(TTL)
     if ttl_s is not None and ttl_s < TTL_MIN_S:
@@ -40,7 +40,7 @@ async def run_lock(context: Context, arguments: Arguments) -> None:
     async with context.cluster.kv.lock(name, timeout_s=timeout_s, ttl_s=ttl_s) as fence:
         environment = {**context.place.environment, "SWARMTUI_LOCK": name, "SWARMTUI_LOCK_VERSION": str(fence.version)}
         code = await context.machine.run_program(
-            arguments.texts("command"), environment, KILL_AFTER_S, lambda: fence.left_s() - MARGIN_S
+            arguments.get_texts("command"), environment, KILL_AFTER_S, lambda: fence.left_s() - MARGIN_S
         )
     if code:
         raise FailedWith("", code)

@@ -7,7 +7,7 @@ from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_lo
 
 
 async def run_logs(context: Context, arguments: Arguments) -> None:
-    await show_logs(context, arguments, arguments.texts("targets"))
+    await show_logs(context, arguments, arguments.get_texts("targets"))
 
 
 async def run_docker_logs(context: Context, arguments: Arguments) -> None:

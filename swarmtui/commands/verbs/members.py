@@ -81,7 +81,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 
     async def remove(word: str) -> None:
         id, name = _resolve_for_removal(context, word, view)
-        await context.cluster.nodes.remove(id, force=arguments.flag("force"), say=note_printer(context))
+        await context.cluster.nodes.remove(id, force=arguments.get_flag("force"), say=note_printer(context))
         context.out.show(Line(name))
 
     await for_each(context, arguments.repeated(NODES), remove)
@@ -102,11 +102,11 @@ def _resolve_for_removal(context: Context, word: str, view: View) -> tuple[str, 
 async def run_join(context: Context, arguments: Arguments) -> None:
     role = arguments.get(JOIN_ROLE) or NodeRole.WORKER
     node: Node = await context.cluster.nodes.join(
-        name=arguments.text("name"),
+        name=arguments.get_text("name"),
         role=role,
         availability=arguments.get(AVAILABILITY) or Availability.ACTIVE,
         labels=dict(arguments.repeated(LABEL)),
-        address=arguments.text("address"),
+        address=arguments.get_text("address"),
         timeout_s=_timeout_s(arguments),
         say=note_printer(context),
     )
@@ -115,7 +115,7 @@ async def run_join(context: Context, arguments: Arguments) -> None:
 
 async def run_leave(context: Context, arguments: Arguments) -> None:
     view = await fetch_view(context, "node")
-    force = arguments.flag("force")
+    force = arguments.get_flag("force")
 
     async def leave(word: str) -> None:
         target = resolve_node(word, view)

@@ -65,7 +65,7 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
         reachability = manager_status(node, status)
         objects.append({**to_api_json(node), **manager_fields(node, reachability), **(STALE if tables.stale else {})})
         pretties.append(pretty_node(node, reachability))
-    context.out.show(Inspection(objects, "\n\n".join(pretties) if arguments.flag("pretty") else ""))
+    context.out.show(Inspection(objects, "\n\n".join(pretties) if arguments.get_flag("pretty") else ""))
     report_missing(context, missing)
 
 
@@ -78,14 +78,14 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     """List tasks by node. The default is all nodes, not Docker's `self`, because the CLI runs on no node."""
     tables = await fetch_for_listing(context, arguments, "task", "node")
     view = View(await context.state.status(), tables.nodes)
-    ids = {_resolve_node_id(word, tables, view) for word in arguments.texts("nodes")}
+    ids = {_resolve_node_id(word, tables, view) for word in arguments.get_texts("nodes")}
     show_tasks(context, arguments, tables, [task for task in tables.tasks if task.node_id in ids or not ids])
 
 
 async def run_update(context: Context, arguments: Arguments) -> None:
     word = arguments.value(NODE)
     if arguments.get(ADDRESS) is not None:
-        await _change_address(context, word, arguments.text("address"))
+        await _change_address(context, word, arguments.get_text("address"))
         if not any(arguments.by_name(one.name) for one in (AVAILABILITY, LABEL_ADD, LABEL_RM, ROLE)):
             context.out.show(Line(word))
             return
@@ -175,7 +175,7 @@ async def _set_availability(context: Context, arguments: Arguments, availability
 async def run_docker_inspect(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.docker_swarm import inspection
 
-    await inspection.nodes(context, arguments)
+    await inspection.inspect_nodes(context, arguments)
 
 
 async def run_docker_update(context: Context, arguments: Arguments) -> None:

@@ -15,8 +15,8 @@ PORT = positional("port", "The port that the service listens on", reader=parse_c
 
 
 async def run_port(context: Context, arguments: Arguments) -> None:
-    service = find_service(arguments.text("service"), (await fetch(context, "service")).services)
-    number, protocol = arguments.value(PORT), arguments.text("protocol")
+    service = find_service(arguments.get_text("service"), (await fetch(context, "service")).services)
+    number, protocol = arguments.value(PORT), arguments.get_text("protocol")
     if address := published_address(service.spec, number, protocol):
         context.out.show(Line(address, "Address"))
         return

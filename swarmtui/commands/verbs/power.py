@@ -78,7 +78,7 @@ _PARAMETERS_WITH_OPTIONAL_TARGETS: Mapping[str, tuple[Parameter, ...]] = {
 
 async def _apply_action(context: Context, arguments: Arguments, action: PowerAction) -> None:
     """Apply `action` to every target, continuing after failures."""
-    words = arguments.texts("targets")
+    words = arguments.get_texts("targets")
     known = {node.name: node.id for node in context.cluster.manifest.nodes}
     are_all_known = words and all(word in known for word in words)
     view = await _try_fetch_view(context) if are_all_known else await _fetch_full_view(context)

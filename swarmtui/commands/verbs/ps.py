@@ -34,7 +34,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
         return await fetch_for_listing(context, arguments, "service", "task", "node")
 
     filters = given_filters(arguments)
-    if words := arguments.texts("target"):
+    if words := arguments.get_texts("target"):
         tables, status = await gather(fetch_tables, context.state.status)
         view = View(status, tables.nodes, tables.services, tables.tasks)
         tasks = list({task.id: task for word in words for task in tasks_of(view, resolve(word, view))}.values())
@@ -42,7 +42,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
         tables = await fetch_tables()
         tasks = list(tables.tasks)
     hidden: set[str] = set()
-    shows_history = arguments.flag("all") or has_filter(filters, "desired-state")
+    shows_history = arguments.get_flag("all") or has_filter(filters, "desired-state")
     if not shows_history and has_filter(filters, "status"):
         current = {task.id for task in without_replaced_tasks(tables.tasks)}
         tasks = [task for task in tasks if task.id in current]
@@ -50,7 +50,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
         shown = [task for task in tasks if task.desired_state <= TaskState.RUNNING or not task.status.state.is_terminal]
         hidden = {task.service_id for task in tasks} - {task.service_id for task in shown}
         tasks = shown
-    if arguments.flag("services"):
+    if arguments.get_flag("services"):
         for name in sorted({task.service_name for task in filter_tasks(arguments, tables, tasks)}):
             context.out.show(Line(name))
         return

@@ -121,10 +121,10 @@ def _state_row(name: str, report: NodeReport | None, peer: PeerReport | None, na
 async def run_log(context: Context, arguments: Arguments) -> None:
     """List the newest entries in one node's log, committed or not. The default node is the leader."""
     view = await fetch_view(context)
-    node = _node_or_leader(arguments.text("node"), view)
+    node = _node_or_leader(arguments.get_text("node"), view)
     count = arguments.value(TAIL)
     ends: LogLines = await context.cluster.ask(node, LogRange(1, 0))
-    first = max(ends.first, ends.last - count + 1) if not arguments.flag("all") else ends.first
+    first = max(ends.first, ends.last - count + 1) if not arguments.get_flag("all") else ends.first
     lines: list[LogLine] = []
     while first <= ends.last:
         answer: LogLines = await context.cluster.ask(node, LogRange(first, min(ends.last, first + LOG_RANGE_MAX - 1)))
@@ -132,7 +132,7 @@ async def run_log(context: Context, arguments: Arguments) -> None:
             break
         lines += answer.lines
         first = answer.lines[-1].index + 1
-    if ends.first > 1 and arguments.flag("all"):
+    if ends.first > 1 and arguments.get_flag("all"):
         context.out.show(Note(f"entries before {ends.first} are compacted into a snapshot on {node}"))
     rows = [
         Row(
@@ -161,7 +161,7 @@ def _node_or_leader(word: str, view: View) -> str:
 
 async def run_transfer(context: Context, arguments: Arguments) -> None:
     view = await fetch_view(context)
-    target = resolve_node(arguments.text("node"), view) if arguments.text("node") else None
+    target = resolve_node(arguments.get_text("node"), view) if arguments.get_text("node") else None
     if view.status.leader is None:
         raise TryLater("there is no leader, so leadership cannot be transferred")
     if target is not None and target.name == view.status.leader:
@@ -187,7 +187,7 @@ async def _wait_for_new_leader(context: Context, old_leader: str) -> str:
 
 async def run_snapshot(context: Context, arguments: Arguments) -> None:
     view = await fetch_view(context)
-    node = _node_or_leader(arguments.text("node"), view)
+    node = _node_or_leader(arguments.get_text("node"), view)
     answer = await context.cluster.ask(node, TakeSnapshot())
     if answer.refused:
         raise CommandFailed(answer.refused)
@@ -200,11 +200,13 @@ def _has_container_volume(spec: TaskSpec) -> bool:
 
 async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
     """Save a backup. This needs a quorum, except with --stale, which reads the most up-to-date manager."""
-    node = resolve_node(arguments.text("node"), await fetch_view(context)).name if arguments.text("node") else ""
-    path = (context.place.start / arguments.text("file")).expanduser()
-    stale, with_secrets = arguments.flag("stale"), arguments.flag("with_secrets")
+    node = (
+        resolve_node(arguments.get_text("node"), await fetch_view(context)).name if arguments.get_text("node") else ""
+    )
+    path = (context.place.start / arguments.get_text("file")).expanduser()
+    stale, with_secrets = arguments.get_flag("stale"), arguments.get_flag("with_secrets")
     saved = await context.cluster.save_backup(
-        path, node=node, replace=arguments.flag("force"), stale=stale, with_secrets=with_secrets
+        path, node=node, replace=arguments.get_flag("force"), stale=stale, with_secrets=with_secrets
     )
     value = {
         "file": str(path),

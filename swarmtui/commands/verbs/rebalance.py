@@ -48,9 +48,9 @@ MAX_MOVES = option("--max-moves", "Maximum number of tasks to replace", metavar=
 
 
 async def run_rebalance(context: Context, arguments: Arguments) -> None:
-    dry_run = arguments.flag("dry_run")
+    dry_run = arguments.get_flag("dry_run")
     tables = await fetch(context, *TABLES, quiet=False, consistent=not dry_run)
-    service = find_service(arguments.text("service"), tables.services)
+    service = find_service(arguments.get_text("service"), tables.services)
     name = service.name
     if refusal := why_no_rebalance(service):
         raise CommandFailed(refusal)

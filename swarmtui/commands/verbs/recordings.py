@@ -39,22 +39,22 @@ async def run_record(context: Context, arguments: Arguments) -> None:
     directory = select(context, SCOPES["record"]).directory
     if not context.machine.is_running(directory):
         raise TryLater(f"{context.machine.manifest(directory).name} is not running; start it with: swarmtui up")
-    context.follow_up = MakeRecording(directory, Path(arguments.text("file")), arguments.get(DURATION))
+    context.follow_up = MakeRecording(directory, Path(arguments.get_text("file")), arguments.get(DURATION))
 
 
 async def run_docker_record(context: Context, arguments: Arguments) -> None:
     target = context.place.docker
     assert target is not None
-    context.follow_up = MakeDockerRecording(target.context, Path(arguments.text("file")), arguments.get(DURATION))
+    context.follow_up = MakeDockerRecording(target.context, Path(arguments.get_text("file")), arguments.get(DURATION))
 
 
 async def run_replay(context: Context, arguments: Arguments) -> None:
-    file, at, save = Path(arguments.text("file")), arguments.text("at"), arguments.text("save")
+    file, at, save = Path(arguments.get_text("file")), arguments.get_text("at"), arguments.get_text("save")
     size = arguments.get(SIZE)
-    if share_address(arguments) and (save or size or arguments.flag("events")):
+    if share_address(arguments) and (save or size or arguments.get_flag("events")):
         raise WrongUsage("--share cannot be used with --events, --save or --size")
-    if not arguments.flag("events"):
-        is_frame = save or size or not context.place.has_screen
+    if not arguments.get_flag("events"):
+        is_frame = save or size or not context.place.can_show_console
         frame_size = (size or FRAME_SIZE) if is_frame else None
         context.follow_up = OpenReplay(file, at, frame_size, Path(save) if save else None)
         return

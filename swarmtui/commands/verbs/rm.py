@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarmtui.commands.deploy.apply_file import ended_services, find_orphans
+from swarmtui.commands.deploy.apply_file import ended_service_tasks, find_orphans
 from swarmtui.commands.deploy.other_project import refuse_other_project
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag
@@ -19,10 +19,12 @@ from swarmtui.commands.waiting.stop_start import wait_until_stopped
 async def run_rm(context: Context, arguments: Arguments) -> None:
     tables = await fetch(context, "service", "task", "node", consistent=True)
     named = [find_service(word, tables.services) for word in arguments.repeated(SERVICES)]
-    services = named or find_orphans(tables.services, known=(), stack="")
-    if not arguments.flag("stop"):
+    services = named or find_orphans(tables.services, declared_names=(), stack="")
+    if not arguments.get_flag("stop"):
         exited = {
-            name for name, tasks in ended_services(tables).items() if all(one.status.state.is_terminal for one in tasks)
+            name
+            for name, tasks in ended_service_tasks(tables).items()
+            if all(one.status.state.is_terminal for one in tasks)
         }
         services = [service for service in services if service.stopped or service.name in exited]
     if not services:
@@ -37,7 +39,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 
 def confirm_removal(context: Context, arguments: Arguments, services: Iterable[str]) -> None:
     names = ", ".join(services)
-    if not arguments.flag("force") and not (context.confirm and context.confirm(f"Remove {names}?")):
+    if not arguments.get_flag("force") and not (context.confirm and context.confirm(f"Remove {names}?")):
         raise CommandFailed(f"nothing was removed; use --force to remove {names} without confirmation")
 
 

@@ -46,11 +46,11 @@ VARIABLES = option(
 
 
 async def run_run(context: Context, arguments: Arguments) -> None:
-    name = arguments.text("service")
+    name = arguments.get_text("service")
     options = UpOptions.from_arguments(arguments)
     plan = _plan_project(context, options, name)
     services = plan.file.services if plan.file is not None and plan.paths else {}
-    if name in services and services[name].depends_on and not arguments.flag("no_deps"):
+    if name in services and services[name].depends_on and not arguments.get_flag("no_deps"):
         from swarmtui.commands.up.run_dependencies import running_dependencies  # loads all of `up`
 
         async with running_dependencies(context, options, name, plan):
@@ -77,7 +77,7 @@ def _needs_cluster_volumes(service: ServiceSpec) -> bool:
 async def _run_one_off(context: Context, arguments: Arguments, plan: UpPlan) -> None:
     from swarmtui.commands.interactive.one_off import Project
 
-    name, command = arguments.text("service"), arguments.texts("command")
+    name, command = arguments.get_text("service"), arguments.get_texts("command")
     described = dict(plan.file.services) if plan.file is not None else {}
     if plan.file is not None and name in described and described[name].task_template.is_container:
         from swarmtui.commands.images.provide import provide_images
@@ -87,7 +87,7 @@ async def _run_one_off(context: Context, arguments: Arguments, plan: UpPlan) -> 
         described |= (await provide_images(context, alone, plan.env_file.parent, options, Note)).services
     there = await _running_services(context, plan.directory)
     service = with_overrides(_effective_spec(name, described, there), arguments, context.place.start)
-    file = str(plan.path.relative_to(plan.base)) if plan.path is not None else ""
+    file = str(plan.first_path.relative_to(plan.base)) if plan.first_path is not None else ""
     manifest = context.machine.manifest(plan.directory) if plan.cluster_exists else None
     files = read_task_files(context, service, plan.file.sources if plan.file is not None else ())
     specs = described | {one.name: one.spec for one in there.values()}
@@ -97,18 +97,18 @@ async def _run_one_off(context: Context, arguments: Arguments, plan: UpPlan) -> 
         from swarmtui.commands.machine.container_commands import run_container
 
         is_own_command = not command and arguments.get(ENTRYPOINT) is None
-        publishes = is_own_command or arguments.flag("service_ports")
+        publishes = is_own_command or arguments.get_flag("service_ports")
         request = Request(command, env_overrides(arguments, context), wants_terminal(arguments), publishes)
         if code := await run_container(context, service, request, project):
             raise FailedWith("", code)
         return
     command = (*(arguments.get(ENTRYPOINT) or ()), *command)
-    with context.machine.one_off(service, command, project, context.place.environment) as program:
+    with context.machine.prepare_one_off(service, command, project, context.place.environment) as program:
         for text in program.notes:
             context.out.show(Note(text))
         environment = {**program.env, **env_overrides(arguments, context)}
         grace_s = service.task_template.container_spec.stop_grace_period_ns / SECOND_NS
-        directory = str(Path(program.cwd, arguments.text("workdir")))
+        directory = str(Path(program.cwd, arguments.get_text("workdir")))
         code = await context.machine.run_program(program.argv, environment, grace_s, directory=directory)
     if code:
         raise FailedWith("", code)
@@ -126,11 +126,11 @@ def env_overrides(arguments: Arguments, context: Context) -> dict[str, str]:
 
 def _plan_project(context: Context, options: UpOptions, name: str) -> UpPlan:
     """Plan the project as `up` would, enabling the named service even if its profile is off."""
-    from swarmtui.commands.deploy.other_project import refuse_second_project
+    from swarmtui.commands.deploy.other_project import refuse_other_project_files
     from swarmtui.commands.deploy.plan import plan_up
 
     plan = plan_up(context, options)
-    refuse_second_project(context, options, plan)
+    refuse_other_project_files(context, options, plan)
     if plan.file is not None and name in plan.file.others:
         return plan_up(context, attrs.evolve(options, names=(name,), no_deps=False))
     return plan

@@ -11,7 +11,7 @@ import attrs
 
 from swarmtui.commands.deploy.apply_secrets import read_value, value_store
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
-from swarmtui.commands.framework.docker_text import ago
+from swarmtui.commands.framework.docker_text import time_ago
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Column, Inspection, Line, Listing, Note, Row
@@ -39,7 +39,7 @@ FOREIGN = dict.fromkeys(("-d", "--driver", "--template-driver"), "values are sto
 
 @contextmanager
 def _read_value(kind: str, context: Context, arguments: Arguments) -> Iterator[bytes | bytearray]:
-    name, file = arguments.text("name"), arguments.value(FILE)
+    name, file = arguments.get_text("name"), arguments.value(FILE)
     if file == "-":
         yield _require_non_empty(kind, context.read_input(BYTES_MAX[kind] + 1))
         return
@@ -59,17 +59,17 @@ def _require_non_empty(kind: str, value: bytes | bytearray) -> bytes | bytearray
 async def run_create(kind: str, context: Context, arguments: Arguments) -> None:
     labels = dict(arguments.repeated(LABEL))
     with _read_value(kind, context, arguments) as value:
-        id = await value_store(context, kind).create(arguments.text("name"), value, labels=labels)
+        id = await value_store(context, kind).create(arguments.get_text("name"), value, labels=labels)
     context.out.show(Line(id, "ID"))
 
 
 async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
     with _read_value(kind, context, arguments) as value:
-        services = await value_store(context, kind).update(arguments.text("name"), value)
-    context.out.show(Line(arguments.text("name")))
+        services = await value_store(context, kind).update(arguments.get_text("name"), value)
+    context.out.show(Line(arguments.get_text("name")))
     if services and not arguments.get(DETACH):
         ids = [service.id for service in services]
-        await wait_for_services(context, ids, quiet=arguments.flag("quiet"), until_updated=True)
+        await wait_for_services(context, ids, quiet=arguments.get_flag("quiet"), until_updated=True)
 
 
 async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
@@ -105,8 +105,8 @@ def _listing_row(record: Secret | Config, services: Sequence[Service], now: floa
         "ID": record.id,
         "Name": record.name,
         **({"Driver": ""} if isinstance(record, Secret) else {}),
-        "CreatedAt": ago(record.created_at, now),
-        "UpdatedAt": ago(record.updated_at, now),
+        "CreatedAt": time_ago(record.created_at, now),
+        "UpdatedAt": time_ago(record.updated_at, now),
         "Labels": ",".join(f"{key}={value}" for key, value in record.labels.items()),
         "Services": ", ".join(sorted(users)),
     }
@@ -124,10 +124,10 @@ async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None
         except Refused as error:
             raise CommandFailed(str(error)) from None
 
-    found, missing = look_up_all(arguments.texts("names"), find)
+    found, missing = look_up_all(arguments.get_texts("names"), find)
     objects = [{**to_api_json(one), **(STALE if tables.stale else {})} for one in found]
     context.out.show(
-        Inspection(objects, "\n\n".join(map(pretty_secret_or_config, found)) if arguments.flag("pretty") else "")
+        Inspection(objects, "\n\n".join(map(pretty_secret_or_config, found)) if arguments.get_flag("pretty") else "")
     )
     report_missing(context, missing)
 
@@ -137,7 +137,7 @@ async def run_rm(kind: str, context: Context, arguments: Arguments) -> None:
         await value_store(context, kind).remove(word)
         context.out.show(Line(word))
 
-    await for_each(context, arguments.texts("names"), remove)
+    await for_each(context, arguments.get_texts("names"), remove)
 
 
 def _make_commands(kind: str) -> tuple[Command, ...]:

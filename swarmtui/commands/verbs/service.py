@@ -60,7 +60,7 @@ async def run_inspect(context: Context, arguments: Arguments) -> None:
     for settings in tables.clusters:
         found = [with_defaults(service, settings) for service in found]
     objects = [{**to_api_json(service), **(STALE if tables.stale else {})} for service in found]
-    pretty = "\n\n".join(pretty_service(service) for service in found) if arguments.flag("pretty") else ""
+    pretty = "\n\n".join(pretty_service(service) for service in found) if arguments.get_flag("pretty") else ""
     context.out.show(Inspection(objects, pretty))
     report_missing(context, missing)
 
@@ -70,14 +70,14 @@ async def run_logs(context: Context, arguments: Arguments) -> None:
 
 
 async def run_create(context: Context, arguments: Arguments) -> None:
-    name = arguments.text("name") or random_service_name()
+    name = arguments.get_text("name") or random_service_name()
     spec = build_spec(arguments, name, _service_inputs(context), lambda text: context.out.show(Note(text)))
     bind = await make_id_resolver(context, arguments)
     service = Service(id=new_id(), spec=bind(spec))
     await context.cluster.transact(Transaction((Create(service),)))
     context.out.show(Line(service.id, "ID"))
-    if not arguments.flag("detach"):
-        await wait_for_services(context, [service.id], quiet=arguments.flag("quiet"))
+    if not arguments.get_flag("detach"):
+        await wait_for_services(context, [service.id], quiet=arguments.get_flag("quiet"))
 
 
 def _service_inputs(context: Context) -> ServiceInputs:
@@ -91,7 +91,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
     """Update a service. As in Docker, any update also resumes a paused rollout."""
     from swarmtui.client.changes import resume
 
-    if arguments.flag("rollback"):
+    if arguments.get_flag("rollback"):
         refuse_changes_with_rollback(arguments)
         await run_rollback(context, arguments)
         return
@@ -101,7 +101,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
     def change(spec: ServiceSpec) -> ServiceSpec:
         return bind(updated_spec(spec, arguments, _service_inputs(context)))
 
-    if arguments.flag("force") or arguments.text("image"):
+    if arguments.get_flag("force") or arguments.get_text("image"):
         service = await _update_with_image(context, word, change)
     else:
         service = await change_spec(context, word, change)
@@ -146,8 +146,8 @@ async def run_rollback(context: Context, arguments: Arguments) -> None:
 
 
 async def _wait_for_update(context: Context, arguments: Arguments, service: Service) -> None:
-    if not arguments.flag("detach"):
-        await wait_for_changed_services(context, [service], quiet=arguments.flag("quiet"))
+    if not arguments.get_flag("detach"):
+        await wait_for_changed_services(context, [service], quiet=arguments.get_flag("quiet"))
 
 
 async def run_scale(context: Context, arguments: Arguments) -> None:
@@ -186,7 +186,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
 async def run_docker_inspect(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.docker_swarm import inspection
 
-    await inspection.services(context, arguments)
+    await inspection.inspect_services(context, arguments)
 
 
 async def run_docker_logs(context: Context, arguments: Arguments) -> None:

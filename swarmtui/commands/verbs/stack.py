@@ -83,30 +83,30 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
 async def run_deploy(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.deploy.stack_files import deploy
 
-    if arguments.text("resolve_image"):
+    if arguments.get_text("resolve_image"):
         raise WrongUsage(
             "--resolve-image needs --docker: here an image is pulled when it is missing, and no digest is pinned"
         )
     if arguments.get(DEPLOY_TIMEOUT) is not None:
         raise WrongUsage("--timeout needs --docker")
-    if arguments.flag("dry_run"):
+    if arguments.get_flag("dry_run"):
         raise WrongUsage("--dry-run needs --docker; to check the file, use: swarmtui config")
     await deploy(context, arguments)
 
 
 async def run_config(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.deploy.stack_files import show_for_docker
+    from swarmtui.commands.deploy.stack_files import show_docker_stack_file
 
-    show_for_docker(context, arguments)
+    show_docker_stack_file(context, arguments)
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:
-    await remove_stacks(context, arguments.texts("stacks"), detach=arguments.flag("detach"))
+    await remove_stacks(context, arguments.get_texts("stacks"), detach=arguments.get_flag("detach"))
 
 
 def removal_effect(view: View, arguments: Arguments) -> Effect:
     return predict_service_stop(
-        view, [one for name in arguments.texts("stacks") for one in stack_services(name, view.services)]
+        view, [one for name in arguments.get_texts("stacks") for one in stack_services(name, view.services)]
     )
 
 

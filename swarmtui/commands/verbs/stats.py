@@ -41,11 +41,11 @@ COLUMNS = (
 
 async def run_stats(context: Context, arguments: Arguments) -> None:
     machine_bytes = context.machine.memory_bytes()
-    once = arguments.flag("no_stream")
+    once = arguments.get_flag("no_stream")
     before: Mapping[str, Usage] = {}
     view = await fetch_view(context, "node", "service", "task")
     while True:
-        tasks = _running_tasks(view, arguments.texts("targets"))
+        tasks = _running_tasks(view, arguments.get_texts("targets"))
         names = {node.id: node.name for node in view.nodes}
         if not before:
             before = await usage_of_tasks(context.machine, context.cluster, tasks, names)
@@ -69,7 +69,7 @@ async def usage_of_tasks(
     machine: Machine, cluster: Cluster, tasks: Sequence[Task], nodes: Mapping[str, str]
 ) -> dict[str, Usage]:
     ids = {task.status.pid: task.id for task in tasks if task.status.pid}
-    found = {ids[pid]: used for pid, used in (await machine.usage(list(ids))).items()} if ids else {}
+    found = {ids[pid]: used for pid, used in (await machine.measure_usage(list(ids))).items()} if ids else {}
     if containers := [task for task in tasks if task.spec.is_container]:
         from swarmtui.commands.machine.container_commands import container_usage
 

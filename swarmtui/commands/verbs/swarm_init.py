@@ -121,7 +121,7 @@ def _describe_exclusion(excluded: Survey) -> str:
 
 
 async def run_init(context: Context, arguments: Arguments) -> None:
-    if not arguments.flag("force_new_cluster"):
+    if not arguments.get_flag("force_new_cluster"):
         raise WrongUsage(
             "create a cluster with: swarmtui up; to recover one whose managers are lost, add --force-new-cluster"
         )
@@ -154,19 +154,19 @@ def _refuse_if_quorum_exists(status: ClusterStatus) -> None:
 
 
 async def _plan_and_confirm(context: Context, arguments: Arguments, directory: Path) -> RecoveryPlan:
-    surveys = await trio.to_thread.run_sync(context.machine.survey, directory)
+    surveys = await trio.to_thread.run_sync(context.machine.survey_managers, directory)
     if context.found is not None:
         members = {node_of(one.id): one.id for one in surveys}
         surveys = [
             await _survey_running_manager(context.found, one, members) if one.condition is Condition.RUNNING else one
             for one in surveys
         ]
-    force = arguments.flag("force")
-    plan = plan_recovery(surveys, arguments.text("node"), force=force)
+    force = arguments.get_flag("force")
+    plan = plan_recovery(surveys, arguments.get_text("node"), force=force)
     name = context.machine.manifest(directory).name
     for line in describe_recovery(plan, name, await _count_objects(context, plan.survivor)):
         context.out.show(Note(line))
-    if not (force or arguments.flag("yes")):
+    if not (force or arguments.get_flag("yes")):
         if context.confirm is None:
             raise CommandFailed("nothing was changed; to proceed, run the command again with --yes")
         if not context.confirm(f"Recover {name} from {plan.survivor.name}?"):

@@ -51,7 +51,7 @@ async def run_pace(context: Context, arguments: Arguments) -> None:
 
 async def run_timeout(context: Context, arguments: Arguments) -> None:
     view = await fetch_view(context)  # also connects to every node, so that the timers expire at the same time
-    names = list(dict.fromkeys(resolve_node(word, view).name for word in arguments.texts("nodes")))
+    names = list(dict.fromkeys(resolve_node(word, view).name for word in arguments.get_texts("nodes")))
     for node in view.status.nodes:
         if node.name in names and node.state not in ("follower", "candidate"):
             raise CommandFailed(

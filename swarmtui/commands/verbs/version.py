@@ -8,7 +8,7 @@ from swarmtui.version import __version__
 
 
 async def run_version(context: Context, arguments: Arguments) -> None:
-    text = __version__ if arguments.flag("short") else f"swarmtui {__version__}"
+    text = __version__ if arguments.get_flag("short") else f"swarmtui {__version__}"
     context.out.show(Document({"version": __version__}, text))
 
 

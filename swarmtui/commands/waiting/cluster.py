@@ -271,7 +271,7 @@ class HealthWait:
 
         After LISTEN_TIMEOUT_S, show a note and stop waiting, because a program need not use its port.
         """
-        silent = await silent_tasks([(one.service, one.tasks) for one in states], self._context.machine.accepts)
+        silent = await silent_tasks([(one.service, one.tasks) for one in states], self._context.machine.is_port_open)
         self._silent_since = self._silent_since or trio.current_time()
         keeps_waiting = trio.current_time() - self._silent_since < LISTEN_TIMEOUT_S
         self._silent_ports = {one.task.service_name: one.port for one in silent if keeps_waiting}

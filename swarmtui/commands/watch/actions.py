@@ -37,11 +37,11 @@ NO_RULES = 'no service has files to watch; add `develop: {watch: [src]}` (in TOM
 async def watch_project(context: Context, options: UpOptions) -> None:
     """Watch the project's files until cancelled. Raises CommandFailed if there is nothing to watch."""
     plan = plan_up(context, options)
-    if plan.file is None or plan.path is None:
+    if plan.file is None or plan.first_path is None:
         raise CommandFailed("no project to watch in this directory or its parents; specify one with -f")
     names = options.names or tuple(plan.file.services)
     rules = {name: own for name, own in watch_rules(plan.file.tables).items() if name in names}
-    await watch_files(context, plan.path.parent, rules, plan.file)
+    await watch_files(context, plan.first_path.parent, rules, plan.file)
 
 
 async def watch_files(

@@ -37,8 +37,8 @@ class WatchedFiles:
         if build is not None:
             with suppress(OSError, ValueError):  # the path is outside the context, or the build reports a bad file
                 files = BuildContext.of(build, base)
-                inside, ignore = self._root.resolve().relative_to(files.top), DockerIgnore(files.ignore_lines())
-                if not inside.parts or ignore.enters(inside.as_posix()):
+                inside, ignore = self._root.resolve().relative_to(files.top), DockerIgnore(files.read_ignore_file())
+                if not inside.parts or ignore.should_enter(inside.as_posix()):
                     self._docker, self._in_context = ignore, inside
                     self.paths.append(files.top / IGNORE_FILE)
 
@@ -69,7 +69,7 @@ class WatchedFiles:
             or ".." in below.parts
             or not _USUAL_FILTER(Change.modified, str(below))
             or self._matches(self._ignore, path)
-            or (self._docker.ignores(in_context) if os.path.isfile(path) else not self._docker.enters(in_context))
+            or (self._docker.ignores(in_context) if os.path.isfile(path) else not self._docker.should_enter(in_context))
             or self._git.ignores(path)
         )
 

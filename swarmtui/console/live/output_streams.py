@@ -67,5 +67,5 @@ class OutputStreams:
                     return  # the task has exited and all of its output was read
                 except (ClientError, CallFailed) as error:
                     self._sink(OutputSeen(node, OutputLines(task_id, (), missing=str(error))))
-                place.restart()
+                place.expect_repeated_lines()
                 await trio.sleep(RETRY_S)

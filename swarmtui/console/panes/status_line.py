@@ -106,7 +106,7 @@ def _cluster_clauses(picture: Picture) -> list[Clause]:
         is_stale = since is not None and picture.connection is Connection.STALE
         return [_clause(f"last update {format_age(picture.now - (since or 0))} ago")] if is_stale else []
     if quorum.health is QuorumHealth.UNKNOWN:
-        return [_clause(quorum.sentence)]
+        return [_clause(quorum.description)]
     state = "connected" if any(node.cut_off for node in picture.managers) else "up"
     counts = [f"{quorum.up} of {quorum.voters} {noun}{state}" for noun in ("managers ", "")]
     if quorum.health.stops_writes:

@@ -12,7 +12,7 @@ import trio
 
 from swarmtui.agent.containers.volumes import engine_mount, ensure_volumes, recheck_volumes
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.commands.interactive.containers import _own_volumes
+from swarmtui.commands.interactive.containers import _cluster_volume_names
 from swarmtui.engine.api import EngineRefused
 from swarmtui.engine.labels import CLUSTER, COMPOSE_PROJECT
 from swarmtui.engine.named_volumes import compose_volumes
@@ -120,7 +120,7 @@ async def test_labels_decide_which_volume_is_mounted_and_deleted(
 ) -> None:
     engine: Any = FakeVolumeEngine() if labels is None else FakeVolumeEngine(shop_data=labels)
     assert await mounted(engine, tmp_path, manifest) == await mounted(engine, tmp_path, manifest) == expected
-    assert await _own_volumes(engine, tmp_path, manifest.id) == ([expected] if is_deleted else [])
+    assert await _cluster_volume_names(engine, tmp_path, manifest.id) == ([expected] if is_deleted else [])
     assert await compose_volumes(engine, manifest) == ([USUAL] if labels == COMPOSES else [])
 
 
@@ -142,7 +142,7 @@ async def test_a_volume_that_becomes_external_is_no_longer_deleted(tmp_path: Pat
     engine: Any = FakeVolumeEngine()
     await mounted(engine, tmp_path, NEW)
     await mounted(engine, tmp_path, NEW, attrs.evolve(DATA, source=USUAL, external=True))
-    assert await _own_volumes(engine, tmp_path / NEW.id, NEW.id) == []
+    assert await _cluster_volume_names(engine, tmp_path / NEW.id, NEW.id) == []
 
 
 async def test_two_clusters_that_start_together_share_neither_volume_nor_network(tmp_path: Path) -> None:

@@ -47,7 +47,7 @@ async def test_deletion_asks_for_confirmation_only_in_a_terminal(
         return answer
 
     monkeypatch.setattr(volumes, "is_interactive", lambda: typed)
-    monkeypatch.setattr(volumes, "describe_unsaved", AsyncMock(return_value=""))
+    monkeypatch.setattr(volumes, "describe_unsaved_data", AsyncMock(return_value=""))
     context = Context(out=Out(), place=None, machine=None, confirm=confirm)
     if typed and not answer:
         with pytest.raises(CommandFailed, match="nothing was changed"):

@@ -35,7 +35,9 @@ async def connected(answer=None):
     """Yield a client stream to a server. Leaving the block waits until the server has noticed the disconnect."""
     context = SimpleNamespace(out=Recorder(), wall=lambda: 100.0)
     client, server = memory_stream_pair()
-    connection = Connection(server, answer or partial(routes.answer, context), partial(routes.explain, context))
+    connection = Connection(
+        server, answer or partial(routes.route_request, context), partial(routes.to_api_error, context)
+    )
     with trio.fail_after(REQUEST_TIMEOUT_S + 0.5):
         async with trio.open_nursery() as nursery, client:
             nursery.start_soon(connection.serve)

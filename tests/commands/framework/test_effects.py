@@ -13,7 +13,7 @@ from swarmtui.commands.framework.effects import (
     View,
     describe_quorum,
     describe_tolerance,
-    predict_cut,
+    predict_link_cut,
     predict_node_loss,
     predict_partition,
 )
@@ -97,7 +97,7 @@ async def test_cuts_lose_the_quorum_only_if_no_manager_reaches_a_majority(five):
     three = FakeCluster(Path(), 3, 0)
     view = await three.view()
     assert not effect_of("cut n1 n2", view).loses_quorum  # n3 still reaches both
-    assert predict_cut(view, [("n1", "n2"), ("n2", "n3"), ("n1", "n3")]).loses_quorum
+    assert predict_link_cut(view, [("n1", "n2"), ("n2", "n3"), ("n1", "n3")]).loses_quorum
 
 
 async def test_draining_every_node_warns_that_tasks_cannot_be_replaced(five):

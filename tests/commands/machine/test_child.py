@@ -36,7 +36,7 @@ def has_full_line(path: Path) -> bool:
     return path.exists() and path.read_text().endswith("\n")
 
 
-async def wait_gone(pid: int) -> None:
+async def wait_for_host_exit(pid: int) -> None:
     await until(lambda: is_gone(pid), timeout_s=TIMEOUT_S)
 
 
@@ -71,13 +71,13 @@ async def test_a_program_that_does_not_end_is_killed_with_its_group(tmp_path: Pa
         pids = [int(word) for word in (await read_when_written(marker)).split()]
         nursery.cancel_scope.cancel()
     for pid in pids:
-        await wait_gone(pid)
+        await wait_for_host_exit(pid)
 
 
 async def test_background_children_are_killed_when_the_program_exits(tmp_path: Path):
     marker = tmp_path / "said"
     assert await shell(f"sleep 60 & echo $! > {marker}") == 0
-    await wait_gone(int(marker.read_text()))
+    await wait_for_host_exit(int(marker.read_text()))
 
 
 async def test_a_signal_is_forwarded(tmp_path: Path):
@@ -151,7 +151,7 @@ async def test_all_descendants_are_killed_when_the_parent_is_killed(tmp_path: Pa
     parent.kill()
     parent.wait()
     for pid in pids:
-        await wait_gone(pid)
+        await wait_for_host_exit(pid)
 
 
 @linux_only("the setsid command")
@@ -163,7 +163,7 @@ async def test_all_descendants_are_killed_at_the_deadline_even_if_the_parent_is_
     os.kill(pids[0], signal.SIGSTOP)
     try:
         for pid in pids:
-            await wait_gone(pid)
+            await wait_for_host_exit(pid)
     finally:
         parent.send_signal(signal.SIGCONT)
     assert parent.wait(TIMEOUT_S) == 128 + signal.SIGKILL
@@ -187,4 +187,4 @@ async def test_sigterm_also_ends_the_programs_children_on_a_terminal(tmp_path: P
     assert os.getpgid(pid) == os.getpgid(parent.pid)
     parent.terminate()
     assert parent.wait(TIMEOUT_S) == 128 + signal.SIGTERM
-    await wait_gone(pid)
+    await wait_for_host_exit(pid)

@@ -86,7 +86,7 @@ async def test_a_stopping_task_need_not_listen(machine) -> None:
         desired_state=TaskState.SHUTDOWN,
         status=TaskStatus(TaskState.RUNNING, port=1),
     )
-    assert await silent_tasks([(service, [old])], machine.accepts) == []
+    assert await silent_tasks([(service, [old])], machine.is_port_open) == []
 
 
 async def test_nothing_starts_while_another_cluster_holds_a_dependencys_port(run_command, machine, tmp_path) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.commands.deploy.apply_file import ended_services
+from swarmtui.commands.deploy.apply_file import ended_service_tasks
 from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.commands.query.service_health import diagnose_service
@@ -234,7 +234,7 @@ def test_up_restarts_a_service_with_a_task_that_failed_for_good():
     for state, names in ((TaskState.FAILED, ("web",)), (TaskState.COMPLETE, ())):
         tasks = (task(1, TaskState.RUNNING), task(2, state, desired=TaskState.SHUTDOWN))
         assert (
-            tuple(ended_services(Tables(index=0, stale=False, nodes=tuple(NODES), services=(WEB,), tasks=tasks)))
+            tuple(ended_service_tasks(Tables(index=0, stale=False, nodes=tuple(NODES), services=(WEB,), tasks=tasks)))
             == names
         )
 

@@ -106,8 +106,8 @@ def test_detach_keys_use_dockers_syntax() -> None:
 
 def test_only_the_complete_key_sequence_detaches() -> None:
     typed = DetachFilter(b"\x10\x11")
-    assert typed.take(b"a\x10") == b"a"
-    assert typed.take(b"b\x10\x10") == b"\x10b\x10"
+    assert typed.filter_input(b"a\x10") == b"a"
+    assert typed.filter_input(b"b\x10\x10") == b"\x10b\x10"
     assert not typed.is_over
-    assert typed.take(b"\x11rest") == b""
+    assert typed.filter_input(b"\x11rest") == b""
     assert typed.is_over

@@ -31,7 +31,7 @@ profiles = ["debug"]
 def output_file(run_command, machine: FakeMachine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Run real programs in a project without a cluster, and return the file that they write."""
     real = ThisMachine()
-    monkeypatch.setattr(machine, "one_off", real.one_off, raising=False)
+    monkeypatch.setattr(machine, "prepare_one_off", real.prepare_one_off, raising=False)
     monkeypatch.setattr(machine, "run_program", real.run_program, raising=False)
     run_command.environment = {"PATH": os.environ["PATH"], "SHELL_SAYS": "hello"}
     machine.cluster = None

@@ -111,5 +111,5 @@ async def test_deploy_reads_standard_input_and_waits_with_detach_false(deploy, r
 
 def test_an_option_value_that_looks_like_a_boolean_flag_stays_a_value():
     arguments = parse(["service", "create", "-d=true", "-e", "-q=true", "--", "run", "-d=false"]).arguments
-    assert (arguments.flag("detach"), arguments.flag("quiet")) == (True, False)
-    assert (arguments.texts("env"), arguments.texts("command")) == (("-q=true",), ("run", "-d=false"))
+    assert (arguments.get_flag("detach"), arguments.get_flag("quiet")) == (True, False)
+    assert (arguments.get_texts("env"), arguments.get_texts("command")) == (("-q=true",), ("run", "-d=false"))

@@ -25,7 +25,7 @@ async def used(run_command, cluster, machine, monkeypatch):
         now = trio.current_time()
         return {pid: Usage(now, now / 4, 16 * MIB, 2_500_000, 0, 3) for pid in pids}
 
-    monkeypatch.setattr(machine, "usage", usage, raising=False)
+    monkeypatch.setattr(machine, "measure_usage", usage, raising=False)
     monkeypatch.setattr(machine, "memory_bytes", lambda: 1024 * MIB, raising=False)
 
 

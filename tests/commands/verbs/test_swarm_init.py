@@ -121,7 +121,7 @@ class RecoveringMachine(FakeMachine):
     surveys: tuple[Survey, ...] = ()
     begun: tuple[str, ...] = ()
 
-    def survey(self, directory: object) -> list[Survey]:
+    def survey_managers(self, directory: object) -> list[Survey]:
         return list(self.surveys)
 
     def force_new_cluster(self, directory: object, node: str) -> Epoch:
