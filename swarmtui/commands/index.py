@@ -67,7 +67,6 @@ def common_options(command: IndexedCommand | Command) -> list[IndexedParameter]:
 
 
 def render_index(commands: Mapping[tuple[str, ...], Command], groups: Mapping[str, str]) -> str:
-    """Render the contents of `index.json`, with one line per command."""
     lines = [
         json.dumps(_non_default_fields(IndexedCommand, command), ensure_ascii=False) for command in commands.values()
     ]

@@ -63,8 +63,6 @@ MODULES: tuple[tuple[str, str], ...] = (
 
 
 class _Registry(Mapping[tuple[str, ...], Command]):
-    """Maps command names to commands, importing each module on first use."""
-
     def __init__(self) -> None:
         self._modules = {tuple(words.split()): module for module, text in MODULES for words in text.split(", ")}
         self._loaded: dict[tuple[str, ...], Command] = {}

@@ -38,7 +38,7 @@ from swarmtui.objects.updates import apply_resume, with_spec
 from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
 from swarmtui.util.errors import ExpectedError
 
-COUNT_LABEL = "swarmtui.file.replicas"  # the file's replica count, on older services that have no `file_spec`
+COUNT_LABEL = "swarmtui.file.replicas"  # holds the file's replica count if a service has no `file_spec`
 DIGEST_LENGTH = 12
 ATTEMPTS_MAX = 5  # attempts to apply the file while other clients write the same services
 Port = tuple[int, str]  # number and protocol
@@ -121,7 +121,6 @@ def _with_file_digest(file: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
 
 
 def _without_file_labels(spec: ServiceSpec) -> ServiceSpec:
-    """Return the spec without the labels that `up` adds."""
     return attrs.evolve(
         spec, labels={key: value for key, value in spec.labels.items() if key not in (FILE_LABEL, COUNT_LABEL)}
     )
@@ -213,7 +212,7 @@ def plan_changes(
     groups = topological_groups(wanted, dependency_graph(wanted.values()))
     for name in (name for group in groups for name in group):
         file, service = wanted[name], existing.get(name)
-        # New services are written first, unless a dependency changes: its old tasks must not satisfy `depends_on`.
+        # Create a service after any update of its dependencies, or their old tasks would satisfy `depends_on`.
         new = update if {one.service for one in file.depends_on} & {one.file.name for one in update} else create
         if service is None:
             new.append(Change(with_digest_label(file), file))

@@ -80,7 +80,7 @@ def _read_into_erasable_buffer(path: Path, limit: int) -> bytearray:
 async def store_values(
     context: Context, services: Mapping[str, ServiceSpec], sources: Sequence[ValueSource]
 ) -> AsyncIterator[BoundServices]:
-    """Store the secrets and configs, yield to the caller, and then update the other services that use them."""
+    """Store the secrets and configs, and update the other services that use them when the block ends."""
     if not sources:
         yield BoundServices(dict(services), [])
         return
@@ -113,7 +113,7 @@ async def store_values(
 def read_task_files(
     context: Context, service: ServiceSpec, sources: Sequence[ValueSource]
 ) -> list[tuple[TaskFile, bytes]]:
-    """Read the secrets and configs for `run` from their local sources. The cluster delivers them only to tasks."""
+    """Read the secrets and configs for `run` from their local sources, as the cluster sends them only to tasks."""
     known = {(source.kind, source.name): source for source in sources if not source.external}
     files = []
     for file in task_files(service.task_template.container_spec):

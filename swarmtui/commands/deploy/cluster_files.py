@@ -31,7 +31,7 @@ from swarmtui.project.selection import select_services
 
 @attrs.frozen
 class Choice:
-    """The command-line options that select parts of a project. `alone` leaves out the dependencies of `services`."""
+    """The command-line options that select parts of a project. With `alone`, no dependencies are selected."""
 
     env_files: tuple[str, ...] = ()
     profiles: tuple[str, ...] = ()
@@ -134,7 +134,6 @@ def _unknown_profiles(choice: Choice, file: ClusterFile) -> list[str]:
 
 
 def _select_services(file: ClusterFile, choice: Choice) -> ClusterFile:
-    """Reduce the file to the services named in `choice` and their dependencies."""
     if not choice.services:
         return file
     for name in choice.services:
@@ -158,7 +157,7 @@ def to_command_error(error: InvalidClusterFile, source: str) -> CommandFailed:
 
 
 def _with_default_file_modes(file: ClusterFile) -> ClusterFile:
-    """Default the `mode` of each secret and config to its source file's mode, as in Compose."""
+    """Give each secret and config that has no `mode` the mode of its source file, as Compose does."""
     modes = {(source.kind, source.name): _mount_mode(source) for source in file.sources if not source.external}
 
     def with_mode(kind: str, reference: FileReference) -> FileReference:

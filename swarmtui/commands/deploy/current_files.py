@@ -1,6 +1,6 @@
 """Reads the files behind a service's secrets and configs again, for `restart`.
 
-Compose mounts these files, so a restarted container sees their current content. Here they are copies in the store.
+Compose mounts these files, so a restarted container sees their current content. swarmtui stores copies instead.
 """
 
 from __future__ import annotations

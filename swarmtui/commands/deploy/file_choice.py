@@ -52,7 +52,7 @@ def _default_files_are_another_project(context: Context, options: UpOptions, pla
 
 
 def remember_project_files(context: Context, options: UpOptions, plan: UpPlan, *, is_new: bool) -> None:
-    """Remember the plan's files for later commands, if they should replace the stored list. The cluster must exist."""
+    """Save the plan's file list for later commands, unless the old list still applies. The cluster must exist."""
     if (selection := plan.selection) is None:
         return
     kept = read_kept_files(plan.directory, context.machine.manifest(plan.directory))

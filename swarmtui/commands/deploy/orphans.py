@@ -16,10 +16,9 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 async def stop_excluded_services(context: Context, tables: Tables) -> None:
-    """Stop the services that must not run after a cluster start, so that other services can take their ports.
+    """After the cluster starts, stop the services that were deleted from the file, to free their ports.
 
-    Services that were deleted from the file are always stopped. After `down`, so are those that `up` did not select.
-    The host process then stops them too, but possibly later.
+    After `down`, also stop the services that `up` did not select, because the host process may stop them too late.
     """
     was_down = any(one.shutting_down for one in tables.clusters)
     for service in (unwanted_services if was_down else removed_services)(context.cluster.directory, tables.services):

@@ -56,7 +56,7 @@ def refuse_other_project_files(context: Context, options: UpOptions, plan: UpPla
 
 
 def has_other_project_files(context: Context, options: UpOptions, selection: Selection) -> bool:
-    """Whether the selected files belong to another project, which would wrongly use this cluster's volumes."""
+    """Whether the selected files belong to another project. Such a project must not use this cluster's volumes."""
     manifest = context.machine.manifest(selection.directory)
     if not manifest.compose_project or read_kept_files(selection.directory, manifest).is_from_run:
         return False

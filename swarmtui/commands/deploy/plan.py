@@ -226,7 +226,6 @@ def _plan_default_cluster(context: Context, base: Path) -> UpPlan:
 
 
 def _default_name(context: Context, base: Path) -> str:
-    """Return the existing cluster's name, or else a name derived from the directory."""
     existing = _existing_manifest(context, base)
     return existing.name if existing is not None else cluster_name_for(base)
 

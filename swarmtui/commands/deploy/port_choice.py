@@ -22,14 +22,13 @@ from swarmtui.project.compose.ports import port_conflicts
 from swarmtui.util import loopback
 
 PRIVILEGED_PORT_MAX = 1023
-PROCESS_PORTS_SPREAD = 2_500  # the most ports that a search skips at random; it stays below the ephemeral range
+PROCESS_PORTS_SPREAD = 2_500  # a search skips up to this many ports, which keeps it below the ephemeral range
 
 Probe = Callable[[PortConfig], int]
 """Tries to bind the published port and returns the errno, or 0."""
 
 
 def refuse_port_conflicts(services: Mapping[str, ServiceSpec]) -> None:
-    """Raise CommandFailed if the services' ports conflict with each other."""
     if conflicts := port_conflicts(services):
         raise CommandFailed("\n".join(conflicts))
 
@@ -100,7 +99,7 @@ def _candidate_ports(port: PortConfig, skip: int) -> Iterable[PortConfig]:
 
 
 def _with_published_port(port: PortConfig, number: int) -> PortConfig:
-    """Publish the port at `number`. If that is the port's first choice, drop its range, as swarmtui 0.5.0 did."""
+    """Publish the port at `number`. Drop its range if that is its first choice, as in specs stored by 0.5.0."""
     if number == port.published_port:
         return attrs.evolve(port, published_range=())
     return attrs.evolve(port, published_port=number)

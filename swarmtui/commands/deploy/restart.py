@@ -31,7 +31,7 @@ async def restart_service(context: Context, name: str, *, has_new_image: bool) -
 
 
 async def spec_for_restart(context: Context, service: Service) -> ServiceSpec:
-    """Return the spec to start or restart with. Compose containers get their current secrets and configs."""
+    """Return the spec for a start or restart. For a Compose container, reread its secret and config files."""
     if not follows_compose(service.spec.task_template) or not any(service_references(service.spec)):
         return service.spec
     from swarmtui.commands.deploy.current_files import upload_changed_files  # loads the project's parsers

@@ -23,5 +23,5 @@ async def change_spec(context: Context, name_or_id: str, change: Callable[[Servi
     service = find_service(name_or_id, (await fetch(context, "service")).services)
     written = await write_change(context.cluster, service, change, with_spec)
     if written.spec == service.spec:
-        await fetch(context, "service", consistent=True)  # no write has confirmed that there is a quorum
+        await fetch(context, "service", consistent=True)  # nothing was written, so check for a quorum with a read
     return written

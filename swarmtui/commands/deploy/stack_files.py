@@ -122,7 +122,6 @@ class Translated:
 
 
 def show_docker_stack_file(context: Context, arguments: Arguments) -> None:
-    """Print the converted file on stdout and the notes on stderr."""
     converted = translate_project(context, arguments).file
     context.out.show(Document(converted.tables, text=as_yaml(converted.tables).rstrip("\n"), escapable=True))
     for note in converted.notes:

@@ -57,7 +57,7 @@ async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:
     await remove_services(context, services)
     refused: list[str] = []
     for kind, name in values:
-        with collect_rejection(refused):  # a service outside the stack may use it
+        with collect_rejection(refused):  # a service outside the stack may use the secret or config
             await value_store(context, kind).remove(name)
             context.out.show(Line(f"removed {kind} {name}"))
     if not detach:

@@ -16,7 +16,7 @@ RECREATE_ADVICE = (
 
 
 def with_timing_profile(file: ClusterFile | None, profile: str, existing: Manifest | None) -> ClusterFile | None:
-    """Apply the timing profile to the file. Raises CommandFailed if the cluster exists with another profile."""
+    """Apply the profile to the file. Raises CommandFailed if the cluster exists with another profile."""
     if existing is not None and profile not in ("", existing.profile):
         advice = f"{RECREATE_ADVICE} --timing {profile}; to slow down the running cluster: swarmtui pace 5"
         raise CommandFailed(f"{existing.name} uses the timing profile {existing.profile}; {advice}")

@@ -43,7 +43,7 @@ def describe_unsaved_records(records: Sequence[object], file: ClusterFile | None
         match record:
             case KeyValue(lease=""):
                 found["key"].add(record.key)
-            # A generation above 1 counts as unsaved, because `secret update` may have set the value.
+            # A replaced value (generation above 1) counts as unsaved, because it may come from `secret update`.
             case Secret() | Config() if (record.TABLE, record.name) not in values or record.generation > 1:
                 found[record.TABLE].add(record.name)
             case Service() if record.name not in services or _is_changed_by_hand(record):

@@ -46,7 +46,6 @@ def format_size(size_bytes: float) -> str:
 
 
 def list_volumes(directory: Path) -> list[Volume]:
-    """Return the volumes in the cluster directory, sorted by name."""
     try:
         entries = (directory / VOLUMES_DIRECTORY).iterdir()
         paths = sorted(path for path in entries if path.is_dir() and not path.is_symlink())
@@ -65,7 +64,6 @@ def _measure_volume(path: Path) -> Volume:
 
 
 def _file_sizes(path: Path) -> Iterator[int]:
-    """Yield the size of each file below `path`, skipping files that vanish meanwhile."""
     for root, _, names in os.walk(path):
         for name in names:
             try:

@@ -86,7 +86,7 @@ class Tracker:
         self._current |= {record.id: record for record in update.records if isinstance(record, Watched)}
         for _, id in update.removed:
             self._current.pop(id, None)
-        if update.more or update.index < self._index:  # the new manager may be behind
+        if update.more or update.index < self._index:  # after a switch, the new manager may have older state
             return []
         before, self._reported, self._index = self._reported, dict(self._current), update.index
         found = [change for id, record in self._current.items() for change in _diff_record(before.get(id), record)]

@@ -73,7 +73,7 @@ class Response:
 
 @attrs.frozen
 class Stream:
-    """A response that `write` sends in pieces. Its first `send`, which may be empty, sends the headers."""
+    """A streamed response. `write` calls `send` for each chunk; the headers go out with the first, even if empty."""
 
     content_type: str
     write: Callable[[Send], Awaitable[None]]

@@ -37,7 +37,7 @@ SHORT_ID_LENGTH = 12
 
 @attrs.frozen
 class Network:
-    """A network as the API shows it. `spec` names it as seen from `stack`. `is_stored` is set if the API created it."""
+    """A network of the API. `spec` has the name that `stack` uses for it. `is_stored` marks one that the API made."""
 
     name: str
     spec: NetworkSpec = NetworkSpec()
@@ -70,7 +70,6 @@ FILTERS: Mapping[str, Match[Network]] = {
 
 
 def task_networks(task: TaskSpec, manifest: Manifest) -> Iterator[Network]:
-    """Yield the networks that the task's container is attached to."""
     stack = stack_of(task.container_spec.labels)
     for one in task.container_spec.attachments if task.is_container else ():
         name = network_name(one.network, manifest, stack).removeprefix(name_with_id("", manifest))

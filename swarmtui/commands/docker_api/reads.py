@@ -27,7 +27,7 @@ N = TypeVar("N", bound=Named)
 
 
 async def read_tables(context: Context, *tables: str, service_id: str = "") -> Tables:
-    """Read the tables, waiting out an election. Fails without a quorum, as the API cannot mark a result as stale."""
+    """Read the tables once there is a leader. Fails without a quorum, as the API cannot mark a result as stale."""
     return await fetch(context, *tables, service_id=service_id, consistent=True)
 
 

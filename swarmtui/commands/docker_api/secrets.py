@@ -39,7 +39,7 @@ async def create(kind: str, context: Context, request: Request) -> Response:
     name, labels, data = _parse_name_labels_and_data(kind, request)
     if not data:
         raise ApiError(f"{kind} data must be larger than 0 bytes")
-    await read_tables(context, "cluster")  # waits out an election
+    await read_tables(context, "cluster")  # waits until there is a leader
     return Response({"ID": await value_store(context, kind).create(name, data, labels=labels)}, HTTPStatus.CREATED)
 
 

@@ -106,7 +106,7 @@ class Connection:
             if isinstance(cause := primary_error(group), _Disconnected):
                 raise cause from None
             error = self._explain(cause)
-            if self._http.our_state is h11.SEND_RESPONSE:  # a stream that has begun can only be cut off
+            if self._http.our_state is h11.SEND_RESPONSE:  # an error can be sent only before the response has begun
                 await self._send_error(error)
 
     async def _send_error(self, error: ApiError, *headers: tuple[str, str]) -> None:

@@ -24,7 +24,7 @@ def service_json(service: Service, manifest: Manifest) -> Json:
     if service.previous_spec is not None:
         shown["PreviousSpec"] = spec_json(service.previous_spec, manifest)
     if service.is_job:
-        # The docker command waits for the first job run it sees, so report a requested run as already started.
+        # Report a requested job run as started, or the docker command would wait for the previous run instead.
         status = job_status_of(service)
         iteration = status.iteration + is_run_requested(service)
         shown["JobStatus"] = {"JobIteration": {"Index": iteration}, "LastExecution": format_api_time(status.started_at)}

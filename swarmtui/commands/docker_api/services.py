@@ -1,4 +1,4 @@
-"""Answers `docker service`, and thereby `docker stack`, which the docker command implements itself."""
+"""Answers `docker service`. The docker command implements `docker stack` with the same requests."""
 
 from __future__ import annotations
 
@@ -120,7 +120,7 @@ async def _choose_ports(context: Context, spec: ServiceSpec, old_ports: Sequence
 
 
 def _with_spec(service: Service, spec: ServiceSpec) -> Service:
-    """Return the service with the new spec. As in our commands, any change but scaling resumes a paused update."""
+    """Return the service with the new spec. Any change other than scaling resumes a paused update."""
     if spec == service.spec:
         return apply_resume(service)
     if spec.task_template.force_update != service.spec.task_template.force_update:

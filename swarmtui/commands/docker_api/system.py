@@ -77,7 +77,7 @@ async def get_unlock_key(context: Context, request: Request) -> Response:
 async def _swarm_info(context: Context) -> Json:
     """Return the `Swarm` part of `docker info`, even without a quorum.
 
-    Docker's `self` node is the first reachable manager by name, so that it stays the same between commands.
+    The first reachable manager by name is reported as the local node, so that `self` is the same in every command.
     """
     tables, status = await fetch(context, "node", "cluster"), await context.cluster.status()
     managers = [node for node in tables.nodes if node.role is NodeRole.MANAGER]

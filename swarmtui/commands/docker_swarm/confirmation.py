@@ -31,7 +31,7 @@ async def confirm(
     details: Sequence[str] = (),
     effects: Callable[[View], Sequence[str]] = describe_unchanged_quorum,
 ) -> None:
-    """Ask for confirmation, and again if the `effects` changed meanwhile. Raises CommandFailed if the user declines.
+    """Ask for confirmation. Ask again if `effects` changed meanwhile. Raises CommandFailed if the user declines.
 
     Call this once per command, before the first write: after a "yes", the console runs the whole command again.
     """

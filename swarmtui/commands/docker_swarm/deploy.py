@@ -99,7 +99,7 @@ def _diff_text(context: Context, prepared: _Deploy) -> str:
 async def _confirm_diff(
     context: Context, arguments: Arguments, project: Translated, reader: ValueReader, prepared: _Deploy
 ) -> _Deploy:
-    """Ask for confirmation, and again if another user or a new image changed the diff meanwhile."""
+    """Ask for confirmation. Ask again if another user or a new image changed the diff meanwhile."""
     while True:
         agreed = prepared.report.lines()
         await confirm(context, arguments, f"deploy stack {prepared.plan.stack}", agreed)
@@ -185,7 +185,7 @@ async def _build_report(
     networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
     updated = {name: service for name, service in services.items() if name in preview.specs}
     deployed = await read_deployed_stack(context.swarm, updated, networks)
-    known = set(credentials.find_in_pairs(project.variables))  # redacted even inside a command line
+    known = set(credentials.find_in_pairs(project.variables))  # hidden even within a command line
     diffs = [diff_service(spec, deployed, known) for spec in specs]
     for diff in (diff for diff in diffs if diff.dropped):
         engine = f"Docker Engine {context.swarm.engine_version}"

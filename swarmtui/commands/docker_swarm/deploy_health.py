@@ -1,6 +1,6 @@
 """Decides from the Engine's JSON whether a deployed service is healthy, still starting, or has failed. No I/O.
 
-Docker is asked which tasks are up to date, because it compares some fields that swarmtui's records do not have.
+Docker decides which tasks are up to date, because that depends on fields that swarmtui's records do not have.
 """
 
 from __future__ import annotations

@@ -21,7 +21,7 @@ OUTAGE_MAX_S = 120.0  # an election takes Docker up to a minute
 
 
 class StackWatch:
-    """Waits for a deployed stack. Call `record_earlier_exits` before the deploy, so that they are not counted."""
+    """Waits for a deployed stack. Call `record_earlier_exits` before the deploy, so that old failures are ignored."""
 
     def __init__(self, swarm: DockerSwarm, stack: str, out: Output, *, quiet: bool) -> None:
         self._swarm, self._stack, self._out, self._quiet = swarm, stack, out, quiet
@@ -74,7 +74,7 @@ class StackWatch:
             await trio.sleep(POLL_S)
 
     async def _poll_services(self, services: Sequence[ServiceHealth]) -> list[SlotProgress]:
-        # Read the services last. After a rollback the old tasks look up to date, and only the service reveals it.
+        # Read the services after the tasks, so that a rollback is noticed: it makes old tasks look up to date.
         tasks = await self._swarm.get("/tasks", filters(label=self._label))
         up_to_date = await self._swarm.get(
             "/tasks", {"filters": json.dumps({"label": self._label, "_up-to-date": ["true"]})}

@@ -1,4 +1,4 @@
-"""Hands a change to the docker command, which has the user's registry logins."""
+"""Passes a change to the docker command, which has the user's registry logins."""
 
 from __future__ import annotations
 

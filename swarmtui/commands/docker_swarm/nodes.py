@@ -147,7 +147,7 @@ async def _wait_for_role(context: Context, change: Change, timeout_s: float) -> 
         except Refused as error:
             if error.status < HTTPStatus.INTERNAL_SERVER_ERROR:
                 raise
-            # A manager that is being demoted returns various errors, and finally that it is not a manager.
+            # During its demotion, a manager fails with various errors. The last one says that it is not a manager.
             is_own_demotion = role is NodeRole.WORKER and change.seen["ID"] == context.swarm.node_id
             return is_own_demotion and error.status == HTTPStatus.SERVICE_UNAVAILABLE
         return not status if role is NodeRole.WORKER else bool(status and status["Reachability"] == "reachable")

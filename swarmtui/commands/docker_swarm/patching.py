@@ -1,4 +1,4 @@
-"""Helpers for changing services and nodes on a Docker swarm."""
+"""Adds label options to a change of a service or node, and writes the change to a Docker swarm."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ from swarmtui.docker_swarm.changes import Change, apply_change
 
 
 def with_labels(change: Change, arguments: Arguments) -> Change:
-    """Add --label-rm and --label-add to the change."""
     for key in arguments.get_texts("label_rm"):
         if change.old_value(("Labels", key)) is None:
             raise CommandFailed(f"{change.name} has no label {key!r} to remove")

@@ -23,7 +23,7 @@ from swarmtui.docker_swarm.errors import Refused
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.stacks import STACK_LABEL
 
-KINDS = ("service", "secret", "config", "network")  # in removal order: services use the others
+KINDS = ("service", "secret", "config", "network")  # in removal order; services go first, as they use the rest
 STOP_TIMEOUT_S = 120.0
 PERMANENT = "all their tasks stop, and this cannot be undone"
 

@@ -180,7 +180,6 @@ def _is_paused(change: Change) -> bool:
 
 
 def _side_effect_warnings(changes: Sequence[Change]) -> list[str]:
-    """Return warnings about the side effects of writing to these services."""
     lines = []
     for change in changes:
         if _is_paused(change):

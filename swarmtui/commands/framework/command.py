@@ -79,7 +79,7 @@ class Parameter(Generic[T]):
     required: bool = True  # positional parameters only
     repeated: bool = False
     rest: bool = False
-    bare: bool = False  # with `rest`: the `--` is optional
+    bare: bool = False  # whether a `rest` parameter may be given without `--`
     is_bytes: bool = False  # accepts arguments that are not valid UTF-8
     completes: Completes = Completes.NOTHING
 
@@ -153,7 +153,7 @@ class Arguments:
     values: Mapping[str, Any]
 
     def get_text(self, name: str) -> str:
-        """Read by name, as `texts` and `flag` do, a parameter that is defined inline or differs between commands."""
+        """Return the value as a string, or "". Use the `get_*` methods when no `Parameter` object is available."""
         value = self.values.get(name)
         return "" if value is None else str(value)
 
@@ -224,7 +224,7 @@ class Place:
 
     @property
     def can_show_console(self) -> bool:
-        """Whether the terminal can display the console. An editor's shell window, for example, cannot."""
+        """Whether this is a terminal with cursor movement, unlike, for example, an editor's shell window."""
         return self.is_terminal and self.environment.get("TERM", "").lower() not in DUMB_TERMINALS
 
 
@@ -251,7 +251,7 @@ class Context:
     place: Place
     machine: Machine
     found: Cluster | None = None
-    found_swarm: DockerSwarm | None = None  # replaces `found` with --docker
+    found_swarm: DockerSwarm | None = None  # set instead of `found` when --docker is given
     swarm_reader: StateReader | None = None
     follow_up: FollowUp | None = None
     interrupted: str = ""
@@ -303,7 +303,7 @@ class Command:
     effect: QuorumEffect | None = None
     brief: bool = False
     needs: Needs = Needs.CLUSTER
-    in_console: bool = True  # offered after `:` and in the palette
+    in_console: bool = True  # offered on the console's `:` line and in its palette
     examples: tuple[str, ...] = ()
     foreign: Mapping[str, str] = {}  # unsupported Docker options, each with the reason
 

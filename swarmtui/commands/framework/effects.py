@@ -157,7 +157,7 @@ def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:
 
 
 def predict_link_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
-    """Predict the effect of cutting these network links. A one-way cut counts as two-way, as it breaks every call."""
+    """Predict the effect of cutting these links. A one-way cut counts as two-way, because calls need both ways."""
     up = _live_voters(view)
     cut = frozenset(map(frozenset, pairs))
     before = _count_reachable_managers(view)
@@ -228,7 +228,7 @@ def _count_reachable_managers(view: View) -> int:
 
 
 def _largest_group_size(names: Collection[str], cuts: Collection[frozenset[str]]) -> int:
-    """Return the most managers that any one of `names` can reach, counting itself."""
+    """Return the size of the largest group that consists of one manager and the managers that it can reach."""
     return max((sum(frozenset((name, other)) not in cuts for other in names) for name in names), default=0)
 
 

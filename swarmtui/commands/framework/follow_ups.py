@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
 @attrs.frozen
 class OpenConsole(FollowUp):
-    """Open the console on the cluster in `directory`."""
-
     directory: Path
     watch: bool = False
     rest_of_up: RestOfUp | None = attrs.field(default=None, eq=False)
@@ -33,16 +31,12 @@ class MakeRecording(FollowUp):
 
 @attrs.frozen
 class OpenDockerConsole(FollowUp):
-    """Open the console on the swarm of a Docker context."""
-
     context: str
     may_write: bool = False
 
 
 @attrs.frozen
 class MakeDockerRecording(FollowUp):
-    """Record the swarm of a Docker context."""
-
     context: str
     file: Path
     for_s: float | None = None
@@ -60,8 +54,6 @@ class OpenReplay(FollowUp):
 
 @attrs.frozen
 class ListLab(FollowUp):
-    """List the lab's scenes or challenges."""
-
     challenges: bool
 
 

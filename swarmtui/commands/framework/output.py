@@ -59,7 +59,7 @@ class Document:
     data: bytes | None = None
     prefix_length: int = 0  # length of the log prefix in `text`, which task output must not overwrite
     shade: int | None = None  # colour index of the prefix on a terminal
-    to_error: bool = False  # a line that its task wrote to standard error
+    to_error: bool = False  # whether the task wrote this line to standard error
     is_partial: bool = False  # a fragment of a long line; text formats print only the joined line
     escapable: bool = False  # TOML or YAML whose non-ASCII characters can safely be escaped
 
@@ -103,7 +103,7 @@ class Progress:
     running: int
     wanted: int
     done: bool = False
-    text: str = ""  # anything else that the command is waiting for
+    text: str = ""  # describes what the command waits for besides tasks
     unit: str = "tasks"  # as in "2 out of 3 tasks"
     word: str = "ready"  # as in "2 of 3 ready"
 
@@ -138,8 +138,6 @@ class Output(Protocol):
 
 @attrs.define
 class Recorder:
-    """An output that collects its items in a list."""
-
     items: list[Item] = attrs.field(factory=list)
 
     def show(self, item: Item) -> None:

@@ -55,7 +55,6 @@ class Quorum:
 
     @property
     def may_fail(self) -> int:
-        """How many more managers may fail before writes stop."""
         return max(0, self.up - self.needed)
 
     @property
@@ -67,7 +66,7 @@ class Quorum:
         if not self.held:
             return QuorumHealth.ELECTING if self.has_candidate else QuorumHealth.NO_LEADER
         if self.up == self.voters:
-            return QuorumHealth.HEALTHY  # even with one or two managers, where none may fail
+            return QuorumHealth.HEALTHY  # also with one or two managers, although they tolerate no failure
         return QuorumHealth.MAY_FAIL if self.may_fail else QuorumHealth.AT_RISK
 
     @property

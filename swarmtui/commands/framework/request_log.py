@@ -18,14 +18,14 @@ if TYPE_CHECKING:
     from swarmtui.objects.records import KeyValue
 
 REQUESTS_MAX = 10
-CHARACTERS_MAX = 16  # characters shown of a key or value
+CHARACTERS_MAX = 16  # longer keys and values are abbreviated
 UNSET = "unset"
 
 
 class RequestState(enum.StrEnum):
     PENDING = "pending"
     ACKNOWLEDGED = "acknowledged"
-    REFUSED = "refused"  # certainly had no effect
+    REFUSED = "refused"  # the request had no effect
     UNKNOWN = "unknown"  # may have taken effect, or still may
 
 

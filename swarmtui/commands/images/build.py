@@ -115,7 +115,7 @@ async def build_image(context: Context, name: str, build: Build, directory: Path
                 named = ("--file", build.file_argument) if build.dockerfile else ()
                 source = (*named, build.context)
             elif await _has_buildkit(shell):
-                shell[BUILDKIT_VARIABLE] = "1"  # before Docker 23 it is not the default
+                shell[BUILDKIT_VARIABLE] = "1"  # BuildKit is the default only since Docker 23
                 source = ("--file", str(files.copy_dockerfile(scratch)), build.context)
             else:
                 source = ("--file", files.pack(scratch / "context.tar"), "-")
@@ -153,7 +153,7 @@ def _contains_cluster_directory(context_root: Path, project: Path) -> bool:
 
 
 async def _has_buildkit(shell: Mapping[str, str]) -> bool:
-    """Whether BuildKit is installed and enabled. The output is checked, because podman runs buildah for `buildx`."""
+    """Whether BuildKit is installed and enabled. The exit code is not enough: podman runs buildah for `buildx`."""
     is_allowed = shell.get(BUILDKIT_VARIABLE, "").lower() not in ("0", "f", "false")
     return is_allowed and "buildx" in await docker_output(shell, "buildx", "version")
 

@@ -1,4 +1,4 @@
-"""Finds the services whose image tag now refers to another image than the pinned one (`objects.image_pins`)."""
+"""Finds the services that are pinned to an image that their tag no longer refers to (`objects.image_pins`)."""
 
 from __future__ import annotations
 

@@ -71,7 +71,7 @@ class LauncherEndpoint:
 
 
 async def attach_terminal(path: str, *, is_terminal: bool, keys: bytes | None) -> int:
-    """Attach to the launcher socket at `path` and call `relay_terminal`. Raises NotReached."""
+    """Attach this terminal to a task through the launcher socket at `path`. Raises NotReached."""
     try:
         stream = await trio.open_unix_socket(path)
     except OSError as error:

@@ -57,8 +57,6 @@ async def remove_stack_network(directory: Path, cluster_id: str, stack: str) -> 
 
 @attrs.frozen
 class _ContainerEndpoint:
-    """Implements `attach.TaskEndpoint` for a container."""
-
     _engine: Engine
     _id: str
     _attachment: Attachment

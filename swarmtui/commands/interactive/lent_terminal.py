@@ -18,7 +18,6 @@ class SavedTerminal:
                 self._modes = termios.tcgetattr(0)
 
     def restore(self) -> None:
-        """Restore the saved state after the program has exited."""
         if self._modes is None:
             return
         before = signal.signal(signal.SIGTTOU, signal.SIG_IGN)

@@ -94,7 +94,6 @@ def prepare_one_off(
 
 
 def _placeholder_manifest(file: str) -> Manifest:
-    """Return a placeholder manifest for a project that has no cluster yet."""
     node = NodeEntry(id="", name="n1", role=NodeRole.MANAGER, address="")
     return Manifest(id="", name="", profile="", created_at=time.time(), nodes=(node,), cluster_file=file)
 

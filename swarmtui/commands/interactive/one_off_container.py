@@ -105,7 +105,7 @@ def _apply_request(config: dict[str, Any], request: Request, labels: Mapping[str
         **dict.fromkeys(("OpenStdin", "StdinOnce", "AttachStdin", "AttachStdout", "AttachStderr"), True),
         "Tty": request.is_terminal,
         "Env": [f"{key}={value}" for key, value in variables.items()],
-        "Labels": {**config["Labels"], **labels, NODE: ""},  # no node label, so a dead node's cleanup skips it
+        "Labels": {**config["Labels"], **labels, NODE: ""},  # no node, or that node's cleanup would remove it
     }
 
 

@@ -36,14 +36,12 @@ TAIL = option(
 
 @attrs.frozen
 class LogRequest:
-    """The options that select and format log lines."""
-
     span: Span
     tail: int
     follow: bool
     with_time: bool
     raw: bool
-    split_streams: bool  # write the task's standard error to standard error
+    split_streams: bool  # print the task's stderr lines on stderr, not stdout
 
     @classmethod
     def of(cls, arguments: Arguments, now: float, split_streams: bool) -> LogRequest:

@@ -175,6 +175,6 @@ class LiveMerger:
 @attrs.frozen
 class _HeldLine:
     received_at: float
-    time: float  # when it was written, but not before the task's previous line
+    time: float  # when the line was written, or the previous line's time if that is later
     source: Source
     line: OutputLine

@@ -82,7 +82,7 @@ async def show_logs(
         await _follow_logs(context, request, view, find(view), find, lines)
     elif words:
         await _show_from_nodes(context, request, find(await fetch_view(context, "node", "service", "task")), lines.show)
-    else:  # without targets to resolve, skip the status, which polls every node
+    else:  # the status is needed only to resolve targets, and fetching it polls every node
         tables = await fetch(context, "node", "task")
         await _show_from_nodes(
             context, request, sources_for_tasks(tables.tasks, tables.node_names, arguments, started_at), lines.show
