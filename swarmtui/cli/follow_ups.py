@@ -64,9 +64,9 @@ def _share_if_asked(context: Context, arguments: Arguments) -> Iterator[Share | 
         return
     if not context.place.can_show_console:
         raise CommandFailed("--share needs a terminal")
-    from swarmtui.console.share.session import sharing
+    from swarmtui.console.share.session import serve_viewers
 
-    with sharing(address) as share:
+    with serve_viewers(address) as share:
         context.out.show(Line(f"sharing this screen, read-only, at {share.url}"))
         yield share
 

@@ -120,6 +120,6 @@ async def _check_lesson(context: Context, directory: Path, lesson: Lesson, playe
                         raise CommandFailed(f"there is no {step.read} to read")
                 except CommandFailed as error:
                     raise CommandFailed(f"{lesson.name}: line {step.line}: {error}") from None
-            course.turn(Turn(player.figures))
+            course.turn_page(Turn(player.figures))
         nursery.cancel_scope.cancel()
     context.out.show(Line(f"{lesson.name}: passed"))

@@ -56,9 +56,9 @@ TOAST_TITLE_LETTERS_MAX, TOAST_LETTERS_MAX = 70, 400
 # These actions are disabled while a dialog or the input line is open.
 MAIN_SCREEN_ACTIONS = frozenset(
     {
-        "work", "own", "order", "pace", "partition", "pane", "detail", "hold", "output", "past", "filter", "command",
-        "step_back", "step", "leap", "go_to", "marker", "record", "sort", "text", "help", "leave", "theme", "explain",
-        "election",
+        "dev_key", "custom_key", "submit", "pace", "partition", "show_pane", "show_details", "toggle_hold", "filter",
+        "show_output", "show_all", "command", "escape", "step_to_event", "to_landmark", "go_to_time", "set_marker",
+        "record", "sort", "text_key", "help", "leave", "theme", "explain", "election",
     }
 )  # fmt: skip
 
@@ -85,9 +85,9 @@ class ConsoleApp(ShareableApp):
             if key.key != "tab"
         ),
         *(Binding(key, KEY_BY_ID[id].action, show=False, priority=True) for key, id in ALIASES.items()),
-        Binding("ctrl+c", "copy_or_hint", "quit", show=False, system=True),
+        Binding("ctrl+c", "copy_or_show_quit_hint", "quit", show=False, system=True),
         Binding("ctrl+l", "redraw", show=False, priority=True),
-        Binding("0", "pane(0)", "the nodes", id="pane.nodes", show=False, priority=True),
+        Binding("0", "show_pane(0)", "the nodes", id="pane.nodes", show=False, priority=True),
     ]
 
     def __init__(
@@ -104,28 +104,32 @@ class ConsoleApp(ShareableApp):
         layout = initial_layout(manifest, state.directory) if state.model.can.shows_raft else Layout.SWARM
         self.main_screen = ClusterScreen(layout)
         self.main_screen.shows_hint = not (self.IS_LESSON or self.IS_REPLAY)
-        self.theme_switcher = ThemeSwitcher(self, self.echo)
+        self.theme_switcher = ThemeSwitcher(self, self.echo_command)
         self.screen_diff = ScreenDiff()
         self._paint_interval_s = paint_interval_s
         self._on_first_frame = on_first_frame
         self._forget_signals: Callable[[], None] = lambda: None
 
-        context = KeyContext(self, self.main_screen, state, self.screen_diff, self.view, self.paint, self.echo)
+        context = KeyContext(self, self.main_screen, state, self.screen_diff, self.view, self.paint, self.echo_command)
         self._key_context = context
         self._painter = Painter(context, self.choose_default_output)
         self._input_line = InputLine(context, self.theme_switcher)
         self.dispatcher = self.make_dispatcher(context)
-        self._history_keys = HistoryKeys(context, self._input_line.prompt)
-        self._text_keys = TextKeys(context, self._input_line.prompt)
+        self._history_keys = HistoryKeys(context, self._input_line.open_with_prompt)
+        self._text_keys = TextKeys(context, self._input_line.open_with_prompt)
         self._page_keys = PageKeys(context)
         self._order_keys = OrderKeys(context, self.dispatcher)
         self.developer_keys = DeveloperKeys(
-            context, self.dispatcher, prompt=self.action_command, run_typed=self.run_typed, show_output=self.show_output
+            context,
+            self.dispatcher,
+            prompt=self.action_command,
+            run_typed=self.run_typed_command,
+            show_output=self.show_output,
         )
         self.custom_keys, self._key_problems = load_custom_keys()
         self.main_screen.key_bar.custom_keys = self.custom_keys
         for number, custom in enumerate(self.custom_keys):
-            rebind(self, custom.key, f"own({number})")
+            rebind(self, custom.key, f"custom_key({number})")
 
     def make_dispatcher(self, context: KeyContext) -> CommandDispatcher:
         return CommandDispatcher(context)
@@ -140,7 +144,7 @@ class ConsoleApp(ShareableApp):
         return self.main_screen
 
     def on_load(self) -> None:
-        self.theme_switcher.open()
+        self.theme_switcher.apply_initial_theme()
 
     def on_mount(self) -> None:
         self.theme_switcher.warn_of_bad_files()
@@ -171,7 +175,7 @@ class ConsoleApp(ShareableApp):
         self.exit(return_code=128 + number)
 
     async def on_unmount(self) -> None:
-        self.state.drain()
+        self.state.drain_buffer()
         with contextlib.suppress(RecordingError):  # a recording is readable even if its end is missing
             self.state.recorder.stop()
         await self.state.backend.stop()
@@ -189,7 +193,7 @@ class ConsoleApp(ShareableApp):
             self.state.travel.output = self.state.model.output
 
     def filter_update(self, update: RenderableType) -> RenderableType:
-        return self.screen_diff.reduce(update)
+        return self.screen_diff.strip_unchanged(update)
 
     def view(self) -> View:
         """Return the view to draw. A lesson overrides this."""
@@ -204,9 +208,9 @@ class ConsoleApp(ShareableApp):
         self.clear_notifications()
         super().notify(text, **{**options, "title": title, "markup": False})
 
-    def echo(self, line: str, ink: str = "echo") -> None:
+    def echo_command(self, line: str, ink: str = "echo") -> None:
         """Show the text of a command in the frame of the bottom pane."""
-        self.state.set_echo(line, ink)
+        self.state.set_echoed_command(line, ink)
         self.paint()
 
     # ----------------------------------------------------------------------------------------------------- commands
@@ -219,36 +223,36 @@ class ConsoleApp(ShareableApp):
     async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
         """Run a key's action, unless this kind of cluster does not support it. This covers aliases and custom keys."""
         await wait_until_mounted(self.main_screen)  # mounting sets the focus
-        if action in unavailable_actions(self.state.model.can) and self.check_action("order", ()):
+        if action in unavailable_actions(self.state.model.can) and self.check_action("submit", ()):
             self.notify("this key is not available on a Docker swarm; ? lists the keys")
             return True
         return await super().run_action(action, *args, **options)
 
-    def action_order(self, action: str) -> None:
-        self._order_keys.order(action, self.open_output)
+    def action_submit(self, command_name: str) -> None:
+        self._order_keys.run_key_command(command_name, self.open_output)
 
-    def action_work(self, name: str) -> None:
+    def action_dev_key(self, name: str) -> None:
         self.developer_keys.handlers[name]()
 
-    def action_text(self, name: str) -> None:
+    def action_text_key(self, name: str) -> None:
         self._text_keys.handlers[name]()
 
-    async def action_own(self, number: int) -> None:
-        await self.developer_keys.run_custom(self.custom_keys[number])
+    async def action_custom_key(self, number: int) -> None:
+        await self.developer_keys.run_custom_key(self.custom_keys[number])
 
-    def action_pace(self, steps: int) -> None:
-        self._order_keys.pace(steps)
+    def action_pace(self, slower_steps: int) -> None:
+        self._order_keys.change_slow_motion(slower_steps)
 
     def action_partition(self) -> None:
-        self._order_keys.partition()
+        self._order_keys.open_partition_dialog()
 
     # ------------------------------------------------------------------------------------------------------- view
 
-    def action_pane(self, number: int) -> None:
+    def action_show_pane(self, number: int) -> None:
         self.paint()  # the pane's selection must be based on current data
         self.main_screen.show_pane(number)
 
-    def action_output(self) -> None:
+    def action_show_output(self) -> None:
         """Show the output of the selected node, service or task."""
         self.show_output(self.main_screen.target)
 
@@ -262,7 +266,7 @@ class ConsoleApp(ShareableApp):
     def open_output(self, target: Target, *more: Target) -> None:
         # If the output of several targets is shown, keys such as K have no target.
         self.main_screen.output_target = None if more or target == EVERYTHING else target
-        picture = self.view().picture if self.state.held else self.state.live_picture()
+        picture = self.view().picture if self.state.held_view else self.state.live_picture()
         self.state.output_follower.follow(target, picture, *more)
         self.main_screen.output_view.following = True
         self.state.travel.output = self.state.model.output
@@ -275,36 +279,36 @@ class ConsoleApp(ShareableApp):
         except CommandFailed as error:
             self.notify(str(error), severity="error")
 
-    def action_detail(self) -> None:
-        self._page_keys.detail()
+    def action_show_details(self) -> None:
+        self._page_keys.show_details()
 
     def action_explain(self) -> None:
-        self._page_keys.explain()
+        self._page_keys.show_explanation()
 
     def action_election(self) -> None:
-        self._page_keys.election()
+        self._page_keys.show_election()
 
-    def action_past(self) -> None:
+    def action_show_all(self) -> None:
         if self.main_screen.current_pane is self.main_screen.output_view:
             self.show_output(EVERYTHING)
         else:
-            self.main_screen.task_list.toggle_past()
+            self.main_screen.task_list.toggle_past_attempts()
 
     def action_sort(self, step: int) -> None:
-        view_keys.sort(self._key_context, step)
+        view_keys.sort_active_pane(self._key_context, step)
 
     def action_save(self, name: str = "") -> None:
-        view_keys.save(self._key_context, name)
+        view_keys.save_screenshot(self._key_context, name)
 
     def action_theme(self) -> None:
-        self.theme_switcher.next()
+        self.theme_switcher.switch_to_next()
 
     def action_help(self) -> None:
         lines = help_lines(
-            watch=self.state.read_only,
+            read_only=self.state.read_only,
             replay=self.IS_REPLAY,
             lesson=self.IS_LESSON,
-            can=self.state.model.can,
+            capabilities=self.state.model.can,
             shows_raft=self.main_screen.status.shows_raft,
             custom_keys=self.custom_keys,
         )
@@ -313,37 +317,37 @@ class ConsoleApp(ShareableApp):
     def action_leave(self) -> None:
         self.exit(0)
 
-    def action_copy_or_hint(self) -> None:
+    def action_copy_or_show_quit_hint(self) -> None:
         if self.screen is self.main_screen and self.main_screen.active_pane.selection():
             self._text_keys.copy()
         else:
-            self.action_leave_hint()
+            self.action_show_quit_hint()
 
-    def action_leave_hint(self) -> None:
+    def action_show_quit_hint(self) -> None:
         self.notify("press q to quit; the cluster keeps running")
 
-    def action_step_back(self) -> None:
-        view_keys.step_back(self._key_context, self.developer_keys.toggle_full_screen)
+    def action_escape(self) -> None:
+        view_keys.handle_escape(self._key_context, self.developer_keys.toggle_full_screen)
 
     # ------------------------------------------------------------------------------------------------------- history
 
-    def action_hold(self) -> None:
-        self._history_keys.hold()
+    def action_toggle_hold(self) -> None:
+        self._history_keys.toggle_hold()
 
-    def action_step(self, direction: int) -> None:
-        self._history_keys.step(direction)
+    def action_step_to_event(self, direction: int) -> None:
+        self._history_keys.step_to_event(direction)
 
-    def action_leap(self, direction: int) -> None:
+    def action_to_landmark(self, direction: int) -> None:
         self._history_keys.jump_to_landmark(direction)
 
-    def action_go_to(self) -> None:
-        self._history_keys.go_to()
+    def action_go_to_time(self) -> None:
+        self._history_keys.prompt_for_time()
 
-    def action_marker(self) -> None:
+    def action_set_marker(self) -> None:
         self._history_keys.prompt_for_marker()
 
     def action_record(self, name: str = "") -> None:
-        self._history_keys.record(name)
+        self._history_keys.toggle_recording(name)
 
     # -------------------------------------------------------------------------------------------------------- typing
 
@@ -360,7 +364,7 @@ class ConsoleApp(ShareableApp):
     @on(CommandLine.Filtered)
     @on(CommandLine.Left)
     def _pass_to_input_line(self, message: Message) -> None:
-        self._input_line.handle(message)
+        self._input_line.handle_message(message)
 
     def on_command_line_entered(self, message: CommandLine.Entered) -> None:
         from swarmtui.interpreter.grammar import UsageProblem, split_line
@@ -376,9 +380,9 @@ class ConsoleApp(ShareableApp):
         except UsageProblem as problem:
             self.notify(f"{message.text}: {problem}", severity="error")
             return
-        self.run_typed(words)
+        self.run_typed_command(words)
 
-    def run_typed(self, words: list[str]) -> None:
+    def run_typed_command(self, words: list[str]) -> None:
         """Run a command that was typed after `:`."""
         if words and not self._run_console_command(words):
             self.dispatcher.submit(Invocation(expand_short_form(words)), typed=True)
@@ -389,7 +393,7 @@ class ConsoleApp(ShareableApp):
             case ["q" | "quit" | "exit" | "leave"]:
                 self.action_leave()
             case ["theme", name]:
-                self.theme_switcher.use(name)
+                self.theme_switcher.switch_to(name)
             case ["theme"]:
                 self.action_theme()
             case ["save" | "sd", *names] if len(names) <= 1:

@@ -42,7 +42,7 @@ from swarmtui.console.panes.write_pane import WritePane
 from swarmtui.console.terminal.textual_internals import remove_empty_toasts
 from swarmtui.console.view import View
 
-MOVES = frozenset(("move", "page", "across", "home", "end", "next_pane", "previous_pane"))
+MOVES = frozenset(("move", "page", "move_sideways", "home", "end", "next_pane", "previous_pane"))
 
 
 class _Body(Container):
@@ -136,7 +136,7 @@ class ClusterScreen(Screen[None]):
         self._arrange()
         for widget in (self.status, self.nodes, *self.panes.values(), self.writes, self.too_small, self.menu):
             widget.show(view)
-        self.story.hint = self._hint(picture) if self.shows_hint and not view.watch else ()
+        self.story.hint = self._kill_leader_hint(picture) if self.shows_hint and not view.watch else ()
         self.story.show(view)
         self._clear_stale_notifications(view)
         self.key_bar.is_output = current_pane is self.output_view
@@ -145,9 +145,9 @@ class ClusterScreen(Screen[None]):
         self.key_bar.shows_raft = self.status.shows_raft
         self.key_bar.has_rows = self._has_rows
         self.key_bar.show(view)
-        self._show_time(view)
+        self._update_time_bar(view)
 
-    def _hint(self, picture: Picture) -> Line:
+    def _kill_leader_hint(self, picture: Picture) -> Line:
         """Return the hint that suggests killing the leader, which is shown until the first fault."""
         key = shown_key(KEY_BY_ID["target.kill"], self.key_bar.custom_keys)
         if picture.faults or picture.earlier or not picture.quorum.held or not picture.quorum.may_fail or not key:
@@ -163,7 +163,7 @@ class ClusterScreen(Screen[None]):
             self.app.clear_notifications()
         remove_empty_toasts(self)
 
-    def _show_time(self, view: View) -> None:
+    def _update_time_bar(self, view: View) -> None:
         self.set_class(view.time is not None, "-held")
         self.set_class(view.time is not None and view.time.is_past, "-past")
         self.time_bar.show(view)
@@ -175,12 +175,12 @@ class ClusterScreen(Screen[None]):
         if self._view is not None:
             self.show(self._view)
 
-    def _show_soon(self) -> None:
+    def _schedule_repaint(self) -> None:
         """Schedule one repaint after the next refresh, however often this is called before then."""
         if not self._is_show_due:
-            self._is_show_due = self.call_after_refresh(self._show_if_due)
+            self._is_show_due = self.call_after_refresh(self._run_scheduled_repaint)
 
-    def _show_if_due(self) -> None:
+    def _run_scheduled_repaint(self) -> None:
         self._is_show_due = False
         self.show_again()
 
@@ -198,14 +198,14 @@ class ClusterScreen(Screen[None]):
         self.active, self._lower = (RAFT, EVENTS) if layout is Layout.RAFT else (SERVICES, OUTPUT)
         self.show_pane(0 if layout is Layout.RAFT else SERVICES)
 
-    def use_arrangement(self, place_panes: Callable[[Needs], Regions], *, offers_panes: bool) -> None:
-        """Place the panes with `place_panes` instead of `arrange`. With `offers_panes`, hidden panes get tabs."""
-        self._place_panes, self._offers_panes, self._arranged = place_panes, offers_panes, None
+    def use_arrangement(self, place_panes: Callable[[Needs], Regions], *, shows_tabs: bool) -> None:
+        """Place the panes with `place_panes` instead of `arrange`. With `shows_tabs`, hidden panes get tabs."""
+        self._place_panes, self._offers_panes, self._arranged = place_panes, shows_tabs, None
 
     def on_resize(self, event: events.Resize) -> None:
         self.set_class(event.size.width < WIDTH_MIN or event.size.height < HEIGHT_MIN, "-tiny")
         self._arrange()
-        self._show_soon()
+        self._schedule_repaint()
 
     def _arrange(self) -> None:
         """Show, hide and position the panes for the current screen size."""
@@ -259,7 +259,7 @@ class ClusterScreen(Screen[None]):
             self.panes[number].activate(self._view)
         if focus:  # focus immediately, because the next key may act on this pane's selection
             self.set_focus(self.panes[number] if number else self.nodes)
-        self._show_soon()
+        self._schedule_repaint()
 
     @property
     def current_pane(self) -> ListPane | NodeStrip:
@@ -296,7 +296,7 @@ class ClusterScreen(Screen[None]):
         if self._has_rows:
             return "key ignored: the selection no longer exists; select with ↑ ↓"
         current_pane = self.current_pane
-        if isinstance(current_pane, ListPane) and self._view is not None and current_pane.is_unknown(self._view):
+        if isinstance(current_pane, ListPane) and self._view is not None and current_pane.is_awaiting_data(self._view):
             return "key ignored: this pane is still loading; try again"
         return "select a node (0), service (2) or task (3) first"
 
@@ -316,11 +316,11 @@ class ClusterScreen(Screen[None]):
     def action_page(self, pages: int) -> None:
         self.current_pane.action_page(pages)
 
-    def action_across(self, steps: int) -> None:
+    def action_move_sideways(self, steps: int) -> None:
         if self.current_pane is self.nodes:
             self.nodes.action_move(steps)
             return
-        self.active_pane.action_across(steps)
+        self.active_pane.action_move_sideways(steps)
         self.show_again()  # repaint, because the pane's frame shows the scroll offset
 
     def action_home(self) -> None:
@@ -339,7 +339,7 @@ class ClusterScreen(Screen[None]):
         for number, pane in self.panes.items():
             if pane is self.focused and number != self.active:
                 self.active = number
-        self._show_soon()
+        self._schedule_repaint()
 
     def on_body_resized(self) -> None:
         self._arrange()

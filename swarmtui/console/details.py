@@ -11,7 +11,7 @@ from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.panes.columns import format_usage
-from swarmtui.console.panes.task_list import task_look
+from swarmtui.console.panes.task_list import task_appearance
 from swarmtui.objects.records import Service
 from swarmtui.util.durations import clock_text, format_age
 
@@ -42,7 +42,7 @@ def _node_lines(node: NodeRow, picture: Picture) -> list[str]:
         ("why", node.reason),
         ("id", node.id),
         ("address", node.address),
-        ("pid", str(node.pid) if node.pid and node.condition.answers else ""),
+        ("pid", str(node.pid) if node.pid and node.condition.is_responding else ""),
         ("availability", node.availability.value),
     ]
     if not picture.can.is_local and (record := node.record) is not None:
@@ -107,14 +107,14 @@ def _spec_lines(service: Service, hides_values: bool) -> list[str]:
 
 
 def _task_fields(task: TaskRow, picture: Picture, utc: bool) -> list[tuple[str, str]]:
-    glyph, word, _ = task_look(task)
+    glyph, word, _ = task_appearance(task)
     since = (
         f" for {format_age(picture.now - task.since)}, since {clock_text(task.since, utc=utc)}" if task.since else ""
     )
     return [
         ("state", f"{glyph} {word}{since}"),
         ("desired", task.desired.word.lower()),
-        ("why", task.why),
+        ("why", task.state_reason),
         ("exit code", "" if task.exit_code is None else str(task.exit_code)),
         ("restarts", str(task.restarts) if picture.can.is_local else ""),
         ("version", task.version),
@@ -132,7 +132,7 @@ def _usage_fields(tasks: Iterable[TaskRow], picture: Picture) -> list[tuple[str,
 
 
 def _task_line(task: TaskRow) -> str:
-    glyph, word, _ = task_look(task)
+    glyph, word, _ = task_appearance(task)
     return f"{glyph} {task.name:<14} {task.node:<6} {word:<10} {task.id[:12]}"
 
 

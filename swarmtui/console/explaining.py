@@ -29,8 +29,8 @@ def list_subjects(screen: ClusterScreen, view: View) -> list[Subject]:
     """
     current_pane, banner = screen.current_pane, view.picture.banner
     rows: dict[object, Subject] = {
-        screen.log_grid: screen.log_grid.chosen,
-        screen.event_stream: screen.event_stream.chosen,
+        screen.log_grid: screen.log_grid.selected_index,
+        screen.event_stream: screen.event_stream.selected_event,
     }
     row = rows.get(current_pane, screen.target)
     chosen: list[Subject] = [] if row is None else [row]

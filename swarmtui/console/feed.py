@@ -50,7 +50,7 @@ class Buffer:
         count = min(len(self._waiting), FOLDED_MAX)
         for _ in range(count):
             now, observation = self._waiting.popleft()
-            model.fold(observation, now)
+            model.apply_observation(observation, now)
             for take in others:
                 take(observation, now)
         return count

@@ -70,21 +70,21 @@ SWARM_SYMBOLS = (
 
 def help_lines(
     *,
-    watch: bool,
+    read_only: bool,
     replay: bool = False,
     lesson: bool = False,
-    can: Capabilities = LOCAL_CLUSTER,
+    capabilities: Capabilities = LOCAL_CLUSTER,
     shows_raft: bool = True,
     custom_keys: Sequence[CustomKey] = (),
 ) -> list[str]:
     """Return the lines of the help page: the legend of the symbols, then the keys."""
-    swarm = not can.is_local
+    swarm = not capabilities.is_local
     lines = [*(SWARM_SYMBOLS if swarm else LEGEND if shows_raft else ()), *SERVICE_LEGEND]
     reworded = {"app.leave": "quit and delete the lesson's cluster" if lesson else "quit"} if lesson or replay else {}
     reworded |= SWARM_HELP if swarm else {}
     moves = [move for move in MOVES if not (lesson and "pgdn" in move[0])]
 
-    def section(title: str, rows: list[tuple[str, str]]) -> None:
+    def add_section(title: str, rows: list[tuple[str, str]]) -> None:
         if not rows:
             return
         lines.append(title)
@@ -93,19 +93,21 @@ def help_lines(
 
     def key_help_rows(keys: Iterable[Key]) -> list[tuple[str, str]]:
         keys = (key for key in keys if not (replay and key.id == "view.hold"))
-        offered = (key for key in keys if key.is_offered(watch=watch, can=can))
+        offered = (key for key in keys if key.is_offered(read_only=read_only, capabilities=capabilities))
         return [(shown_key(key, custom_keys), reworded.get(key.id, key.help)) for key in offered]
 
     if lesson:
-        section("LESSON", [("pgdn  .", "run the step or continue"), ("pgup", "read earlier pages; nothing is undone")])
+        add_section(
+            "LESSON", [("pgdn  .", "run the step or continue"), ("pgup", "read earlier pages; nothing is undone")]
+        )
     if custom_keys:
-        section("CUSTOM KEYS", [(custom.shown, custom.help) for custom in custom_keys])
+        add_section("CUSTOM KEYS", [(custom.shown, custom.help) for custom in custom_keys])
     if replay:
         steps = key_help_rows(key for key in TIME_KEYS if key.id != "time.record")
-        section("PLAYBACK", [("space", "play or pause"), ("+  -", "faster or slower"), *steps])
-    elif watch and swarm:
+        add_section("PLAYBACK", [("space", "play or pause"), ("+  -", "faster or slower"), *steps])
+    elif read_only and swarm:
         lines += ["READ-ONLY", "  To change the swarm, open the console with --write.", ""]
-    elif watch:
+    elif read_only:
         lines += [
             "READ-ONLY",
             "  This console cannot change the cluster. Environment values are",
@@ -113,14 +115,16 @@ def help_lines(
             "",
         ]
     else:
-        section("CHANGE the selection in the pane with the highlighted title", key_help_rows((*CHANGE_KEYS, ROLE_KEY)))
-        section("HEAL", key_help_rows(HEAL_KEYS))
-        section("SLOW MOTION", key_help_rows(PACE_KEYS))
-    section("SERVICES AND THEIR OUTPUT", key_help_rows((*SERVICE_KEYS, *OUTPUT_KEYS)))
+        add_section(
+            "CHANGE the selection in the pane with the highlighted title", key_help_rows((*CHANGE_KEYS, ROLE_KEY))
+        )
+        add_section("HEAL", key_help_rows(HEAL_KEYS))
+        add_section("SLOW MOTION", key_help_rows(PACE_KEYS))
+    add_section("SERVICES AND THEIR OUTPUT", key_help_rows((*SERVICE_KEYS, *OUTPUT_KEYS)))
     if swarm:
         moves.insert(0, ("0  2–5", "go to Nodes, Services, Tasks, Output, Events"))
-    section("VIEW", key_help_rows((*VIEW_KEYS, *OTHER_KEYS)) + moves)
-    section("SEARCH AND COPY", key_help_rows(TEXT_KEYS))
+    add_section("VIEW", key_help_rows((*VIEW_KEYS, *OTHER_KEYS)) + moves)
+    add_section("SEARCH AND COPY", key_help_rows(TEXT_KEYS))
     if not replay:
-        section("HISTORY (space returns to the live view)", key_help_rows(TIME_KEYS))
+        add_section("HISTORY (space returns to the live view)", key_help_rows(TIME_KEYS))
     return lines[:-1]

@@ -64,8 +64,8 @@ class LessonApp(ConsoleApp):
     IS_LESSON: ClassVar[bool] = True
     CSS_PATH = ["console.tcss", "lesson.tcss"]  # type: ignore[assignment]  # noqa: RUF012
     BINDINGS: ClassVar[list[BindingType]] = [
-        Binding("pagedown,full_stop", "leaf(1)", show=False, priority=True),
-        Binding("pageup", "leaf(-1)", show=False, priority=True),
+        Binding("pagedown,full_stop", "turn_page(1)", show=False, priority=True),
+        Binding("pageup", "turn_page(-1)", show=False, priority=True),
     ]
 
     def __init__(
@@ -118,39 +118,39 @@ class LessonApp(ConsoleApp):
         """Hide what is irrelevant to the lesson, until its last page invites the student to experiment."""
         is_over = self.course.page.is_last
         alarms = self.main_screen.status.shows_health = self.course.lesson.alarms or is_over
-        self.main_screen.use_arrangement(partial(arrange_lesson, shows_story=alarms), offers_panes=is_over)
+        self.main_screen.use_arrangement(partial(arrange_lesson, shows_story=alarms), shows_tabs=is_over)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        if action in ("leaf", "step_back") and self.focused is self.panel.answer:
+        if action in ("turn_page", "escape") and self.focused is self.panel.answer:
             return True
-        return super().check_action("pane" if action == "leaf" else action, parameters)
+        return super().check_action("show_pane" if action == "turn_page" else action, parameters)
 
-    def action_step_back(self) -> None:
+    def action_escape(self) -> None:
         if self.focused is self.panel.answer:
             self.main_screen.show_pane(0)
         else:
-            super().action_step_back()
+            super().action_escape()
 
-    def action_leave_hint(self) -> None:
+    def action_show_quit_hint(self) -> None:
         self.main_screen.show_pane(0)
         self.notify("press q to quit and delete the lesson's cluster")
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
         if event.input is self.panel.answer:
-            self.action_leaf(1)
+            self.action_turn_page(1)
 
     def restart(self) -> None:
         """Exit, so that the lesson starts again on a new cluster."""
         self.wants_restart = True
         self.exit()
 
-    def action_leaf(self, pages: int) -> None:
+    def action_turn_page(self, pages: int) -> None:
         course, panel = self.course, self.panel
-        if self.state.held is not None:  # the lesson is hidden while the view is held, so go live first
-            self.action_hold()
+        if self.state.held_view is not None:  # the lesson is hidden while the view is held, so go live first
+            self.action_toggle_hold()
         elif pages < 0 or not course.is_at_newest:
             course.browse(pages)
-        elif course.page.is_off_course:
+        elif course.page.is_failure:
             self.restart()
         elif panel.is_busy or course.page.is_last or (self._expects_answer and self.focused is not panel.answer):
             pass
@@ -158,14 +158,14 @@ class LessonApp(ConsoleApp):
             self._turn_page()
         else:
             panel.is_busy = True
-            self.run_worker(self._play_page(course.page.steps))
+            self.run_worker(self._run_steps_and_turn_page(course.page.steps))
         self._update_answer_field()
 
     @property
     def _expects_answer(self) -> bool:
         return bool(self.course.page.asks) and not self.panel.is_automatic
 
-    async def _play_page(self, steps: list[Step]) -> None:
+    async def _run_steps_and_turn_page(self, steps: list[Step]) -> None:
         try:
             for step in steps:
                 await self._play(step)
@@ -176,7 +176,7 @@ class LessonApp(ConsoleApp):
         self._update_answer_field()
 
     def _turn_page(self, failure: str = "") -> None:
-        self.course.turn(Turn(self._player.figures, self.panel.answer.value.strip(" ."), failure))
+        self.course.turn_page(Turn(self._player.figures, self.panel.answer.value.strip(" ."), failure))
         self.panel.answer.value = ""
         self._hide_distractions()
         self._show_pane()
@@ -196,7 +196,7 @@ class LessonApp(ConsoleApp):
         page, answer = self.course.page, self.panel.answer
         answer.display = self._expects_answer and self.course.is_at_newest and not self.panel.is_busy
         answer.placeholder = f"type {page.asks} here"
-        if answer.display and self.state.held is None and not self.main_screen.command_line.display:
+        if answer.display and self.state.held_view is None and not self.main_screen.command_line.display:
             self.main_screen.set_focus(answer)
         elif self.main_screen.focused is answer:
             self.main_screen.show_pane(0)

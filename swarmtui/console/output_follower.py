@@ -50,7 +50,7 @@ class OutputFollower:
             return
         self._wanted = wanted
         for task in tasks:
-            self._book.label(task.id, _label(task, picture), task.ink)
+            self._book.set_label(task.id, _label(task, picture), task.ink)
         self._backend.follow_output(wanted, restart=restart)
 
 

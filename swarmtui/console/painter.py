@@ -31,7 +31,7 @@ class Painter:
         else:  # paint now, but throttle again at once if the next tick is flooded
             self._flooded_ticks = FLOOD_TICKS if self._flooded_ticks > FLOOD_TICKS else 0
         if self._flooded_ticks > FLOOD_TICKS and self._flooded_ticks % FLOOD_TICKS:  # a short burst is not throttled
-            self._state.drain()
+            self._state.drain_buffer()
         else:
             self._context.paint()
 
@@ -39,7 +39,7 @@ class Painter:
         """Run one tick: apply the buffered observations, update the screen and request missing log entries."""
         if not self._screen.is_mounted or not self._app.screen_stack:
             return  # the timer may fire before mounting and during shutdown
-        self._state.drain()
+        self._state.drain_buffer()
         self._state.travel.tick()
         self._ticks += 1
         try:
@@ -51,7 +51,7 @@ class Painter:
             self._app.call_later(self._fetch_log_tails)
         self._choose_default_output()
         if self._ticks % OUTPUT_UPDATE_TICKS == 0 and self._state.output_follower.target is not None:
-            held = self._state.held
+            held = self._state.held_view
             self._state.output_follower.update(held.picture if held else self._state.live_picture())
         if self._app.screen.is_modal and self._ticks % MODAL_TICKS:
             return  # skip the repaint, because dimming the screen below a dialog is expensive

@@ -43,7 +43,7 @@ async def _record(
 
     def observe(observation: Observation) -> None:
         now = clock.now()
-        model.fold(observation, now)
+        model.apply_observation(observation, now)
         recorder.add(observation, now)
 
     hangup = () if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN else (signal.SIGHUP,)  # respect nohup

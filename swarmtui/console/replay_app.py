@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
 
 class ReplayDispatcher(CommandDispatcher):
-    def refuse_if_read_only(self, what: str) -> bool:
-        self._app.notify(f"this is a recording: {what} needs a running cluster")
+    def refuse_if_read_only(self, action_name: str) -> bool:
+        self._app.notify(f"this is a recording: {action_name} needs a running cluster")
         return True
 
     def submit(self, invocation: Invocation, **_: Any) -> None:
@@ -65,7 +65,7 @@ class ReplayApp(ConsoleApp):
         return ReplayDispatcher(context)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        return super().check_action("step" if action == "speed" else action, parameters)
+        return super().check_action("step_to_event" if action == "speed" else action, parameters)
 
     def paint(self) -> None:
         super().paint()
@@ -80,7 +80,7 @@ class ReplayApp(ConsoleApp):
     def action_record(self, name: str = "") -> None:
         self.dispatcher.refuse_if_read_only("record")
 
-    def action_leave_hint(self) -> None:
+    def action_show_quit_hint(self) -> None:
         self.notify("press q to quit")
 
 

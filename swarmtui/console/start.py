@@ -30,18 +30,18 @@ COLLECT_AFTER = (5_000, 1, 50)
 def open_console(
     directory: Path,
     watch: bool = False,
-    rest: RestOfUp | None = None,
+    rest_of_up: RestOfUp | None = None,
     finish: Callable[[], int] = lambda: 0,
     share: Share | None = None,
 ) -> int:
     """Run the console on the cluster in `directory` (its `.swarmtui/`) and return the exit code.
 
-    With `watch` it connects as a read-only observer. `rest` is the remaining work of `up`, which runs in the
+    With `watch` it connects as a read-only observer. `rest_of_up` is the remaining work of `up`, which runs in the
     background. `finish` is called once the terminal is restored, and provides the exit code.
     """
     gc.disable()
     try:
-        return _run(directory, watch, rest, finish, share)
+        return _run(directory, watch, rest_of_up, finish, share)
     finally:
         gc.enable()
 
@@ -77,27 +77,31 @@ def finish_startup_gc() -> None:
         gc.enable()
 
 
-def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[], int], share: Share | None) -> int:
+def _run(
+    directory: Path, watch: bool, rest_of_up: RestOfUp | None, finish: Callable[[], int], share: Share | None
+) -> int:
     from swarmtui.client.discovery import read_manifest
     from swarmtui.client.errors import NoCluster
     from swarmtui.console.app import ConsoleApp
     from swarmtui.console.backend import LazyBackend
     from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
 
-    async def starting() -> None:
+    async def finish_up_command() -> None:
         from swarmtui.commands.framework.output import Failure, Note
 
-        assert rest is not None
-        await rest.run()
-        if rest.error is not None:
+        assert rest_of_up is not None
+        await rest_of_up.run()
+        if rest_of_up.error is not None:
             app.call_later(app.exit)
-        elif notes := [item.text for item in rest.buffer.items if isinstance(item, Failure | Note)]:
+        elif notes := [item.text for item in rest_of_up.buffer.items if isinstance(item, Failure | Note)]:
             app.call_later(app.notify, " · ".join(notes), severity="warning", timeout=10)
 
     def make_backend() -> Backend:
         from swarmtui.console.live.cluster_link import ClusterLink
 
-        return ClusterLink(directory, role="observer" if watch else "admin", starting=starting if rest else None)
+        return ClusterLink(
+            directory, role="observer" if watch else "admin", starting=finish_up_command if rest_of_up else None
+        )
 
     try:
         manifest = read_manifest(directory)
@@ -107,8 +111,8 @@ def _run(directory: Path, watch: bool, rest: RestOfUp | None, finish: Callable[[
     app = ConsoleApp(
         manifest, LazyBackend(make_backend), directory=directory, watch=watch, on_first_frame=finish_startup_gc
     )
-    if rest is not None:
-        app.developer_keys.up_arguments = rest.selection_arguments
+    if rest_of_up is not None:
+        app.developer_keys.up_arguments = rest_of_up.selection_arguments
     app.share = share
     send_sighup_on_terminal_loss()
     app.run()

@@ -51,26 +51,26 @@ class ConsoleState:
         self._echo = ("", "echo", 0.0)  # (command line, style, time)
 
     @property
-    def held(self) -> HeldView | None:
+    def held_view(self) -> HeldView | None:
         return self.travel.held
 
-    def drain(self) -> None:
+    def drain_buffer(self) -> None:
         """Pass the buffered observations to the model, the timeline and the recorder."""
         self.buffer.drain(self.model, self.travel.timeline.add, self.recorder.add)
 
     def observe(self, observation: Observation) -> None:
         """Buffer an observation until the next tick. This is the backend's sink."""
         self.buffer.put(observation, self.now())
-        if self.held is not None and isinstance(observation, LogSeen):
-            self.held.add_log_entries(observation.node, observation.lines)
+        if self.held_view is not None and isinstance(observation, LogSeen):
+            self.held_view.add_log_entries(observation.node, observation.lines)
 
-    def set_echo(self, line: str, ink: str) -> None:
+    def set_echoed_command(self, line: str, ink: str) -> None:
         self._echo = (line, ink, self.now())
 
     def view(self) -> View:
         """Return the view to draw: the live state or the held one."""
         now = self.now()
-        held = self.held
+        held = self.held_view
         echo, ink, since = self._echo
         if now - since > ECHO_SECONDS:  # after that, a command stays visible only while one is running
             echo = f"{echo} …" if echo and self.pending_commands else ""
@@ -79,7 +79,7 @@ class ConsoleState:
             if held.is_past:
                 output = output_until(output, picture.now)
             behind, held_at = self.model.events.count - self.travel.count, held.picture.now
-            answers = held.is_past or bool(self.model.situation(now).answering)
+            answers = held.is_past or bool(self.model.situation(now).responding_nodes)
         else:
             model = self.model
             picture, log, events, output = model.picture(now), model.log, model.events.events, model.output
@@ -105,5 +105,5 @@ class ConsoleState:
 
     def live_picture(self) -> Picture:
         """Return the current picture even if the view is held. Commands are always checked against this one."""
-        self.drain()
+        self.drain_buffer()
         return self.model.picture(self.now())

@@ -23,7 +23,7 @@ class SwarmDispatcher(CommandDispatcher):
         super().__init__(context)
         self._link = link
 
-    def refuse_if_read_only(self, what: str) -> bool:
+    def refuse_if_read_only(self, action_name: str) -> bool:
         try:
             self._link.swarm.require_write_access()
         except ReadOnly as error:
@@ -31,7 +31,7 @@ class SwarmDispatcher(CommandDispatcher):
             return True
         return False
 
-    async def _execute(self, invocation: Invocation, typed: bool) -> None:
+    async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> None:
         swarm, began = self._link.swarm, self._state.now()
         shown = Invocation(
             invocation.words, f"--docker {swarm.context}{' --write' * swarm.write} {invocation.line.partition(' ')[2]}"
@@ -41,7 +41,7 @@ class SwarmDispatcher(CommandDispatcher):
             self._context.echo(shown.line, "echo")
             answer = await self._link.run(invocation.words)
             while answer.question:  # confirm again if the swarm has changed in the meantime
-                held = ["The view is paused; this acts on the current swarm."] if self._state.held else []
+                held = ["The view is paused; this acts on the current swarm."] if self._state.held_view else []
                 lines = (*held, *answer.question.splitlines())
                 if not await self._app.push_screen_wait(
                     Confirm(Question(f"Change the swarm at {swarm.context}?", "change it", lines, "", shown))

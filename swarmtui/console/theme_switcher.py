@@ -25,7 +25,7 @@ class ThemeSwitcher:
     def names(self) -> tuple[str, ...]:
         return self._themes.names
 
-    def open(self) -> None:
+    def apply_initial_theme(self) -> None:
         """Apply the saved or default theme. Call this before the style sheet is parsed, to avoid parsing it twice."""
         app = self._app
         self._themes = load_themes()
@@ -39,14 +39,14 @@ class ThemeSwitcher:
                 app.stylesheet.set_variables(app.get_css_variables())
                 return
 
-    def next(self) -> None:
+    def switch_to_next(self) -> None:
         self._reload()
         names = self._themes.names
         if names:
             after = names.index(self._app.theme) + 1 if self._app.theme in names else 0
             self._apply(names[after % len(names)])
 
-    def use(self, name: str) -> None:
+    def switch_to(self, name: str) -> None:
         """Switch to the named theme, or list the available ones if it does not exist."""
         self._reload()
         if name in self._themes.names:

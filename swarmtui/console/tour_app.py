@@ -34,23 +34,23 @@ class Autoplay:
     _page: Page | None = None
     _since: float = 0.0  # when the page appeared, or the time of the last user input
 
-    def take_over(self, now: float) -> None:
+    def stop_for_user(self, now: float) -> None:
         self.is_playing, self._since = False, now
 
-    def cue(self, page: Page, now: float) -> Cue:
+    def next_action(self, page: Page, now: float) -> Cue:
         """Return what to do while `page` is shown and no step is running."""
         if not self.is_playing:
             return Cue.RESTART if self.loops and now - self._since >= IDLE_S else Cue.WAIT
         if page is not self._page:
             self._page, self._since = page, now
         if page.is_last and not self.loops:
-            self.take_over(now)
+            self.stop_for_user(now)
             return Cue.WAIT
-        if page.is_last and not page.is_off_course:
+        if page.is_last and not page.is_failure:
             return Cue.REWIND
         if now - self._since < max(PAGE_MIN_S, len(page.text) / CHARACTERS_PER_S):
             return Cue.WAIT
-        return Cue.RESTART if page.is_off_course else Cue.TURN
+        return Cue.RESTART if page.is_failure else Cue.TURN
 
 
 class TourApp(LessonApp):
@@ -61,14 +61,14 @@ class TourApp(LessonApp):
 
     @on(events.Ready)
     def _begin_tour(self) -> None:
-        self.set_interval(CUE_INTERVAL_S, self.follow_cue)
+        self.set_interval(CUE_INTERVAL_S, self.run_autoplay)
 
-    def follow_cue(self) -> None:
+    def run_autoplay(self) -> None:
         if self.panel.is_busy or not self.screen_stack:
             return
-        match self.autoplay.cue(self.course.page, self.state.now()):
+        match self.autoplay.next_action(self.course.page, self.state.now()):
             case Cue.TURN:
-                self.action_leaf(1)
+                self.action_turn_page(1)
             case Cue.REWIND:
                 self.course.rewind()
             case Cue.RESTART:
@@ -79,7 +79,7 @@ class TourApp(LessonApp):
         """Detect the user taking over. A key handler would be too late, because bindings run first."""
         if isinstance(event, events.Key | events.MouseDown) and not event.is_forwarded:
             was_playing = self.autoplay.is_playing
-            self.autoplay.take_over(self.state.now())
+            self.autoplay.stop_for_user(self.state.now())
             self.panel.is_automatic = False
             passed_on = ("q", "ctrl+c", HIDE_KEY) if self.share else ("q", "ctrl+c")
             if was_playing and isinstance(event, events.Key) and event.key not in passed_on:

@@ -33,7 +33,7 @@ class Page:
     commands: str = ""  # the commands of the step in `plays`, with placeholders filled in
 
     @property
-    def is_off_course(self) -> bool:
+    def is_failure(self) -> bool:
         return self.is_last and not self.is_good
 
     @property
@@ -63,7 +63,7 @@ class Course:
     def rewind(self) -> None:
         """Start from the first page, forgetting those already seen."""
         self._upcoming = self._generate_pages()
-        self._seen = [self._fill_page(next(self._upcoming))]
+        self._seen = [self._fill_in_placeholders(next(self._upcoming))]
         self._at = 0
 
     @property
@@ -78,16 +78,16 @@ class Course:
         """Move forwards or backwards among the pages already seen."""
         self._at = max(0, min(len(self._seen) - 1, self._at + pages))
 
-    def turn(self, turn: Turn) -> None:
+    def turn_page(self, result: Turn) -> None:
         """Add the next page and show it. If a step failed, add a final error page instead."""
-        self._figures = turn.figures
-        if turn.failure:
-            self._seen.append(_failure_page(self._seen[-1].place, turn.failure))
+        self._figures = result.figures
+        if result.failure:
+            self._seen.append(_failure_page(self._seen[-1].place, result.failure))
         else:
-            self._seen.append(self._fill_page(self._upcoming.send(turn)))
+            self._seen.append(self._fill_in_placeholders(self._upcoming.send(result)))
         self._at = len(self._seen) - 1
 
-    def _fill_page(self, page: Page) -> Page:
+    def _fill_in_placeholders(self, page: Page) -> Page:
         text, notes, words = (fill_placeholders(text, self._figures) for text in (page.text, page.notes, page.filter))
         step = page.plays or Step()
         remembered = {name: self._figures.get(figure, NONE) for name, figure in step.remember}
@@ -118,9 +118,9 @@ class Course:
         yield Page("end", free, is_last=True)
 
 
-def _failure_page(place: str, failure: str) -> Page:
+def _failure_page(page_label: str, failure: str) -> Page:
     text = f"The rest would not match the screen. Restart it on a new cluster, or explore this one. Cause: {failure}"
-    return Page(place, text, verdict="The lesson has gone off course.", is_good=False, is_last=True)
+    return Page(page_label, text, verdict="The lesson has gone off course.", is_good=False, is_last=True)
 
 
 def _with_verdict(page: Page, typed: str, answer: str, is_right: bool) -> Page:

@@ -30,7 +30,7 @@ _SIGN_WORDS = {"==": "", "!=": "other than ", "<": "below ", "<=": "at most ", "
 Figures = Mapping[str, str]
 
 
-def figure_names(cluster: ClusterFile) -> list[str]:
+def variable_names(cluster: ClusterFile) -> list[str]:
     """Return the names of all variables that a lesson can use, except those under `kv.`."""
     return [
         *CLUSTER_FIGURES,
@@ -39,7 +39,7 @@ def figure_names(cluster: ClusterFile) -> list[str]:
     ]
 
 
-def collect_figures(
+def collect_variables(
     reports: Sequence[NodeReport], records: Sequence[AnyRecord], faults: Sequence[FaultReport]
 ) -> Figures:
     found: dict[str, object] = {"leaders": sum(report.raft_role == "leader" for report in reports)}

@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 import tomli_w
 
-from swarmtui.lessons.figures import KEYS, PLACEHOLDER, Condition, figure_names
+from swarmtui.lessons.figures import KEYS, PLACEHOLDER, Condition, variable_names
 from swarmtui.lessons.lesson import PANES, WITHIN_S, Lesson, Prediction, Step
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.parsing.tables import (
@@ -61,7 +61,7 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
     lesson = None
     with problems.collecting():
         top = Table(values, "", LESSON_KEYS, problems)
-        lesson = _Reader(_read_cluster(top), numbered, check_command).lesson(top, name)
+        lesson = _Reader(_read_cluster(top), numbered, check_command).read_lesson(top, name)
     if lesson is not None and not problems.found:
         return lesson
     placed = [
@@ -74,9 +74,9 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
     raise first
 
 
-def _read_cluster(top: Table) -> ClusterFile:
+def _read_cluster(document: Table) -> ClusterFile:
     """Parse the lesson's cluster tables. The profile defaults to `classroom`."""
-    tables = {key: top.raw(key) for key in CLUSTER_KEYS if key in top}
+    tables = {key: document.raw(key) for key in CLUSTER_KEYS if key in document}
     if isinstance(own := tables.get("cluster", {}), dict):
         tables["cluster"] = {"profile": "classroom", **own}
     return parse_cluster_file(tomli_w.dumps(tables), environment={}, name="lesson")
@@ -87,52 +87,54 @@ class _Reader:
 
     def __init__(self, cluster: ClusterFile, numbered: str, check_command: CheckCommand) -> None:
         self._read_cluster, self._numbered, self._check_command = cluster, numbered, check_command
-        self._names = figure_names(cluster)
+        self._names = variable_names(cluster)
         self._has_grown = False  # whether a `swarm join` has added nodes that the file does not list
 
-    def lesson(self, top: Table, name: str) -> Lesson:
-        asked = top.table("prediction", ("question", "answer", "because"))
-        _require(top, "title", "goal")
-        _require(asked, "question", "answer", "because")
+    def read_lesson(self, document: Table, name: str) -> Lesson:
+        asked = document.table("prediction", ("question", "answer", "because"))
+        _require_keys(document, "title", "goal")
+        _require_keys(asked, "question", "answer", "because")
         return Lesson(  # read in the order of play, because a step can define variables for later ones
             name=name,
-            title=top.read("title", self._check_text, ""),
-            goal=top.read("goal", self._check_text, ""),
-            notes=top.read("notes", self._check_text, ""),
-            alarms=top.read("alarms", as_flag, True),
+            title=document.read("title", self._check_text, ""),
+            goal=document.read("goal", self._check_text, ""),
+            notes=document.read("notes", self._check_text, ""),
+            alarms=document.read("alarms", as_flag, True),
             cluster=self._read_cluster,
-            setup=self._read_commands(top, "setup", ()),
+            setup=self._read_commands(document, "setup", ()),
             prediction=Prediction(
                 asked.read("question", self._check_text, ""),
-                asked.read("answer", _one_or_many(one_line), ()),
+                asked.read("answer", _list_reader(one_line), ()),
                 asked.read("because", self._check_text, ""),
             ),
-            steps=self._read_steps(top),
-            reset=self._read_commands(top, "reset", ("heal",)),
+            steps=self._read_steps(document),
+            reset=self._read_commands(document, "reset", ("heal",)),
         )
 
-    def _read_commands(self, top: Table, key: str, default: tuple[str, ...]) -> Step:
-        return Step(run=top.read(key, _one_or_many(self._read_command), default), line=line_of(self._numbered, key))
+    def _read_commands(self, document: Table, key: str, default: tuple[str, ...]) -> Step:
+        return Step(
+            run=document.read(key, _list_reader(self._read_command), default), line=line_of(self._numbered, key)
+        )
 
-    def _read_steps(self, top: Table) -> tuple[Step, ...]:
-        steps = top.raw("step")
+    def _read_steps(self, document: Table) -> tuple[Step, ...]:
+        steps = document.raw("step")
         if not isinstance(steps, list) or not 1 <= len(steps) <= STEPS_MAX:
             raise InvalidClusterFile("step", f"expected 1 to {STEPS_MAX} steps, each under [[step]]")
         return tuple(
-            self._read_step(Table(one, f"step.{at}", STEP_KEYS, top.problems)) for at, one in enumerate(steps, 1)
+            self._read_step(Table(one, f"step.{at}", STEP_KEYS, document.problems)) for at, one in enumerate(steps, 1)
         )
 
     def _read_step(self, table: Table) -> Step:
-        _require(table, "text")
+        _require_keys(table, "text")
         if "read" in table and ("run" in table or "until" in table):
             table.refuse("read", "a step that asks for a number cannot have run or until; use a separate step")
         return Step(
             text=table.read("text", self._check_text, ""),
             notes=table.read("notes", self._check_text, ""),
-            requires=table.read("requires", _one_or_many(self._read_condition), ()),
-            remember=table.read("remember", self._read_remember, ()),
-            run=table.read("run", _one_or_many(self._read_command), ()),
-            until=table.read("until", _one_or_many(self._read_condition), ()),
+            requires=table.read("requires", _list_reader(self._read_condition), ()),
+            remember=table.read("remember", self._read_saved_variables, ()),
+            run=table.read("run", _list_reader(self._read_command), ()),
+            until=table.read("until", _list_reader(self._read_condition), ()),
             within_s=table.read("within", _parse_timeout_s, WITHIN_S),
             then=table.read("then", self._check_text, ""),
             read=table.read("read", self._check_variable_name, ""),
@@ -158,7 +160,7 @@ class _Reader:
             self._check_variable_name(name)
         return text
 
-    def _read_remember(self, value: Any) -> tuple[tuple[str, str], ...]:
+    def _read_saved_variables(self, value: Any) -> tuple[tuple[str, str], ...]:
         pairs = tuple((name, self._check_variable_name(figure)) for name, figure in as_pairs(value).items())
         for name, _ in pairs:
             if name in self._names:
@@ -190,13 +192,13 @@ class _Reader:
                 raise ValueError(f"the lesson has no node {word}; {suggest(word, nodes)}")
 
 
-def _require(table: Table, *keys: str) -> None:
+def _require_keys(table: Table, *keys: str) -> None:
     for key in keys:
         if table.raw(key) in (None, "", []):
             table.refuse(key, "is missing")
 
 
-def _one_or_many(reader: Callable[[str], T]) -> Callable[[Any], tuple[T, ...]]:
+def _list_reader(reader: Callable[[str], T]) -> Callable[[Any], tuple[T, ...]]:
     return lambda value: tuple(reader(as_scalar_text(one)) for one in (value if isinstance(value, list) else [value]))
 
 

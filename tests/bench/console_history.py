@@ -35,12 +35,12 @@ async def measure(rate: int, seconds: int) -> None:
             cluster.step(0.0, writes=1)
             if tenth % 10 == 0:
                 app.paint()
-        app.action_hold()
+        app.action_toggle_hold()
         await pilot.pause()
         travel, timeline = app.state.travel, app.state.travel.timeline
         print(f"kept     {timeline.ends - timeline.begins:4.0f} of {seconds} s at {rate:,} events a second")
         jumps = [partial(travel.show, dice.uniform(timeline.begins + 5, timeline.ends)) for _ in range(JUMPS)]
-        for name, moves in (("a jump", jumps), ("a step", [partial(travel.step, -1)] * JUMPS)):
+        for name, moves in (("a jump", jumps), ("a step", [partial(travel.step_to_event, -1)] * JUMPS)):
             took = []
             for move in moves:
                 began = time.process_time()

@@ -67,7 +67,7 @@ def test_the_journals_let_a_later_console_go_back_to_a_failure(cluster: RealClus
     assert "put colour = green" in str(then.log.nodes[old].lines)
     travel.go_to(f"{old} election candidate of term")
     while travel.hold().event.node != old or travel.hold().event.data.get("role") != "candidate":
-        travel.step(-1)
+        travel.step_to_event(-1)
     assert travel.hold().picture.node(old).condition is NodeCondition.CANDIDATE
 
 

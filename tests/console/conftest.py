@@ -47,7 +47,7 @@ class Observed:
     def __init__(self) -> None:
         self.cluster = ScriptedCluster()
         self.model = Model(self.cluster.manifest)
-        self.cluster.start(lambda observation: self.model.fold(observation, self.cluster.now))
+        self.cluster.start(lambda observation: self.model.apply_observation(observation, self.cluster.now))
         self.cluster.open()
 
     @property

@@ -18,7 +18,7 @@ from typing import NoReturn
 import attrs
 
 from swarmtui.console.drawing.log_boxes import Entry
-from swarmtui.console.live.cluster_link import best_source, should_switch_source
+from swarmtui.console.live.cluster_link import best_records_source, should_switch_source
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import (
@@ -225,7 +225,7 @@ class Onlooker:
     def receive(self, name: str, observation: object) -> None:
         if isinstance(observation, MarkSeen):
             self.marks[name] = observation.mark, self.cluster.now
-        self.model.fold(observation, self.wall)  # type: ignore[arg-type]
+        self.model.apply_observation(observation, self.wall)  # type: ignore[arg-type]
 
     # ---- what it is told ----
 
@@ -315,7 +315,7 @@ class Onlooker:
     def _records(self) -> None:
         """Stream records from the manager that the console would choose, switching when it would."""
         marks = {name: mark for name, (mark, heard) in self.marks.items() if self.cluster.now - heard < 2.5}
-        best, here = best_source(marks), self.connections.get(self.source)
+        best, here = best_records_source(marks), self.connections.get(self.source)
         if (
             here is None
             or not here.is_open
@@ -391,7 +391,7 @@ class Onlooker:
         window = self.since(SILENCE_S)
         for node in picture.nodes:
             name, condition = node.name, node.condition
-            if condition.answers and not any(name in truth.runs for truth in window):
+            if condition.is_responding and not any(name in truth.runs for truth in window):
                 self.fail(f"{name} does not run", picture)
             if condition.is_dead and all(name in truth.lives for truth in window):
                 self.fail(f"{name} is not dead", picture)
@@ -403,7 +403,7 @@ class Onlooker:
     def _check_log(self, picture: Picture) -> None:
         names, observer = tuple(self.connections), self.cluster.observer
         book = self.model.log
-        for row in book.rows(names, picture.voters, picture.leadership.name, book.last, ROWS):
+        for row in book.rows(names, picture.voters, picture.leadership.name, book.last_index, ROWS):
             if row.committed and row.index > observer.last_committed_index:
                 self.fail(f"{row} is not committed", picture)
             if (committed := observer.committed.get(row.index)) is None:

@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.console.model.observations import HostSeen, MarkSeen
-from swarmtui.console.panes.badge import badge
+from swarmtui.console.panes.badge import health_badge
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import PublishedPort
 from tests.console.test_recordings import loaded_replay, record
@@ -26,22 +26,22 @@ def test_a_task_that_is_not_replaced_is_in_the_badge(observed, state, desired, e
     status = attrs.evolve(task.status, state=state, error=error)
     cluster.tasks[task.id] = attrs.evolve(task, status=status, desired_state=desired)
     cluster.emit_records()
-    assert badge(observed.picture()) == (f" ✗ ticker {word} ", "bad-fill")
+    assert health_badge(observed.picture()) == (f" ✗ ticker {word} ", "bad-fill")
     assert "exit 1" in observed.picture().service("ticker").text
 
 
 def test_a_port_that_is_taken_is_in_the_badge(observed) -> None:
     port = PublishedPort(port=8080, service="web", listening=False, trouble="Address already in use")
-    observed.model.fold(HostSeen(attrs.evolve(observed.model.host, published=(port,))), observed.now)
-    assert badge(observed.picture()) == (" ✗ web UNREACHABLE ", "bad-fill")
+    observed.model.apply_observation(HostSeen(attrs.evolve(observed.model.host, published=(port,))), observed.now)
+    assert health_badge(observed.picture()) == (" ✗ web UNREACHABLE ", "bad-fill")
 
 
 @pytest.mark.parametrize("role", ["pre-candidate", "candidate"])
 def test_there_is_no_election_until_a_manager_asks_for_votes(observed, role: str) -> None:
     for name, now_is, word in (("n1", "follower", "NO LEADER"), ("n2", role, "ELECTING")):
         mark = attrs.evolve(observed.model.nodes[name].mark, raft_role=now_is, holds_quorum=False)
-        observed.model.fold(MarkSeen(name, mark), observed.now)
-        assert word in badge(observed.picture())[0]
+        observed.model.apply_observation(MarkSeen(name, mark), observed.now)
+        assert word in health_badge(observed.picture())[0]
 
 
 @pytest.mark.parametrize(

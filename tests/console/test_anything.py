@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from swarmtui.commands.framework.quorum import Quorum, QuorumHealth
 from swarmtui.console.actions.risk import predict
-from swarmtui.console.drawing.ink import Pen, fit
+from swarmtui.console.drawing.ink import Pen, fit_to_width
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.faults import largest_side_size
 from swarmtui.console.model.fold import Model
@@ -36,7 +36,7 @@ acts = st.one_of(
 def test_quorum_figures_are_consistent_after_any_faults(script) -> None:
     cluster = ScriptedCluster()
     model = Model(cluster.manifest)
-    cluster.start(lambda observation: model.fold(observation, cluster.now))
+    cluster.start(lambda observation: model.apply_observation(observation, cluster.now))
     cluster.open()
     for act, seconds, host_answers in script:
         cluster.host_answers = host_answers
@@ -98,7 +98,7 @@ def test_fitted_text_has_exactly_the_requested_width(text: str, width: int) -> N
     from rich.cells import cell_len
 
     clean = "".join(letter for letter in text if letter.isprintable())
-    assert cell_len(fit(clean, width)) == width
+    assert cell_len(fit_to_width(clean, width)) == width
     assert Pen(width).write(clean).column <= width
 
 
@@ -109,7 +109,7 @@ def test_no_row_shows_an_entry_that_its_node_does_not_have(steps) -> None:
         book.add_entries(
             "n1", LogLines((LogLine(last, 1, "put", "x", 1, False),) if last else (), first, last, min(commit, last))
         )
-        book.update_extent("n1", term=1, first=first, last=last, commit=min(commit, last), truncated_from=truncated)
+        book.update_bounds("n1", term=1, first=first, last=last, commit=min(commit, last), truncated_from=truncated)
         for row in book.rows(("n1",), ("n1",), "n1", 60, 60):
             (cell,) = row.cells
             assert (cell.state == "absent") == (row.index > last)

@@ -14,18 +14,18 @@ FAILURE = Page("step", FIVE_SECONDS, is_last=True, is_good=False)
 @pytest.mark.parametrize(("page", "cue"), [(PAGE, Cue.TURN), (FAILURE, Cue.RESTART)])
 def test_a_page_stays_long_enough_to_be_read(page, cue):
     autoplay = Autoplay(loops=True)
-    assert [autoplay.cue(page, now) for now in (100, 104, 105)] == [Cue.WAIT, Cue.WAIT, cue]
+    assert [autoplay.next_action(page, now) for now in (100, 104, 105)] == [Cue.WAIT, Cue.WAIT, cue]
 
 
 @pytest.mark.parametrize("page", [END, FAILURE])
 def test_a_single_tour_stops_at_its_last_page(page):
     autoplay = Autoplay()
-    assert {autoplay.cue(page, now) for now in (0, 2 * IDLE_S)} == {Cue.WAIT}
+    assert {autoplay.next_action(page, now) for now in (0, 2 * IDLE_S)} == {Cue.WAIT}
     assert not autoplay.is_playing
 
 
 def test_a_looping_tour_restarts_once_its_visitor_has_left():
     autoplay = Autoplay(loops=True)
-    autoplay.take_over(0)
-    autoplay.take_over(10)
-    assert [autoplay.cue(PAGE, now) for now in (IDLE_S, IDLE_S + 10)] == [Cue.WAIT, Cue.RESTART]
+    autoplay.stop_for_user(0)
+    autoplay.stop_for_user(10)
+    assert [autoplay.next_action(PAGE, now) for now in (IDLE_S, IDLE_S + 10)] == [Cue.WAIT, Cue.RESTART]

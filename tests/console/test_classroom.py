@@ -11,7 +11,7 @@ from textual.events import Key
 
 from swarmtui.commands.framework.effects import Effect, Ending, Voters
 from swarmtui.console.drawing.ink import fit_name, one_line
-from swarmtui.console.keys.commands import Invocation, question_for
+from swarmtui.console.keys.commands import Invocation, confirmation_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.log_book import Cell, LogRow
@@ -233,9 +233,9 @@ def test_arrow_keys_scroll_a_long_row_sideways(ui) -> None:
 def test_nine_managers_leave_room_to_read_an_entry() -> None:
     grid = LogGrid()
     grid._managers = tuple(f"n{number}" for number in range(1, 10))
-    assert grid._fields_for(80).entry >= ENTRY_WIDTH_FAIR
+    assert grid._column_widths(80).entry >= ENTRY_WIDTH_FAIR
     grid._fields = None
-    assert grid._fields_for(200).gap == 1
+    assert grid._column_widths(200).gap == 1
 
 
 def test_in_a_new_epoch_indexes_and_terms_show_the_digits_that_differ() -> None:
@@ -244,7 +244,7 @@ def test_in_a_new_epoch_indexes_and_terms_show_the_digits_that_differ() -> None:
     grid = LogGrid()
     grid._managers = tuple(f"n{number}" for number in range(1, 6))
     grid._rows = {row.index: row for row in rows}
-    texts = ["".join(text for text, _ in log_line(row, grid._fields_for(80))) for row in rows]
+    texts = ["".join(text for text, _ in log_line(row, grid._column_widths(80))) for row in rows]
     assert [text.split()[:4] for text in texts] == [
         ["…494965", "t…211", "put", "color"],
         ["…494966", "t…211", "put", "color"],
@@ -273,7 +273,7 @@ def test_a_confirmation_about_many_services_keeps_its_buttons_visible(ui, size) 
         picture = app.state.live_picture()
         endings = tuple(Ending(f"service-{number}", 1, 1) for number in range(12))
         effect = Effect("", loses_quorum=True, endings=endings, voters=Voters(3, 2, 5, 3))
-        question = question_for(Invocation(("kill", "n1")), effect, picture)
+        question = confirmation_for(Invocation(("kill", "n1")), effect, picture)
         assert "8 more services lose their last replica too." in question.lines
         app.push_screen(Confirm(question))
         await wait_for_dialog(app, pilot, Confirm)

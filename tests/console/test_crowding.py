@@ -75,7 +75,7 @@ def test_the_last_keys_are_whole_at_every_width():
 def test_wrapped_output_is_whole_beside_a_long_label(ui):
     async def scene(app, cluster, pilot):
         await press(app, pilot, "v", "4")
-        app.state.model.output.label(cluster.followed[0][1], "a-service-with-a-long-name.1", 0)
+        app.state.model.output.set_label(cluster.followed[0][1], "a-service-with-a-long-name.1", 0)
         cluster.print_lines("one two three four five six seven")
         screen = await press(app, pilot)
         assert all(word in screen for word in ("one two", "three", "four", "five", "six", "seven"))

@@ -56,7 +56,7 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
         cluster.emit_records()
         await pilot.press("p")
         assert [task for _, task in cluster.followed] == [web[1].id]
-        app.run_typed(["logs", "flaky", "ticker"])
+        app.run_typed_command(["logs", "flaky", "ticker"])
         assert {cluster.tasks[task].service_name for _, task in cluster.followed} == {"flaky", "ticker"}
 
     ui(scene, (120, 35), toasts=True, directory=tmp_path)
@@ -70,7 +70,7 @@ def test_a_crashed_program_is_started_from_its_last_output_which_then_follows_it
         flaky = next(task for task in cluster.tasks.values() if task.service_name == "flaky")
         cluster.change(flaky, TaskState.FAILED, "task: non-zero exit (1): KeyError")
         cluster.emit_records()
-        app.run_typed(["logs", "flaky"])
+        app.run_typed_command(["logs", "flaky"])
         await pilot.press("p", "K")
         await wait_for_text(app, pilot, "flaky.1 has exited: R starts it")
         await pilot.press("R")
@@ -128,9 +128,9 @@ def test_nothing_moves_when_a_fault_begins_and_a_dead_log_fades(ui):
 def test_up_chooses_the_newest_event_though_the_pane_was_not_drawn_yet(ui):
     async def scene(app, cluster, pilot):
         cluster.apply_command("kill", "n1")
-        app.action_pane(5)
+        app.action_show_pane(5)
         app.main_screen.action_move(-1)
-        assert app.main_screen.event_stream.chosen == app.state.model.events.events[-1]
+        assert app.main_screen.event_stream.selected_event == app.state.model.events.events[-1]
 
     ui(scene)
 

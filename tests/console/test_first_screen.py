@@ -211,7 +211,7 @@ def test_tasks_on_a_silent_node_are_unknown(observed) -> None:
     observed.cluster.silent.add("n2")
     observed.cluster.step(10.0)
     picture = observed.picture()
-    assert [word for word, _ in task_spans(picture.node("n2"), picture, with_runs=True)] == [
+    assert [word for word, _ in task_spans(picture.node("n2"), picture, with_runs_heading=True)] == [
         "unknown:",
         "agent,",
         "web",
@@ -222,7 +222,7 @@ def test_a_starting_task_is_not_shown_as_running(observed) -> None:
     observed.cluster.place("flaky", 2, "n2", observed.now, TaskState.READY)
     observed.cluster.emit_records()
     picture = observed.picture()
-    words = [word for word, _ in task_spans(picture.node("n2"), picture, with_runs=True)]
+    words = [word for word, _ in task_spans(picture.node("n2"), picture, with_runs_heading=True)]
     assert words == ["runs", "agent,", "web", "starts", "flaky"]
     assert card_rows(picture, "n2", 12) == ["agent, web", "starts flaky"]
     assert card_rows(picture, "n2", 10) == ["agent, web", "starts fl…"]
@@ -366,7 +366,7 @@ def test_unreachable_nodes_are_not_drawn_as_missing_a_committed_entry(observed) 
 
 def test_locating_a_hit_gives_up_on_a_slow_pattern() -> None:
     search = RowFilter(r"web|(\w+\s?)+$")
-    assert search.offset_in("a" * 60 + "!") == 0
+    assert search.match_offset("a" * 60 + "!") == 0
     assert search.problem == "pattern too slow"
 
 

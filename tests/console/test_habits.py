@@ -7,7 +7,7 @@ from textual.driver import Driver
 from swarmtui.commands.query.service_health import Kind, Trouble
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.services import ServiceState
-from swarmtui.console.panes.badge import badge
+from swarmtui.console.panes.badge import health_badge
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.driver import wait_for_text
 
@@ -28,7 +28,7 @@ def test_a_service_has_one_colour_in_badge_and_row(ui):
                 pane.view = view
                 pane.load(attrs.evolve(view, picture=picture))
                 (in_row,) = (ink for text, ink in pane.row(0, 120) if "why" in text)
-                assert badge(picture)[1] == f"{in_row}-fill", state
+                assert health_badge(picture)[1] == f"{in_row}-fill", state
 
     ui(scene)
 
@@ -39,7 +39,7 @@ def test_ctrl_c_cancels_the_input_line_and_fg_repaints_everything(ui):
         assert not app.main_screen.command_line.display
         assert not app.main_screen.active_pane.filter
         painted = []
-        app.screen_diff.reduce = lambda update: painted.append(type(update).__name__)
+        app.screen_diff.strip_unchanged = lambda update: painted.append(type(update).__name__)
         app.post_message(Driver.SignalResume())
         await pilot.pause()
         await pilot.pause()

@@ -43,9 +43,9 @@ def test_every_column_can_be_sorted(ui, number: int) -> None:
         pane, view = app.main_screen.panes[number], app.view()
         count = pane.load(view)
         for title in "".join(text for text, _ in pane.header(200)).split():
-            pane.sorting.choose(title)
+            pane.sorting.choose_column(title)
             assert pane.load(view) == count
-            assert f"by {title}" in str(pane.detail())
+            assert f"by {title}" in str(pane.title_detail())
 
     ui(scene)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.console.panes.badge import badge
+from swarmtui.console.panes.badge import health_badge
 from swarmtui.objects.specs import ReplicatedJobMode, RestartPolicy
 from swarmtui.objects.states import RestartCondition
 from tests.console.scenes import project_header
@@ -32,5 +32,5 @@ def test_only_a_job_that_cannot_do_its_work_is_trouble(observed, mode, how, afte
     observed.cluster.emit_records()
     picture = observed.picture()
     assert text in picture.service("job").text
-    assert word in badge(picture)[0]
+    assert word in health_badge(picture)[0]
     assert line in project_header(observed)

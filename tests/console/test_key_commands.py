@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.framework.effects import Effect
-from swarmtui.console.keys.commands import Invocation, question_for
+from swarmtui.console.keys.commands import Invocation, confirmation_for
 from swarmtui.interpreter.captured_run import run_captured
 from swarmtui.objects.records import Service
 from tests.commands.fakes import FakeCluster
@@ -26,6 +26,6 @@ async def test_env_without_a_value_is_read_from_the_consoles_environment(
 
 def test_a_demotion_that_loses_the_quorum_asks_for_confirmation_with_the_reason(observed) -> None:
     effect = Effect("2 managers would be left, 2 of them needed, 1 answer: no quorum", loses_quorum=True)
-    question = question_for(Invocation(("node", "demote", "n1")), effect, observed.picture())
+    question = confirmation_for(Invocation(("node", "demote", "n1")), effect, observed.picture())
     assert question is not None
     assert question.lines == (effect.text,)

@@ -274,9 +274,9 @@ def test_the_log_is_filtered_and_scrolled_and_follows_again(ui) -> None:
         cluster.step(0.5, writes=5)
         await settle(app, pilot)
         assert app.main_screen.log_grid._bottom_index == top  # new entries do not scroll the view
-        assert app.main_screen.log_grid.chosen == 150 - app.main_screen.log_grid.window
+        assert app.main_screen.log_grid.selected_index == 150 - app.main_screen.log_grid.window
         await pilot.press("end")
-        assert app.main_screen.log_grid.chosen is None
+        assert app.main_screen.log_grid.selected_index is None
         cluster.step(0.5, writes=1)
         await until(app, pilot, lambda: app.main_screen.log_grid._bottom_index == 154)
         await pilot.press("slash", *"cart", "enter")

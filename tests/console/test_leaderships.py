@@ -12,12 +12,12 @@ def test_writes_resume_at_the_first_commit_of_a_term() -> None:
     leaderships.record_commit(148)
     leaderships.record_leader("n3", 8, 160.083)
     leaderships.record_write(8, 160.09, 148)  # only the old leader's commit index
-    assert leaderships.since(160.0)[0].wrote_at is None
+    assert leaderships.started_since(160.0)[0].wrote_at is None
     leaderships.record_write(8, 160.15, 149)
     leaderships.record_write(8, 160.096)  # the event arrives later but has the exact time
-    (span,) = leaderships.since(160.0)
+    (span,) = leaderships.started_since(160.0)
     assert (span.name, span.led_at, span.wrote_at) == ("n3", 160.083, 160.096)
-    before = leaderships.before(160.0)
+    before = leaderships.last_before(160.0)
     assert before is not None
     assert before.name == "n1"
 
@@ -27,15 +27,15 @@ def test_a_stale_leaders_claim_is_ignored() -> None:
     leaderships.record_leader("n1", 7, 100.0)
     leaderships.record_leader("n3", 8, 160.0)
     leaderships.record_leader("n1", 7, 170.0)
-    assert [span.name for span in leaderships.since(150.0)] == ["n3"]
+    assert [span.name for span in leaderships.started_since(150.0)] == ["n3"]
 
 
 def test_only_the_latest_leaderships_are_kept() -> None:
     leaderships = Leaderships()
     for term in range(1, 200):
         leaderships.record_leader("n1", term, float(term))
-    assert len(leaderships.since(0.0)) == LEADERSHIPS_MAX
-    assert leaderships.before(0.0) is None
+    assert len(leaderships.started_since(0.0)) == LEADERSHIPS_MAX
+    assert leaderships.last_before(0.0) is None
 
 
 def test_a_fault_reported_after_the_election_is_still_measured(observed) -> None:
@@ -54,9 +54,9 @@ def test_a_fault_reported_after_the_election_is_still_measured(observed) -> None
 
 def test_an_outage_of_all_nodes_is_measured_when_they_return(observed) -> None:
     cluster = observed.cluster
-    observed.model.fold(HostSeen(None, "gone"), observed.now)
+    observed.model.apply_observation(HostSeen(None, "gone"), observed.now)
     for name in cluster.nodes:
-        observed.model.fold(NodeLost(name, "connection refused", refused=True), observed.now)
+        observed.model.apply_observation(NodeLost(name, "connection refused", refused=True), observed.now)
     cluster.now += 40.0
     observed.picture()
     cluster.nodes["n1"].raft_role = "follower"

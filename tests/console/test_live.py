@@ -80,7 +80,7 @@ class Console:
 
     async def whole(self) -> None:
         def is_whole(picture: Any) -> bool:
-            is_short = any(service.is_short for service in picture.services)
+            is_short = any(service.is_below_desired for service in picture.services)
             return picture.quorum.health is QuorumHealth.HEALTHY and bool(picture.services) and not is_short
 
         await self.until("a healthy cluster with all its services", is_whole)
@@ -129,7 +129,7 @@ def test_every_managers_log_is_fetched(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         def all_told(picture: Any) -> bool:
             book = console.app.state.model.log
-            rows = book.rows(["n1", "n2", "n3"], ["n1", "n2", "n3"], picture.leadership.name, book.last, 5)
+            rows = book.rows(["n1", "n2", "n3"], ["n1", "n2", "n3"], picture.leadership.name, book.last_index, 5)
             return all(cell.term for row in rows for cell in row.cells) and all(row.holders == 3 for row in rows)
 
         await console.until("five rows of three columns", all_told)

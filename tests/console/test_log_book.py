@@ -31,7 +31,7 @@ def diverged() -> LogBook:
     """Return logs in which n1 appended 9 and 10 in term 5 while cut off, and n2 and n3 committed 9 in term 6."""
     book = LogBook()
     for name, term, last, commit in (("n1", 5, 10, 8), ("n2", 6, 9, 9), ("n3", 6, 9, 8)):
-        book.update_extent(name, term=term, first=1, last=last, commit=commit)
+        book.update_bounds(name, term=term, first=1, last=last, commit=commit)
     book.add_entries("n1", lines(7, 10, 5, 8))
     for name, commit in (("n2", 9), ("n3", 8)):
         book.add_entries(name, lines(7, 8, 5, commit))
@@ -53,7 +53,7 @@ def test_each_cell_shows_its_own_nodes_term_and_commit() -> None:
 
 def test_an_overwritten_tail_is_forgotten() -> None:
     book = diverged()
-    book.update_extent("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
+    book.update_bounds("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
     assert 9 not in book.nodes["n1"].lines
     assert book.missing_ranges(NODES, 9, 3) == [("n1", 9, 9)]
 
@@ -61,10 +61,10 @@ def test_an_overwritten_tail_is_forgotten() -> None:
 def test_uncommitted_entries_are_discarded_when_the_term_changes() -> None:
     """A tail may be overwritten and grow past its old end between two marks."""
     book = LogBook()
-    book.update_extent("n1", term=5, first=1, last=10, commit=8)
+    book.update_bounds("n1", term=5, first=1, last=10, commit=8)
     book.add_entries("n1", lines(7, 10, 5, 8))
-    book.update_extent("n1", term=5, first=1, last=10, commit=9)
-    book.update_extent("n1", term=6, first=1, last=12, commit=12)
+    book.update_bounds("n1", term=5, first=1, last=10, commit=9)
+    book.update_bounds("n1", term=6, first=1, last=12, commit=12)
     assert sorted(book.nodes["n1"].lines) == [7, 8, 9]
     book.add_entries("n1", lines(10, 10, 5, 9))  # a response that was already in flight
     assert 10 not in book.nodes["n1"].lines
@@ -72,8 +72,8 @@ def test_uncommitted_entries_are_discarded_when_the_term_changes() -> None:
 
 def test_a_committed_row_shows_only_a_copy_known_to_be_committed() -> None:
     book = LogBook()
-    book.update_extent("n1", term=5, first=1, last=10, commit=8)
-    book.update_extent("n2", term=6, first=1, last=10, commit=10)
+    book.update_bounds("n1", term=5, first=1, last=10, commit=8)
+    book.update_bounds("n2", term=6, first=1, last=10, commit=10)
     book.add_entries("n1", lines(9, 10, 5, 8))
     (ten,) = book.rows(("n1", "n2"), NODES, "n2", 10, 1)
     assert (ten.committed, ten.term, ten.text, ten.holders) == (True, None, "", 1)
@@ -85,8 +85,8 @@ def test_a_committed_row_shows_only_a_copy_known_to_be_committed() -> None:
 
 def test_only_visible_unknown_entries_are_requested() -> None:
     book = LogBook()
-    book.update_extent("n1", term=2, first=50, last=1000, commit=1000)
-    book.update_extent("n2", term=2, first=1, last=995, commit=995)
+    book.update_bounds("n1", term=2, first=50, last=1000, commit=1000)
+    book.update_bounds("n2", term=2, first=1, last=995, commit=995)
     assert book.missing_ranges(NODES, 1000, 10) == [("n1", 991, 1000), ("n2", 991, 995)]
     book.add_entries("n1", lines(994, 1000, 2, 1000))
     assert book.missing_ranges(("n1",), 1000, 10) == [("n1", 991, 993)]
@@ -98,48 +98,48 @@ def test_only_visible_unknown_entries_are_requested() -> None:
 def test_a_fast_growing_log_is_shown_up_to_the_last_fetched_entry() -> None:
     book = LogBook()
     for name in NODES:
-        book.update_extent(name, term=2, first=1, last=100, commit=100)
+        book.update_bounds(name, term=2, first=1, last=100, commit=100)
         book.add_entries(name, lines(90, 100, 2, 100))
-    assert book.displayed_end(NODES) == 100
-    book.update_extent("n3", term=2, first=1, last=90, commit=90)  # it lags, but all of its entries are fetched
-    assert book.displayed_end(NODES) == 100
-    book.update_extent("n1", term=2, first=1, last=300, commit=290)
-    book.update_extent("n2", term=2, first=1, last=290, commit=290)
-    assert book.displayed_end(NODES) == 100
+    assert book.last_index_to_show(NODES) == 100
+    book.update_bounds("n3", term=2, first=1, last=90, commit=90)  # it lags, but all of its entries are fetched
+    assert book.last_index_to_show(NODES) == 100
+    book.update_bounds("n1", term=2, first=1, last=300, commit=290)
+    book.update_bounds("n2", term=2, first=1, last=290, commit=290)
+    assert book.last_index_to_show(NODES) == 100
     book.add_entries("n1", lines(200, 300, 2, 290))
-    assert book.displayed_end(NODES) == 100  # n2's entries are not fetched yet
+    assert book.last_index_to_show(NODES) == 100  # n2's entries are not fetched yet
     book.add_entries("n2", lines(190, 280, 2, 290))
-    assert book.displayed_end(NODES) == 280
-    book.update_extent("n1", term=2, first=1, last=9000, commit=9000)
-    assert book.displayed_end(NODES) == 9000  # the fetched entries are too old to wait for
+    assert book.last_index_to_show(NODES) == 280
+    book.update_bounds("n1", term=2, first=1, last=9000, commit=9000)
+    assert book.last_index_to_show(NODES) == 9000  # the fetched entries are too old to wait for
 
 
 def test_a_lagging_log_has_its_own_end_fetched_and_does_not_stall_the_view() -> None:
     """n3 was cut off while the log was hidden, so its last entries were never fetched."""
     book = LogBook()
     for name in NODES:
-        book.update_extent(name, term=2, first=1, last=100, commit=100)
+        book.update_bounds(name, term=2, first=1, last=100, commit=100)
         book.add_entries(name, lines(90, 100, 2, 100))
-    book.update_extent("n3", term=2, first=1, last=150, commit=150)
+    book.update_bounds("n3", term=2, first=1, last=150, commit=150)
     for name in ("n1", "n2"):
-        book.update_extent(name, term=2, first=1, last=600, commit=600)
+        book.update_bounds(name, term=2, first=1, last=600, commit=600)
         book.add_entries(name, lines(590, 600, 2, 600))
     assert ("n3", 131, 150) in book.tail_ranges(NODES, 20)
     book.add_entries("n3", lines(131, 150, 2, 150))
-    assert book.displayed_end(NODES) == 600
+    assert book.last_index_to_show(NODES) == 600
 
 
 def test_an_entry_in_a_snapshot_is_shown_as_compacted() -> None:
     book = LogBook()
-    book.update_extent("n1", term=2, first=50, last=60, commit=60)
-    book.update_extent("n2", term=2, first=1, last=60, commit=60)
+    book.update_bounds("n1", term=2, first=50, last=60, commit=60)
+    book.update_bounds("n2", term=2, first=1, last=60, commit=60)
     assert [cell.state for cell in book.rows(("n1", "n2"), ("n1", "n2"), "n1", 49, 1)[0].cells] == ["compacted", "held"]
 
 
 def test_a_copy_of_the_log_book_is_independent() -> None:
     book = diverged()
     copy = book.copy()
-    book.update_extent("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
+    book.update_bounds("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
     assert copy.nodes["n1"].last == 10
     assert copy.nodes["n1"].lines[9][0] == 5
 
@@ -228,7 +228,7 @@ def test_a_filter_requires_all_words() -> None:
 def test_output_of_several_tasks_is_merged_by_time() -> None:
     book = OutputBook()
     book.reset("web")
-    book.label("a", "web.1@n1", 0)
+    book.set_label("a", "web.1@n1", 0)
     book.add(OutputLines("a", (OutputLine(1.0, "stdout", "one"), OutputLine(3.0, "stderr", "three"))))
     book.add(OutputLines("b", (OutputLine(2.0, "stdout", "two"),), missing=""))
     assert [(row.text, row.error) for row in book.rows] == [("one", False), ("two", False), ("three", True)]

@@ -21,7 +21,7 @@ def test_a_conflicting_entry_is_overwritten_once_no_node_holds_it():
     book.record_truncation("n3", [(9, 5, "put k9")])
     assert conflicts(book) == [(9, 5, "only on n1")]
     before = book.copy()
-    book.update_extent("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
+    book.update_bounds("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
     book.record_truncation("n1", [(9, 5, "put k9"), (10, 5, "put k10")])
     assert conflicts(book) == [(9, 5, "overwritten"), (10, 5, "overwritten")]
     assert conflicts(before) == [(9, 5, "only on n1")]
@@ -35,26 +35,26 @@ def test_an_entry_that_one_node_deleted_and_a_later_leader_committed_is_not_stru
 
 def test_uncommitted_entries_stay_known_during_an_election():
     book = LogBook()
-    book.update_extent("n1", term=5, first=1, last=10, commit=8)
+    book.update_bounds("n1", term=5, first=1, last=10, commit=8)
     book.add_entries("n1", lines(8, 10, 5, 8))
-    book.update_extent("n1", term=6, first=1, last=10, commit=8, follows=False)
+    book.update_bounds("n1", term=6, first=1, last=10, commit=8, follows=False)
     assert sorted(book.nodes["n1"].lines) == [8, 9, 10]
-    book.update_extent("n1", term=6, first=1, last=10, commit=8)
+    book.update_bounds("n1", term=6, first=1, last=10, commit=8)
     assert sorted(book.nodes["n1"].lines) == [8]
 
 
 def test_an_overwritten_entry_is_struck_out_and_the_cursor_stays_in_place(ui):
     async def scene(app, cluster, pilot):
-        grid, last = app.main_screen.log_grid, app.state.model.log.last
+        grid, last = app.main_screen.log_grid, app.state.model.log.last_index
         await pilot.press("1", "up")
         cluster.event("n4", "raft", "", what="truncated", after=last - 2, last=last - 1, entries=[[last - 1, 1, "red"]])
         app.paint()
-        assert grid.chosen == last
+        assert grid.selected_index == last
         await pilot.press("up")
-        assert grid.chosen == last - 1
+        assert grid.selected_index == last - 1
         assert [part.text for part in grid.render_line(grid.cursor_line()) if part.style.strike] == ["red", " 1 "]
         await pilot.press("up")
-        assert grid.chosen == last - 1
+        assert grid.selected_index == last - 1
         grid.set_filter("overwritten")
         assert grid.count == 2
 

@@ -78,7 +78,7 @@ def test_a_healthy_cluster_says_who_leads_and_that_services_run(observed) -> Non
     assert picture.quorum.health is QuorumHealth.HEALTHY
     assert (picture.leadership.name, picture.leadership.term) == ("n1", 7)
     assert [service.name for service in picture.services] == ["agent", "flaky", "ticker", "web"]
-    assert not any(service.is_short for service in picture.services)
+    assert not any(service.is_below_desired for service in picture.services)
     assert picture.connection is Connection.LIVE
 
 
@@ -158,13 +158,13 @@ def test_a_silent_node_is_not_shown_as_dead(observed) -> None:
     for _ in range(6):
         observed.cluster.step(0.6)
     assert observed.picture().node("n4").condition is NodeCondition.SILENT
-    observed.model.fold(NodeLost("n4", "timed out"), observed.now)
+    observed.model.apply_observation(NodeLost("n4", "timed out"), observed.now)
     assert observed.picture().node("n4").condition is NodeCondition.SILENT
 
 
 def test_a_refused_dial_is_evidence_of_death_without_a_host(observed) -> None:
-    observed.model.fold(HostSeen(None, "gone"), observed.now)
-    observed.model.fold(NodeLost("n4", "connection refused", refused=True), observed.now)
+    observed.model.apply_observation(HostSeen(None, "gone"), observed.now)
+    observed.model.apply_observation(NodeLost("n4", "connection refused", refused=True), observed.now)
     assert observed.picture().node("n4").condition is NodeCondition.DOWN
 
 
@@ -202,7 +202,7 @@ def test_tasks_on_a_dead_node_are_lost_since_its_death(observed) -> None:
     died = observed.now
     observed.cluster.apply_command("kill", "n4")
     observed.cluster.step(3.0)
-    lost = [task for task in observed.picture().tasks if task.node == "n4" and task.lost]
+    lost = [task for task in observed.picture().tasks if task.node == "n4" and task.is_lost]
     assert {task.service for task in lost} == {"agent", "web"}
     assert {task.since for task in lost} == {died}
 
@@ -225,7 +225,7 @@ def test_replaced_tasks_on_a_paused_node_are_unknown_rather_than_stopping(observ
 
 
 def test_an_update_that_was_paused_says_so(observed) -> None:
-    web = observed.model.records.stored(Service)[-1]
+    web = observed.model.records.records_of(Service)[-1]
     message = "update paused due to failure of task web.1"
     paused = attrs.evolve(web, update_status=UpdateStatus(UpdateState.PAUSED, message=message))
     observed.cluster.services = (paused,)
@@ -242,7 +242,7 @@ def test_a_service_whose_tasks_completed_is_complete(observed) -> None:
     observed.cluster.emit_records()
     picture = observed.picture()
     assert picture.service("ticker").text == "complete"
-    assert not any(service.is_short for service in picture.services)
+    assert not any(service.is_below_desired for service in picture.services)
     assert "3 running · 1 complete" in project_header(observed)
 
 
@@ -266,9 +266,9 @@ def test_errors_are_shortened_to_their_reason(error: str, short: str) -> None:
 
 
 def test_the_banner_says_all_nodes_when_the_last_one_dies(observed) -> None:
-    observed.model.fold(HostSeen(None, "gone"), observed.now)
+    observed.model.apply_observation(HostSeen(None, "gone"), observed.now)
     for name in observed.cluster.nodes:
         observed.cluster.now += 0.5  # longer than SAME_STEP_S
-        observed.model.fold(NodeLost(name, "connection refused", refused=True), observed.now)
+        observed.model.apply_observation(NodeLost(name, "connection refused", refused=True), observed.now)
         observed.picture()
     assert observed.picture().banner.parts[0].startswith("all nodes ended → ")

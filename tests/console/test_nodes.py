@@ -16,19 +16,19 @@ JOINED = NodeEntry(id="joined", name="n9", role=NodeRole.MANAGER, address="127.0
 
 def test_a_node_that_joins_is_shown_and_one_that_leaves_is_not():
     model = Model(MANIFEST)
-    model.fold(NodesSeen((*MANIFEST.nodes, JOINED)), BEGAN)
+    model.apply_observation(NodesSeen((*MANIFEST.nodes, JOINED)), BEGAN)
     assert [node.name for node in model.picture(BEGAN).nodes] == ["n1", "n2", "n3", "n9", "n4"]
-    model.fold(NodesSeen(MANIFEST.nodes[1:]), BEGAN)
+    model.apply_observation(NodesSeen(MANIFEST.nodes[1:]), BEGAN)
     assert [node.name for node in model.picture(BEGAN).nodes] == ["n2", "n3", "n4"]
-    model.fold(NodeLost("n1", "a last word"), BEGAN)  # a late report about a removed node is ignored
+    model.apply_observation(NodeLost("n1", "a last word"), BEGAN)  # a late report about a removed node is ignored
 
 
 def test_what_is_known_of_a_node_survives_its_promotion_and_not_its_replacement():
     model = Model(MANIFEST)
     worker = MANIFEST.nodes[3]
     model.nodes["n4"].pid = 77
-    model.fold(NodesSeen((*MANIFEST.nodes[:3], attrs.evolve(worker, role=NodeRole.MANAGER))), BEGAN)
+    model.apply_observation(NodesSeen((*MANIFEST.nodes[:3], attrs.evolve(worker, role=NodeRole.MANAGER))), BEGAN)
     assert (model.nodes["n4"].is_manager, model.nodes["n4"].pid) == (True, 77)
-    model.fold(NodesSeen((*MANIFEST.nodes[:3], attrs.evolve(worker, id="another"))), BEGAN)
+    model.apply_observation(NodesSeen((*MANIFEST.nodes[:3], attrs.evolve(worker, id="another"))), BEGAN)
     assert (model.nodes["n4"].id, model.nodes["n4"].pid) == ("another", 0)
     assert model.names[worker.id] == "n4"

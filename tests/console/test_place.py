@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.commands.framework.effects import Effect
-from swarmtui.console.keys.commands import Target, invocation_for, question_for
+from swarmtui.console.keys.commands import Target, confirmation_for, invocation_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.panes.line_widget import LineWidget
@@ -223,7 +223,7 @@ def test_a_key_on_an_exited_task_does_not_hit_its_replacement(observed) -> None:
 
 def test_a_harmless_effect_has_no_question(observed) -> None:
     order = invocation_for("kill", Target("node", "n4"), observed.picture())
-    assert question_for(order, Effect(), observed.picture()) is None
+    assert confirmation_for(order, Effect(), observed.picture()) is None
 
 
 def test_the_key_bar_names_the_automatically_selected_leader(ui) -> None:

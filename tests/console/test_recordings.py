@@ -40,7 +40,7 @@ def record(path: Path, stream: list[TimedObservation], start: int = 0) -> Record
     for place, (now, observation) in enumerate(stream):
         if place == start:
             recorder.start(path, now)
-        model.fold(observation, now)
+        model.apply_observation(observation, now)
         recorder.add(observation, now)
     recorder.stop()
     return RecordingReader(path)
@@ -60,7 +60,7 @@ def test_a_replay_shows_what_the_console_showed(tmp_path_factory, acts) -> None:
     assert not replay.reader.damage
     assert replay.timeline.landmarks == live.landmarks
     for moment in (live.begins, *(mark.moment for mark in live.landmarks), live.ends):
-        assert state_of(replay.timeline.at(moment)[0], moment) == state_of(live.at(moment)[0], moment)
+        assert state_of(replay.timeline.state_at(moment)[0], moment) == state_of(live.state_at(moment)[0], moment)
 
 
 def test_a_recording_that_starts_late_opens_with_the_current_state(tmp_path: Path) -> None:
@@ -156,7 +156,7 @@ def test_a_recording_too_long_for_memory_plays_to_its_end_and_opens_anywhere(tmp
         replay.go_to("event 890.")
     with pytest.raises(NoSuchMoment, match=r"expected a time such as 14:02:11$"):
         replay.go_to("25:00")
-    replay.toggle()
+    replay.toggle_pause()
     while replay.time_view().is_playing:
         replay.tick()
     assert replay.hold().event.text == "event 899."
@@ -176,6 +176,6 @@ def test_a_replay_is_played_and_slowed_with_keys(tmp_path: Path) -> None:
             await pilot.press("space")
             clock[0] += 3
             assert "KILLED" in await press(app, pilot)
-            assert app.state.held.moment == app.state.travel.timeline.begins + 1.5
+            assert app.state.held_view.moment == app.state.travel.timeline.begins + 1.5
 
     asyncio.run(scene())

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.console.live.cluster_link import best_source, should_switch_source
+from swarmtui.console.live.cluster_link import best_records_source, should_switch_source
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
@@ -46,16 +46,16 @@ def test_a_lagging_manager_does_not_roll_records_back(history: list[tuple[str, b
             book.apply(RecordsChanged(at, False, written, removed))
             newest = max(newest, at)
         newest = max(newest, at)
-        assert {one.id: one.version for one in book.stored(Service)} == state_at(history, newest)
+        assert {one.id: one.version for one in book.records_of(Service)} == state_at(history, newest)
 
 
 def test_records_are_not_deleted_until_a_reset_is_complete() -> None:
     book = RecordBook()
     book.apply(RecordsChanged(5, True, (service("a", 1), service("b", 2))))
     book.apply(RecordsChanged(6, True, (service("a", 1),), more=True))
-    assert len(book.stored(Service)) == 2
+    assert len(book.records_of(Service)) == 2
     book.apply(RecordsChanged(6, False, ()))
-    assert [one.id for one in book.stored(Service)] == ["a"]
+    assert [one.id for one in book.records_of(Service)] == ["a"]
 
 
 def test_records_are_read_from_the_leader_with_a_quorum() -> None:
@@ -64,8 +64,8 @@ def test_records_are_read_from_the_leader_with_a_quorum() -> None:
         return Mark(name, 0.0, role, term, "", applied, applied, applied, 1, (), leads, None, None)
 
     marks = {"n1": mark("n1", 7, 90), "n2": mark("n2", 8, 80, leads=True), "n3": mark("n3", 8, 80)}
-    assert best_source(marks) == "n2"
-    assert best_source({}) == ""
+    assert best_records_source(marks) == "n2"
+    assert best_records_source({}) == ""
     assert should_switch_source(marks["n1"], marks["n2"])  # n1 is on the minority side
     assert not should_switch_source(marks["n3"], marks["n2"])
     assert should_switch_source(mark("n3", 8, 79), marks["n2"])  # a follower that is cut off keeps its term

@@ -58,7 +58,7 @@ def folded(stream: Iterable[TimedObservation], until: float = math.inf) -> Model
     model = Model(MANIFEST)
     for now, observation in stream:
         if now <= until:
-            model.fold(observation, now)
+            model.apply_observation(observation, now)
     return model
 
 
@@ -84,10 +84,10 @@ def test_seeking_in_any_order_gives_the_state_folded_from_the_start(acts, chunk_
     in_order = list(reorder_buffer.pop_ready(math.inf))
     moment: float | None = timeline.ends
     while moment is not None:
-        assert state_of(timeline.at(moment)[0], moment) == state_of(folded(in_order, moment), moment)
+        assert state_of(timeline.state_at(moment)[0], moment) == state_of(folded(in_order, moment), moment)
         moment = timeline.next_event(moment, -1)
     for moment in data.draw(st.lists(st.floats(stream[0][0], timeline.ends), max_size=4)):
-        assert state_of(timeline.at(moment)[0], moment) == state_of(folded(in_order, moment), moment)
+        assert state_of(timeline.state_at(moment)[0], moment) == state_of(folded(in_order, moment), moment)
 
 
 @settings(max_examples=10, deadline=None)
@@ -97,7 +97,7 @@ def test_taking_pictures_does_not_change_the_model(acts) -> None:
     stream, watched = stream_of(acts), Model(MANIFEST)
     for now, observation in stream:
         watched.picture(now)
-        watched.fold(observation, now)
+        watched.apply_observation(observation, now)
     assert state_of(watched, now) == state_of(folded(stream), now)
 
 
@@ -110,7 +110,7 @@ def test_steps_follow_the_order_in_which_things_happened() -> None:
     ]
     timeline = timeline_of(stream, 2)
     assert [timeline.next_event(moment, 1) for moment in (10, 11.01, 11.02)] == [11.01, 11.02, None]
-    assert timeline.at(11.01)[1].text == "asks"
+    assert timeline.state_at(11.01)[1].text == "asks"
     assert timeline.next_event(12, -1, "N1 open") == 10
 
 
@@ -120,7 +120,7 @@ def test_events_before_and_after_a_clock_change_can_be_reached() -> None:
     )
     moment, steps = 0.0, []
     while (moment := timeline.next_event(moment, 1)) is not None:
-        steps.append((timeline.wall_time(moment), timeline.at(moment)[1].text))
+        steps.append((timeline.wall_time(moment), timeline.state_at(moment)[1].text))
     assert steps == [(5000, "a"), (5001, "b"), (1400, "c"), (1401, "d")]
 
 
@@ -128,13 +128,13 @@ def test_a_full_timeline_forgets_its_beginning(monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setattr(timeline_module, "TIMELINE_BYTES_MAX", 20_000)
     stream = [timed_event(second, "x") for second in range(1, 300)]
     timeline = timeline_of(stream)
-    timeline.forget(keep_from=10)
+    timeline.drop_old_chunks(keep_from=10)
     assert (timeline.is_full, timeline.begins) == (True, 1)
-    timeline.forget()
+    timeline.drop_old_chunks()
     begins = timeline.begins
     assert not timeline.is_full
     assert timeline.next_event(begins, -1) is None
-    assert state_of(timeline.at(begins)[0], begins) == state_of(folded(stream, begins), begins)
+    assert state_of(timeline.state_at(begins)[0], begins) == state_of(folded(stream, begins), begins)
 
 
 @pytest.mark.parametrize(
@@ -149,5 +149,5 @@ def test_a_picture_is_incomplete_while_a_follower_is_ahead_of_its_leader() -> No
     stream = stream_of([])
     model, now = folded(stream), stream[-1][0]
     for name, is_complete in (("n2", False), ("n1", True)):
-        model.fold(MarkSeen(name, attrs.evolve(model.situation(now).nodes[name].mark, last=9999)), now)
-        assert timeline_module._is_complete(model, now) == is_complete
+        model.apply_observation(MarkSeen(name, attrs.evolve(model.situation(now).nodes[name].mark, last=9999)), now)
+        assert timeline_module._has_all_reports(model, now) == is_complete

@@ -29,7 +29,7 @@ def test_the_tour_loops_until_a_key_takes_over():
 
     async def let_time_pass():
         cluster.now += 10
-        app.follow_cue()
+        app.run_autoplay()
         await app.workers.wait_for_complete()
 
     async def watch():

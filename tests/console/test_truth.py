@@ -10,7 +10,7 @@ from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, MarkSeen, NodeLost, RecordsSeen
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.model.services import ServiceState
-from swarmtui.console.panes.badge import badge
+from swarmtui.console.panes.badge import health_badge
 from swarmtui.explain.services import explain_service
 from swarmtui.objects.records import Cluster
 from swarmtui.objects.states import TaskState
@@ -59,9 +59,9 @@ def test_a_follower_that_is_heard_again_counts_before_the_host_reports_the_heale
 def test_a_leader_that_reports_no_quorum_is_not_shown_as_leader(observed) -> None:
     cluster = observed.cluster
     mark = attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=("n1id", "n2id"), holds_quorum=False)
-    observed.model.fold(MarkSeen("n1", mark), observed.now)
+    observed.model.apply_observation(MarkSeen("n1", mark), observed.now)
     minority_leader = observed.model.situation(observed.now).minority_leader
-    assert minority_leader.sentence == "n1 reaches 2 of 5 managers: it cannot commit"
+    assert minority_leader.description == "n1 reaches 2 of 5 managers: it cannot commit"
     assert observed.picture().quorum.health is QuorumHealth.NO_LEADER
 
 
@@ -69,7 +69,7 @@ def test_a_manager_promoted_again_is_counted_under_its_new_member_id(observed) -
     """A node that is promoted again gets a new Raft member ID."""
     cluster = observed.cluster
     mark = attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=("n1id", "n2id.1", "n3id", "n4id", "n5id"))
-    observed.model.fold(MarkSeen("n1", mark), observed.now)
+    observed.model.apply_observation(MarkSeen("n1", mark), observed.now)
     assert observed.picture().quorum.up == 5
 
 
@@ -92,24 +92,24 @@ def test_a_crash_loop_is_reported_even_while_the_task_runs(observed) -> None:
     assert (ticker.running, ticker.wanted, ticker.state) == (1, 1, ServiceState.IN_TROUBLE)
     assert ticker.text == "crashing: 4 restarts in 16 s: KeyError: 'database'"
     assert ticker.text in str(explain_service(picture.facts.services[ticker.id], picture.facts))
-    assert badge(picture) == (" ✗ ticker CRASHING ", "bad-fill")
+    assert health_badge(picture) == (" ✗ ticker CRASHING ", "bad-fill")
     observed.cluster.step(61.0)
-    assert badge(observed.picture()) == (" ● HEALTHY ", "good-fill")
+    assert health_badge(observed.picture()) == (" ● HEALTHY ", "good-fill")
 
 
 def test_the_badge_is_not_healthy_while_a_service_lacks_tasks(observed) -> None:
     observed.cluster.scale("ticker", 2)
     observed.cluster.emit_records()
-    assert badge(observed.picture()) == (" ◐ ticker 1/2 ", "warn-fill")
+    assert health_badge(observed.picture()) == (" ◐ ticker 1/2 ", "warn-fill")
     observed.cluster.scale("web", 9)
     observed.cluster.emit_records()
-    assert badge(observed.picture()) == (" ◐ 2 SERVICES INCOMPLETE ", "warn-fill")
+    assert health_badge(observed.picture()) == (" ◐ 2 SERVICES INCOMPLETE ", "warn-fill")
 
 
 def test_a_lost_quorum_is_worse_than_a_crashing_service(observed) -> None:
     for name in ("n1", "n2", "n3"):
         observed.cluster.apply_command("kill", name)
-    assert badge(observed.picture())[0] == " ✗ NO QUORUM "
+    assert health_badge(observed.picture())[0] == " ✗ NO QUORUM "
 
 
 def test_service_colours_do_not_change_when_services_are_added(observed) -> None:
@@ -128,16 +128,16 @@ def test_services_stopped_with_down_are_neither_lost_nor_starting(observed, is_n
     cluster = observed.cluster
     if is_noted:
         settings = Cluster(id="c", name="demo", shutting_down=True)
-        observed.model.fold(RecordsSeen("n1", RecordsChanged(200, False, (settings,))), observed.now)
+        observed.model.apply_observation(RecordsSeen("n1", RecordsChanged(200, False, (settings,))), observed.now)
     else:  # without a quorum only the host knows
         cluster.event("host", "host", "shutting down, within 12 s")
     for name in cluster.nodes:
-        observed.model.fold(NodeLost(name, "connection refused", refused=True), observed.now)
-    observed.model.fold(HostSeen(None, "nobody listens"), observed.now)
+        observed.model.apply_observation(NodeLost(name, "connection refused", refused=True), observed.now)
+    observed.model.apply_observation(HostSeen(None, "nobody listens"), observed.now)
     picture = observed.picture()
     assert picture.connection is Connection.DOWN
     assert {service.text for service in picture.services} == {"stopped with swarmtui down"}
-    assert not any(task.lost or task.is_running for task in picture.tasks)
+    assert not any(task.is_lost or task.is_running for task in picture.tasks)
     assert {node.condition for node in picture.nodes} == {NodeCondition.STOPPED}
 
 
@@ -165,4 +165,4 @@ def test_the_tasks_of_a_dead_node_wait_for_a_leader_or_for_their_node(observed) 
     observed.cluster.apply_command("kill", "n3")
     parts = observed.picture().banner.parts
     assert "1 task waits for a leader, agent waits for n3" in parts
-    assert len([task for task in observed.picture().node("n3").tasks if task.lost]) == 2
+    assert len([task for task in observed.picture().node("n3").tasks if task.is_lost]) == 2

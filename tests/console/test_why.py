@@ -61,6 +61,6 @@ def test_e_explains_what_is_shown_and_not_what_has_happened_since(ui):
         await pilot.press("e")
         assert app.screen.page_title.startswith("Why? node")
         await pilot.press("e", "1", "up", "e")
-        assert app.screen.page_title == f"Why? entry {app.main_screen.log_grid.chosen}"
+        assert app.screen.page_title == f"Why? entry {app.main_screen.log_grid.selected_index}"
 
     ui(scene)

@@ -80,7 +80,7 @@ async def draw_partition(real: RealCluster) -> None:
 async def draw_crash(real: RealCluster) -> None:
     """Draw the console after one program of a Procfile has crashed."""
     async with console_of(real, (112, 24)) as console:
-        await console.until("the crash", lambda picture: any(service.is_short for service in picture.services))
+        await console.until("the crash", lambda picture: any(service.is_below_desired for service in picture.services))
         await console.pilot.pause(2.5)
         screenshot(console.app).save(IMAGES / "console-services.png", optimize=True)
 

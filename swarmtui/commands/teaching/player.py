@@ -12,7 +12,7 @@ from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.teaching.node_values import NodeValues
-from swarmtui.lessons.figures import NONE, OUTCOME, Condition, Figures, collect_figures, fill_placeholders
+from swarmtui.lessons.figures import NONE, OUTCOME, Condition, Figures, collect_variables, fill_placeholders
 from swarmtui.lessons.lesson import Step
 from swarmtui.wire.node_calls import Consistency, ListRecords
 
@@ -53,7 +53,7 @@ class Player:
         found = await cluster.read_one(best.name, EVERYTHING) if best is not None else None
         faults = (await cluster.host.report()).faults
         records = found.records if found is not None else ()
-        self.figures = {**collect_figures(reports, records, faults), **self._remembered}
+        self.figures = {**collect_variables(reports, records, faults), **self._remembered}
         if self.request_log.requests:
             self.figures = {**self.figures, OUTCOME: self.request_log.requests[-1].outcome}
         return self.figures

@@ -50,25 +50,25 @@ class Completer(Suggester):
         if not prefix or value[-1].isspace():
             return None
         words = [
-            word for word in await self._candidates(before, prefix) if word.startswith(prefix) and word.isprintable()
+            word for word in await self._next_words(before, prefix) if word.startswith(prefix) and word.isprintable()
         ]
         return value + words[0].removeprefix(prefix) if words and prefix not in words else None
 
-    async def _candidates(self, before: list[str], prefix: str) -> Sequence[str]:
-        if not before:
+    async def _next_words(self, earlier_words: list[str], prefix: str) -> Sequence[str]:
+        if not earlier_words:
             return [*(words.split()[0] for words in self._backend.command_names()), *SHORT_FORMS, *self._own]
-        if own := self._own.get(before[0]):
+        if own := self._own.get(earlier_words[0]):
             return own
         known = dict(self._names)
         asked: dict[str, str] = {}
 
-        def names(cluster: str, kind: str, beginning: str) -> list[Completion]:
+        def known_names(cluster: str, kind: str, beginning: str) -> list[Completion]:
             if kind not in known:
                 asked[kind] = beginning
             return [Completion(name) for name in known.get(kind, ())]
 
-        words = [*expand_short_form(before), prefix]
-        completions(words, names)  # a first pass finds which kinds of names must be fetched
+        words = [*expand_short_form(earlier_words), prefix]
+        completions(words, known_names)  # a first pass finds which kinds of names must be fetched
         for kind, beginning in asked.items():
             known[kind] = list(await self._backend.complete_names(kind, beginning))
-        return [answer.word for answer in completions(words, names)]
+        return [answer.word for answer in completions(words, known_names)]

@@ -15,7 +15,7 @@ from swarmtui.console.view import View
 
 @attrs.frozen
 class KeyContext:
-    """The parts of the application that key handlers use. `view`, `paint` and `echo` are `ConsoleApp` methods."""
+    """The parts of the application that key handlers use. `view`, `paint` and `echo` call `ConsoleApp`."""
 
     app: ShareableApp
     screen: ClusterScreen

@@ -8,7 +8,7 @@ from string import Template
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.actions.programs import open_in_browser, run_on_terminal
-from swarmtui.console.keys.commands import Invocation, Target, argument_for
+from swarmtui.console.keys.commands import Invocation, Target, target_argument
 from swarmtui.console.keys.user_keys import CustomKey
 from swarmtui.console.layouts import OUTPUT, Layout, remember_layout
 from swarmtui.console.model.picture import Picture
@@ -28,7 +28,7 @@ def target_variables(target: Target | None, picture: Picture) -> dict[str, str]:
         return {}
     found: dict[str, object] = {}
     if target.kind == "node" and (node := picture.node(target.name)):
-        found = {"NAME": node.name, "NODE": node.name, "PID": node.condition.answers and node.pid}
+        found = {"NAME": node.name, "NODE": node.name, "PID": node.condition.is_responding and node.pid}
     elif target.kind == "task" and (task := picture.task(target.id)):
         found = {"NAME": task.name, "SERVICE": task.service, "NODE": task.node}
         found |= {"PID": task.pid, "ADDRESS": task.address} if task.is_running else {}
@@ -38,7 +38,7 @@ def target_variables(target: Target | None, picture: Picture) -> dict[str, str]:
 
 
 class DeveloperKeys:
-    """The developer keys. `handlers` maps each `work('NAME')` action in the key table to its method."""
+    """The developer keys. `handlers` maps each `dev_key('NAME')` action in the key table to its method."""
 
     def __init__(
         self,
@@ -58,11 +58,11 @@ class DeveloperKeys:
         self.handlers: dict[str, Callable[[], None]] = {
             "deploy": self.deploy,
             "rollback": self.rollback,
-            "scale": self.scale,
-            "shell": self.shell,
-            "as_in_k9s": self.run_k9s_shortcut,
+            "scale": self.prompt_for_replicas,
+            "shell": self.open_shell,
+            "as_in_k9s": self.scale_shell_or_follow,
             "restart_hint": self.show_restart_hint,
-            "browse": self.browse,
+            "browse": self.open_service_url,
             "previous": self.show_last_exited_output,
             "wrap": self.toggle_wrap,
             "follow": self.toggle_follow,
@@ -89,7 +89,7 @@ class DeveloperKeys:
         if service := self._selected_service():
             self._dispatcher.submit(Invocation(("service", "rollback", service.name)))
 
-    def scale(self) -> None:
+    def prompt_for_replicas(self) -> None:
         if self._dispatcher.refuse_if_read_only("scale") or not (service := self._selected_service()):
             return
         if service.mode.startswith("global"):
@@ -97,13 +97,13 @@ class DeveloperKeys:
         else:
             self._prompt(f"scale {service.name}=")
 
-    def shell(self) -> None:
+    def open_shell(self) -> None:
         target, picture = self._screen.target, self._state.live_picture()
         if not self._selected_service() or target is None:
             return
-        word = argument_for(target, picture)
+        word = target_argument(target, picture)
         tasks = (task for task in picture.tasks if task.id == target.id or task.service == target.name)
-        current = (task for task in tasks if not task.past and not task.lost)
+        current = (task for task in tasks if not task.past and not task.is_lost)
         alive = [task for task in current if task.state in (TaskState.STARTING, TaskState.RUNNING)]
         if not picture.can.is_local:
             hints = (f"on {task.node}, run: docker exec -it $(docker ps -qf name={task.id}) sh" for task in alive)
@@ -114,19 +114,19 @@ class DeveloperKeys:
             service = self._target_variables()["SERVICE"]
             self._app.notify(f"{target.name} is not running; :run {service} sh opens a shell with its environment")
 
-    def run_k9s_shortcut(self) -> None:
+    def scale_shell_or_follow(self) -> None:
         current_pane = self._screen.current_pane
         if isinstance(current_pane, StreamPane):
             self.toggle_follow()
         elif current_pane is self._screen.task_list:
-            self.shell()
+            self.open_shell()
         else:
-            self.scale()
+            self.prompt_for_replicas()
 
     def show_restart_hint(self) -> None:
         self._app.notify("R restarts it: keys that change something are upper case")
 
-    async def run_custom(self, key: CustomKey) -> None:
+    async def run_custom_key(self, key: CustomKey) -> None:
         variables = self._target_variables()
         if missing := [name for name in key.variables if name not in variables]:
             self._app.notify(f"{key.shown} needs ${missing[0]}: select something that has one")
@@ -142,15 +142,15 @@ class DeveloperKeys:
 
     # -------------------------------------------------------------------------------------------------------- view
 
-    def browse(self) -> None:
+    def open_service_url(self) -> None:
         if not (service := self._selected_service()):
             return
         if address := self._target_variables().get("ADDRESS") or service.address:
-            self._app.run_worker(self._browse(f"http://{address}/"))
+            self._app.run_worker(self._open_or_copy_url(f"http://{address}/"))
         else:
             self._app.notify(f"{service.name} has no published port")
 
-    async def _browse(self, url: str) -> None:
+    async def _open_or_copy_url(self, url: str) -> None:
         if await open_in_browser(url):
             self._app.notify(f"opened {url} in the browser")
         else:

@@ -8,7 +8,7 @@ from textual.notifications import SeverityLevel
 
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.programs import run_in_background, run_on_terminal, swarmtui_argv
-from swarmtui.console.keys.commands import Invocation, Question, question_for
+from swarmtui.console.keys.commands import Invocation, Question, confirmation_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.interpreter.answer import Answer
@@ -54,14 +54,14 @@ class CommandDispatcher:
             self._app.notify("up --watch keeps running: run it in another terminal")
         elif invocation not in self._state.pending_commands:  # a second key press while the command runs is ignored
             self._state.pending_commands.add(invocation)
-            self._app.run_worker(self._execute(invocation, typed), group="commands", exit_on_error=False)
+            self._app.run_worker(self._confirm_and_run(invocation, typed), group="commands", exit_on_error=False)
 
     async def run_and_wait(self, invocation: Invocation) -> None:
         """Run the command and wait until it has finished. The caller must be a Textual worker."""
         self._state.pending_commands.add(invocation)
-        await self._execute(invocation, typed=False)
+        await self._confirm_and_run(invocation, typed=False)
 
-    async def _execute(self, invocation: Invocation, typed: bool) -> None:
+    async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> None:
         from swarmtui.interpreter.captured_run import refuse_other_cluster  # keeps start-up fast
 
         try:
@@ -73,7 +73,7 @@ class CommandDispatcher:
             self._app.clear_notifications()
             self._context.echo(invocation.line, "echo")
             began = self._state.now()
-            waits = self._waits_for_leader(invocation)
+            waits = self._would_wait_for_leader(invocation)
             if waits:
                 self._app.notify("waiting for a leader…", title=invocation.line, timeout=WAITING_SECONDS)
             answer = await self._run(invocation, typed)
@@ -86,14 +86,14 @@ class CommandDispatcher:
             self._state.pending_commands.discard(invocation)
         self._show_result(invocation, answer, typed, began)
 
-    def _waits_for_leader(self, invocation: Invocation) -> bool:
+    def _would_wait_for_leader(self, invocation: Invocation) -> bool:
         from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
         picture = self._state.live_picture()
         if invocation.words[0] not in THROUGH_LEADER or (picture.leadership.name and picture.quorum.held):
             return False
         prediction = predict(invocation, self._state.model, picture)
-        return prediction is not None and prediction.changes
+        return prediction is not None and prediction.changes_cluster
 
     async def _run(self, invocation: Invocation, typed: bool) -> Answer:
         """Run the command. Interactive commands get their own process, and so does `up`, whose builds print output."""
@@ -103,14 +103,14 @@ class CommandDispatcher:
         if self._state.directory is not None and verb in ON_TERMINAL:
             title = f"$ {invocation.line}" + ("" if typed else "    (exit returns to the console)")
             return await run_on_terminal(
-                self._context, title, swarmtui_argv(self._state.directory, invocation.words), {}, waits=typed
+                self._context, title, swarmtui_argv(self._state.directory, invocation.words), {}, waits_for_enter=typed
             )
         return await self._state.backend.run(invocation.words)
 
-    def refuse_if_read_only(self, what: str) -> bool:
-        """Return whether the console is read-only and, if so, notify the user that `what` is refused."""
+    def refuse_if_read_only(self, action_name: str) -> bool:
+        """Return whether the console is read-only and, if so, notify the user that `action_name` is refused."""
         if self._state.read_only:
-            self._app.notify(f"read-only: {what} changes the cluster; open the console without --read-only")
+            self._app.notify(f"read-only: {action_name} changes the cluster; open the console without --read-only")
         return self._state.read_only
 
     async def _confirm(self, invocation: Invocation) -> bool:
@@ -125,18 +125,18 @@ class CommandDispatcher:
         while True:
             picture = self._state.live_picture()
             prediction = predict(invocation, self._state.model, picture)
-            if prediction is None or not prediction.changes:
+            if prediction is None or not prediction.changes_cluster:
                 return True
             if self.refuse_if_read_only(prediction.command.words):
                 return False
-            question: Question | None = question_for(
+            question: Question | None = confirmation_for(
                 invocation,
                 prediction.effect,
                 picture,
                 verb=prediction.command.name[-1],
                 undo=prediction.command.undo,
-                held_at=clock_text(self._state.held.picture.now, utc=self._state.utc)
-                if self._state.held is not None
+                held_at=clock_text(self._state.held_view.picture.now, utc=self._state.utc)
+                if self._state.held_view is not None
                 else "",
             )
             if question is None or question == answered:
@@ -174,12 +174,16 @@ class CommandDispatcher:
         self._app.notify(text, severity=severity, title=title, timeout=timeout)
 
 
-def merge_one_word_lines(words: Sequence[str], lines: Sequence[str]) -> list[str]:
+def merge_one_word_lines(command: Sequence[str], lines: Sequence[str]) -> list[str]:
     """Return a command's output lines, with the one-word lines (names, numbers) merged into one sentence."""
-    if tuple(words[:2]) == ("kv", "get") and len(words) == 3 and len(lines) == 1:
-        return [f"{words[2]} is {lines[0] or 'empty'}"]
-    form = next((_DONE[word] for word in words[:2] if word in _DONE), "")
+    if tuple(command[:2]) == ("kv", "get") and len(command) == 3 and len(lines) == 1:
+        return [f"{command[2]} is {lines[0] or 'empty'}"]
+    form = next((_DONE[word] for word in command[:2] if word in _DONE), "")
     bare = [line for line in lines if len(line.split()) == 1]
-    if not form or not bare or any(word.startswith(("--format", "--help")) or word in ("-h", "help") for word in words):
+    if (
+        not form
+        or not bare
+        or any(word.startswith(("--format", "--help")) or word in ("-h", "help") for word in command)
+    ):
         return list(lines)
     return [form.format(", ".join(bare)), *(line for line in lines if line not in bare)]

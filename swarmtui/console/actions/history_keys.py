@@ -33,35 +33,35 @@ class HistoryKeys:
         self._last_typed = ""
         self._marked_at = 0.0
 
-    def hold(self) -> None:
-        self._move_view(self._state.travel.toggle)
+    def toggle_hold(self) -> None:
+        self._move_view(self._state.travel.toggle_pause)
 
-    def step(self, direction: int) -> None:
-        self._move_view(partial(self._state.travel.step, direction, self._context.screen.event_stream.filter))
+    def step_to_event(self, direction: int) -> None:
+        self._move_view(partial(self._state.travel.step_to_event, direction, self._context.screen.event_stream.filter))
 
     def jump_to_landmark(self, direction: int) -> None:
         self._move_view(partial(self._state.travel.jump_to_landmark, direction))
 
-    def go_to(self) -> None:
+    def prompt_for_time(self) -> None:
         again = f"; enter: {self._last_typed}" if self._last_typed else ""
         self._prompt(GO_TO, f"14:02:11, -30s, +2m, or text to find in events{again}")
 
     def prompt_for_marker(self) -> None:
         # Place the marker at the time of this key press, not when its title is entered.
-        self._marked_at = self._state.travel.ends if self._state.held is None else self._state.held.moment
+        self._marked_at = self._state.travel.ends if self._state.held_view is None else self._state.held_view.moment
         self._prompt(MARK, "marker title")
 
-    def handle_input(self, sign: str, text: str) -> None:
+    def handle_input(self, prompt_char: str, text: str) -> None:
         """Handle the text typed after `@` or `m`."""
-        if sign == MARK:
-            self._state.observe(EventSeen(self._state.travel.mark(text, self._marked_at)))
+        if prompt_char == MARK:
+            self._state.observe(EventSeen(self._state.travel.add_marker(text, self._marked_at)))
             self._app.notify("marker set; { and } jump between markers")
         elif text or self._last_typed:
             self._last_typed = text or self._last_typed
             self._move_view(partial(self._state.travel.go_to, self._last_typed))
 
-    def record(self, name: str = "") -> None:
-        self._state.drain()
+    def toggle_recording(self, name: str = "") -> None:
+        self._state.drain_buffer()
         try:
             if (path := self._state.recorder.path) is not None:
                 self._state.recorder.stop()
@@ -75,9 +75,9 @@ class HistoryKeys:
         self._context.paint()
 
     def _move_view(self, move: Callable[[], None]) -> None:
-        self._state.drain()
+        self._state.drain_buffer()
         self._waiting_move = None
-        if self._state.held is None and self._wants_journals and not self._reads_journals:
+        if self._state.held_view is None and self._wants_journals and not self._reads_journals:
             self._reads_journals = True
             self._app.run_worker(self._read_journals(), group="journals")
         try:
@@ -94,5 +94,5 @@ class HistoryKeys:
         for _ in prepend_journals(self._state.travel.timeline, self._state.model.manifest, journals, self._state.now()):
             await asyncio.sleep(0.001)
         self._reads_journals, self._wants_journals = False, not journals  # retry next time if the host did not respond
-        if self._waiting_move is not None and self._state.held is not None:
+        if self._waiting_move is not None and self._state.held_view is not None:
             self._move_view(self._waiting_move)

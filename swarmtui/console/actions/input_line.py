@@ -18,9 +18,9 @@ class InputLine:
         self._screen, self._state, self._paint, self._themes = context.screen, context.state, context.paint, themes
         self._typed_from: ListPane | NodeStrip = self._screen.nodes
 
-    def prompt(self, sign: str, hint: str) -> None:
+    def open_with_prompt(self, prompt_char: str, hint: str) -> None:
         self._typed_from = self._screen.current_pane
-        self._screen.command_line.open(sign, "", hint)
+        self._screen.command_line.open(prompt_char, "", hint)
 
     def open_for_command(self, text: str) -> None:
         from swarmtui.console.actions.completion import Completer, command_summaries
@@ -45,7 +45,7 @@ class InputLine:
             self._typed_from = self._screen.focused
             self._screen.command_line.close()
 
-    def handle(self, message: Message) -> None:
+    def handle_message(self, message: Message) -> None:
         match message:
             case CommandLine.Typed() if self._screen.command_line.display:
                 self._screen.menu.narrow_to(message.text)

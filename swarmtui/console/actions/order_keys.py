@@ -20,7 +20,7 @@ class OrderKeys:
         self._is_sending = False
         self._answered_at = 0.0
 
-    def order(self, action: str, open_output: Callable[[Target], None]) -> None:
+    def run_key_command(self, action: str, open_output: Callable[[Target], None]) -> None:
         """Run the command for a key that changes the cluster, such as K or R."""
         if self._dispatcher.refuse_if_read_only(action):
             return
@@ -37,7 +37,7 @@ class OrderKeys:
         if action == "restart" and task is not None:  # a new task will replace this one, so follow the service
             open_output(Target("service", task.service))
 
-    def partition(self) -> None:
+    def open_partition_dialog(self) -> None:
         from swarmtui.console.modals.partition import Partition
 
         if self._dispatcher.refuse_if_read_only("partition"):
@@ -47,13 +47,13 @@ class OrderKeys:
             self._app.notify(self._screen.why_no_target)
             return
 
-        def cut(invocation: Invocation | None) -> None:
+        def submit_partition(invocation: Invocation | None) -> None:
             if invocation is not None:
                 self._dispatcher.submit(invocation)
 
-        self._app.push_screen(Partition(self._state.live_picture(), target), cut)
+        self._app.push_screen(Partition(self._state.live_picture(), target), submit_partition)
 
-    def pace(self, steps: int) -> None:
+    def change_slow_motion(self, steps: int) -> None:
         """Slow down by this many steps, or speed up if `steps` is negative. A press counts even if the host is late."""
         if self._dispatcher.refuse_if_read_only("pace"):
             return
@@ -66,9 +66,9 @@ class OrderKeys:
             )
         elif not self._is_sending:
             self._is_sending = True
-            self._app.run_worker(self._send_pace(), group="commands", exit_on_error=False)
+            self._app.run_worker(self._send_pace_commands(), group="commands", exit_on_error=False)
 
-    async def _send_pace(self) -> None:
+    async def _send_pace_commands(self) -> None:
         """Run one `pace` command at a time, because concurrent ones can overtake each other."""
         sent = None
         try:

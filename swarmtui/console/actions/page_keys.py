@@ -12,7 +12,7 @@ class PageKeys:
     def __init__(self, context: KeyContext) -> None:
         self._app, self._screen, self._state, self._view = context.app, context.screen, context.state, context.view
 
-    def detail(self) -> None:
+    def show_details(self) -> None:
         """Open the detail page of the selected node, service or task."""
         from swarmtui.console.details import detail_lines
 
@@ -35,10 +35,10 @@ class PageKeys:
                 page.call_later(page.reload)
 
         self._app.push_screen(page)
-        if target.kind == "task" and not (self._state.held and self._state.held.is_past):
+        if target.kind == "task" and not (self._state.held_view and self._state.held_view.is_past):
             self._app.run_worker(add_last_lines())
 
-    def explain(self) -> None:
+    def show_explanation(self) -> None:
         from swarmtui.console.explaining import explain_subject, list_subjects
         from swarmtui.console.modals.why import WhyPage
 
@@ -46,7 +46,7 @@ class PageKeys:
         explanations = [explain_subject(subject, view) for subject in list_subjects(self._screen, view)]
         self._app.push_screen(WhyPage(explanations, self._app.size.width, ascii_only=self._state.ascii_only))
 
-    def election(self) -> None:
+    def show_election(self) -> None:
         from swarmtui.console.explaining import list_subjects
         from swarmtui.console.modals.election import ElectionPage
         from swarmtui.console.panes.election_rows import elections_in

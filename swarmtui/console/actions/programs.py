@@ -37,11 +37,11 @@ def swarmtui_argv(directory: Path, words: Sequence[str]) -> list[str]:
 
 
 async def run_on_terminal(
-    context: KeyContext, title: str, argv: Sequence[str], variables: Mapping[str, str], *, waits: bool = True
+    context: KeyContext, title: str, argv: Sequence[str], variables: Mapping[str, str], *, waits_for_enter: bool = True
 ) -> Answer:
     """Run a program on the console's terminal. Meanwhile the console keeps observing but does not paint.
 
-    If `waits` is set or the program fails, wait for enter afterwards so that its output can be read.
+    If `waits_for_enter` is set or the program fails, wait for enter afterwards so that its output can be read.
     """
     # Ctrl-C must stop only the program. Use a no-op handler, because the program would inherit SIG_IGN.
     before = {number: signal.signal(number, lambda *_: None) for number in (signal.SIGINT, signal.SIGQUIT)}
@@ -49,7 +49,7 @@ async def run_on_terminal(
         with context.app.batch_update(), context.app.suspend():
             print(title, flush=True)
             try:
-                if await _run_in_foreground(argv, variables) or waits:
+                if await _run_in_foreground(argv, variables) or waits_for_enter:
                     await _run_in_foreground(["sh", "-c", _WAIT], {})
             except (OSError, ValueError) as error:
                 return Answer(1, error=f"cannot start the program: {error}")

@@ -42,7 +42,7 @@ class Prediction:
     effect: Effect
 
     @property
-    def changes(self) -> bool:
+    def changes_cluster(self) -> bool:
         return self.command.risk is not Risk.READ
 
 
@@ -55,27 +55,27 @@ def predict(invocation: Invocation, model: Model, picture: Picture) -> Predictio
     command = parsed.command
     if command is None or parsed.help is not None:
         return None
-    return Prediction(command, predict_effect(command, command_view(model, picture), parsed.arguments))
+    return Prediction(command, predict_effect(command, view_for_prediction(model, picture), parsed.arguments))
 
 
 def resolve_log_targets(words: Sequence[str], model: Model, picture: Picture) -> list[Target]:
     """Resolve the arguments of `logs` to targets, expanding each stack to its services. Raises CommandFailed."""
-    view = command_view(model, picture)
+    view = view_for_prediction(model, picture)
     found = (resolve(word, view) for word in with_stacks_expanded(words, view))
     return [Target(str(one.kind), one.name, one.id) for one in found]
 
 
-def command_view(model: Model, picture: Picture) -> View:
+def view_for_prediction(model: Model, picture: Picture) -> View:
     """Convert the console's state to the `View` that the commands use to predict their effect."""
     from swarmtui.client.status import ClusterStatus, NodeStatus, Quorum  # keeps start-up fast
 
     quorum, leadership = picture.quorum, picture.leadership
 
-    def row(node: NodeRow) -> NodeStatus:
+    def node_status(node: NodeRow) -> NodeStatus:
         state = _STATES.get(node.condition, "down" if node.condition.is_dead else "unknown")
         if node.name in picture.voters and node.name not in picture.reachable:
             # A partitioned node already does not count towards the quorum.
-            state = state if not node.condition.answers else "unknown"
+            state = state if not node.condition.is_responding else "unknown"
         role = "manager" if node.is_manager else "worker"
         return NodeStatus(
             name=node.name,
@@ -99,10 +99,10 @@ def command_view(model: Model, picture: Picture) -> View:
         leader=leadership.name or None,
         quorum=Quorum(quorum.voters, quorum.needed, quorum.up, quorum.held),
         stale=not quorum.held,
-        nodes=tuple(map(row, picture.nodes)),
+        nodes=tuple(map(node_status, picture.nodes)),
         services=(),
         tasks={},
         faults=(),
     )
-    stored = model.records.stored
+    stored = model.records.records_of
     return View(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held)

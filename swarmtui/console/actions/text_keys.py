@@ -19,12 +19,12 @@ PATTERN_HINT = "words or patterns such as error|warn; !word excludes"
 
 
 class TextKeys:
-    """The search and copy keys. `handlers` maps each `text('NAME')` action in the key table to its method."""
+    """The search and copy keys. `handlers` maps each `text_key('NAME')` action in the key table to its method."""
 
     def __init__(self, context: KeyContext, prompt: Callable[[str, str], None]) -> None:
         self._app, self._screen, self._view, self._prompt = context.app, context.screen, context.view, prompt
         self.handlers: dict[str, Callable[[], None]] = {
-            "search": self.search,
+            "search": self.prompt_for_search,
             "next": self.go_to_next_hit,
             "previous": self.go_to_previous_hit,
             "select": self.toggle_selection,
@@ -32,7 +32,7 @@ class TextKeys:
             "copy_pane": self.copy_pane,
         }
 
-    def search(self) -> None:
+    def prompt_for_search(self) -> None:
         self._focused_pane()
         self._prompt(SEARCH, f"search for {PATTERN_HINT}")
 
@@ -40,13 +40,13 @@ class TextKeys:
         pane = self._screen.panes[self._screen.active]
         pane.search = text or pane.search
         # In a pane that grows at the end, search backwards from the newest row.
-        self._jump_to_hit(pane, -1 if isinstance(pane, StreamPane) else 1, may_stay=True)
+        self._jump_to_match(pane, -1 if isinstance(pane, StreamPane) else 1, include_cursor=True)
 
     def go_to_next_hit(self) -> None:
-        self._jump_to_hit(self._focused_pane(), 1)
+        self._jump_to_match(self._focused_pane(), 1)
 
     def go_to_previous_hit(self) -> None:
-        self._jump_to_hit(self._focused_pane(), -1)
+        self._jump_to_match(self._focused_pane(), -1)
 
     def toggle_selection(self) -> None:
         self._focused_pane().toggle_selection()
@@ -57,12 +57,12 @@ class TextKeys:
             self._copy(current_pane.lines_to_copy())
             current_pane.selection_start = None
         else:
-            self._copy([line for name, line in self._node_lines().items() if name == current_pane.chosen])
+            self._copy([line for name, line in self._summary_by_node().items() if name == current_pane.chosen])
 
     def copy_pane(self) -> None:
         current_pane = self._screen.current_pane
         self._copy(
-            current_pane.all_lines() if isinstance(current_pane, ListPane) else list(self._node_lines().values())
+            current_pane.all_lines() if isinstance(current_pane, ListPane) else list(self._summary_by_node().values())
         )
 
     def _focused_pane(self) -> ListPane:
@@ -70,7 +70,7 @@ class TextKeys:
         self._screen.set_focus(pane)
         return pane
 
-    def _jump_to_hit(self, pane: ListPane, direction: int, *, may_stay: bool = False) -> None:
+    def _jump_to_match(self, pane: ListPane, direction: int, *, include_cursor: bool = False) -> None:
         if not pane.search:
             self._app.notify("no search yet: ctrl+f starts one")
             return
@@ -78,18 +78,18 @@ class TextKeys:
         pane.ensure_cursor()
         hits = row_filter(pane.search).select(pane.line_starts(range(pane.count)), pane.searched_fields)
         if hits:
-            start = pane.line_starts(range(pane.cursor, pane.cursor + 1))[0] - direction * may_stay
+            start = pane.line_starts(range(pane.cursor, pane.cursor + 1))[0] - direction * include_cursor
             number = (bisect_right(hits, start) if direction > 0 else bisect_left(hits, start) - 1) % len(hits)
             pane.hit_text = f"{number + 1:,} of {len(hits):,}"
-            pane.show_hit(hits[number])
-            pane.hit_key = pane.key(pane.cursor)
+            pane.show_match(hits[number])
+            pane.hit_key = pane.row_key(pane.cursor)
         else:
             pane.hit_text, pane.hit_key = "no match", None
             if isinstance(pane, StreamPane):
                 pane.follow(was_following)
         self._screen.show_again()
 
-    def _node_lines(self) -> dict[str, str]:
+    def _summary_by_node(self) -> dict[str, str]:
         return {
             node.name: one_line(f"{node.name}  {LOOKS[node.condition].word}  {node.availability}  {node.address}")
             for node in self._view().picture.nodes

@@ -11,15 +11,15 @@ from swarmtui.console.terminal.screen_files import save_screen, unused_paths
 from swarmtui.console.terminal.textual_internals import has_notifications
 
 
-def sort(context: KeyContext, step: int) -> None:
+def sort_active_pane(context: KeyContext, step: int) -> None:
     pane = context.screen.active_pane
     if pane.SORTS and pane.has_header:
-        pane.sort_by_next(step)
+        pane.sort_by_next_column(step)
     else:
         context.app.notify("only the tables of services and tasks can be sorted; f shows the services as a table")
 
 
-def save(context: KeyContext, name: str) -> None:
+def save_screenshot(context: KeyContext, name: str) -> None:
     """Save the screen to `name`, or by default to an SVG file and a text file named after the cluster."""
     try:
         cluster_name = context.state.model.manifest.name
@@ -32,7 +32,7 @@ def save(context: KeyContext, name: str) -> None:
         context.app.notify(f"saved {' and '.join(path.name for path in paths)} in {paths[0].absolute().parent}")
 
 
-def step_back(context: KeyContext, toggle_full_screen: Callable[[], None]) -> None:
+def handle_escape(context: KeyContext, toggle_full_screen: Callable[[], None]) -> None:
     """Handle Esc: clear the notification. Also end the first of: selection, search, filter, full screen, banner."""
     pane = context.screen.active_pane
     if pane.selection_start is not None:

@@ -17,42 +17,46 @@ KeyHint = tuple[str, str]
 """A key as it is displayed, and its label."""
 
 
-def header_row(start: Sequence[Span], clauses: Sequence[Clause], corner: Sequence[Span], width: int) -> Line:
-    """Draw the header: `start` on the left, as many `clauses` as fit, and `corner` on the right."""
-    pen = Pen(width).spans(start)
+def header_row(left: Sequence[Span], clauses: Sequence[Clause], right: Sequence[Span], width: int) -> Line:
+    """Draw the header: the `left` spans, as many `clauses` as fit, and the `right` spans at the edge."""
+    pen = Pen(width).write_spans(left)
     for position, forms in enumerate(clauses):
         gap = (" · " if position else "  "), "quiet"
-        clause = next((form for form in forms if line_width([gap, *form, *corner]) <= pen.room), None)
+        clause = next((form for form in forms if line_width([gap, *form, *right]) <= pen.room), None)
         if clause is None:
             break
-        pen.write(*gap).spans(clause)
-    return (*padded(pen.line(), width - line_width(corner)), *corner)
+        pen.write(*gap).write_spans(clause)
+    return (*padded(pen.line(), width - line_width(right)), *right)
 
 
-def key_row(hints: Sequence[KeyHint], last: Sequence[KeyHint], width: int, advised: KeyHint | None = None) -> Line:
-    """Return as many `hints` as fit, then all of `last` at the right edge. At most `KEYS_MAX` keys are shown."""
-    hints = list(hints[: KEYS_MAX - len(last)])
+def key_row(
+    hints: Sequence[KeyHint], right_hints: Sequence[KeyHint], width: int, suggested: KeyHint | None = None
+) -> Line:
+    """Return as many `hints` as fit, then all of `right_hints` at the right edge. At most `KEYS_MAX` keys are shown."""
+    hints = list(hints[: KEYS_MAX - len(right_hints)])
 
     def fits(gap: int) -> bool:
-        return _hints_width([*hints, *last]) + gap * (len(hints) + len(last)) + (advised in hints) <= width
+        return (
+            _hints_width([*hints, *right_hints]) + gap * (len(hints) + len(right_hints)) + (suggested in hints) <= width
+        )
 
     while hints and not fits(1):
         hints.pop()
     pen, gap = Pen(width), 2 if width >= ROOMY_WIDTH and fits(2) else 1
     for shown, word in hints:
-        if (shown, word) == advised:
+        if (shown, word) == suggested:
             pen.write(f" {shown} ", "key-fill").write(f"{word} ", "good-fill").skip(gap)
         else:
             pen.write(f" {shown} ", "key").write(word).skip(gap)
-    pen.to(width - _hints_width(last) - gap * len(last))
-    for shown, word in last:
+    pen.move_to(width - _hints_width(right_hints) - gap * len(right_hints))
+    for shown, word in right_hints:
         pen.write(f" {shown} ", "key").write(word, "quiet").skip(gap)
     return pen.line()
 
 
-def clicked_key(line_to_click: Line) -> str:
-    """Return the key that was clicked in a `key_row`, or "". `line_to_click` is the row up to the mouse pointer."""
-    return next((text.strip() for text, ink in line_to_click[-2:] if ink in ("key", "key-fill")), "")
+def clicked_key(spans_up_to_click: Line) -> str:
+    """Return the key that was clicked in a `key_row`, or "". `spans_up_to_click` is the row up to the mouse pointer."""
+    return next((text.strip() for text, ink in spans_up_to_click[-2:] if ink in ("key", "key-fill")), "")
 
 
 def _hints_width(hints: Sequence[KeyHint]) -> int:

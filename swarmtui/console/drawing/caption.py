@@ -13,11 +13,11 @@ TEXT_WIDTH_MAX = 110
 LABEL_WIDTH = 6
 
 
-def paragraph(text: str, width: int, ink: str = PLAIN, lead: Span = ("", PLAIN)) -> list[Line]:
-    """Wrap text for a caption of this width. `lead` is a prefix with its own style."""
-    lines, left, room = [], len(lead[0]), max(1, min(width - FRAME_CELLS - 2, TEXT_WIDTH_MAX))
-    for row in textwrap.wrap(one_line(" ".join(f"{lead[0]} {text}".split())), room, break_on_hyphens=False):
-        lines.append(Pen(width).skip().write(row[:left], lead[1]).write(row[left:], ink).line())
+def wrap_paragraph(text: str, width: int, ink: str = PLAIN, prefix: Span = ("", PLAIN)) -> list[Line]:
+    """Wrap text for a caption of this width. `prefix` is a prefix with its own style."""
+    lines, left, room = [], len(prefix[0]), max(1, min(width - FRAME_CELLS - 2, TEXT_WIDTH_MAX))
+    for row in textwrap.wrap(one_line(" ".join(f"{prefix[0]} {text}".split())), room, break_on_hyphens=False):
+        lines.append(Pen(width).skip().write(row[:left], prefix[1]).write(row[left:], ink).line())
         left = max(0, left - len(row) - 1)
     return lines
 
@@ -46,4 +46,4 @@ def client_row(requests: Sequence[Line], width: int) -> Line:
         if line_width(longer) > pen.room:
             break
         spans = longer
-    return pen.spans(spans).line()
+    return pen.write_spans(spans).line()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import chain, repeat
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit, merge_spans
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, merge_spans
 from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, Card, Standing, node_card
 
 CARD_WIDTH_MAX = 26
@@ -44,20 +44,20 @@ def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequenc
             space = own[0] - columns[first - 1] - card_width
             wall = WALL * (2 - space % 2)
             for pen in pens:
-                pen.to(own[0] - (space + len(wall)) // 2).write(wall, "bad")
+                pen.move_to(own[0] - (space + len(wall)) // 2).write(wall, "bad")
         for card, column in zip(side, own, strict=True):
             for pen, line in zip(pens, node_card(card, card_width, task_rows), strict=False):
-                pen.to(column).spans(line)
+                pen.move_to(column).write_spans(line)
         if any(card.follows for card in side):
-            pens[-1].to(own[0]).spans(_links(side, [column - own[0] for column in own], card_width))
+            pens[-1].move_to(own[0]).write_spans(_draw_links(side, [column - own[0] for column in own], card_width))
         elif side:
             room = own[-1] + card_width - own[0]
-            pens[-1].to(own[0]).write(fit(caption.center(room), room), "bad")
+            pens[-1].move_to(own[0]).write(fit_to_width(caption.center(room), room), "bad")
         first += len(side)
     return [pen.line() for pen in pens]
 
 
-def _links(cards: Sequence[Card], columns: Sequence[int], card_width: int) -> Line:
+def _draw_links(cards: Sequence[Card], columns: Sequence[int], card_width: int) -> Line:
     """Draw the links between cards. The arrows point in the direction of AppendEntries and RequestVote."""
     cells: list[Span] = [(" ", "")] * (columns[-1] + card_width)
     middles = {card.name: column + card_width // 2 for card, column in zip(cards, columns, strict=True)}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit, line_width
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, line_width
 
 ROUND, HEAVY, DOUBLE, DASHED = "╭╮╰╯─│", "┏┓┗┛━┃", "╔╗╚╝═║", "╭╮╰╯╌╎"
 """The four corners, the horizontal stroke and the vertical stroke."""
@@ -41,15 +41,20 @@ def padded(line: Line, width: int) -> Line:
     """Pad or truncate the line to exactly `width` cells."""
     spare = width - line_width(line)
     if spare < 0:
-        return Pen(width).spans(line).line()
+        return Pen(width).write_spans(line).line()
     return (*line, (" " * spare, "")) if spare else line
 
 
 def _draw_titled_edge(title: Sequence[Span], detail: Sequence[Span], width: int, stroke: str, ink: str) -> Line:
-    pen = Pen(width).write(stroke if line_width(title) < width else "", ink).spans(title)
+    pen = Pen(width).write(stroke if line_width(title) < width else "", ink).write_spans(title)
     kept = list(detail)
     while len(kept) > 1 and line_width(kept) + 2 > pen.room:
         kept.pop()
     if kept and line_width(kept) + 2 > pen.room:
-        kept = [(fit(kept[0][0], pen.room - 2), kept[0][1])]
-    return pen.write(stroke * (pen.room - line_width(kept) - 1), ink).spans(kept).write(stroke * pen.room, ink).line()
+        kept = [(fit_to_width(kept[0][0], pen.room - 2), kept[0][1])]
+    return (
+        pen.write(stroke * (pen.room - line_width(kept) - 1), ink)
+        .write_spans(kept)
+        .write(stroke * pen.room, ink)
+        .line()
+    )

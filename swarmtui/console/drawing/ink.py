@@ -29,8 +29,8 @@ def term_ink(term: int, *, fill: bool = False, cell: bool = False) -> str:
     return f"term-{term % TERM_INKS}{'-fill' if fill else '-cell' if cell else ''}"
 
 
-def service_ink(ink: int) -> str:
-    return f"service-{ink}"
+def service_ink(colour_number: int) -> str:
+    return f"service-{colour_number}"
 
 
 def line_width(spans: Iterable[Span]) -> int:
@@ -49,7 +49,7 @@ def last_digits(number: int, width: int) -> str:
     return text if len(text) <= width else f"…{text[1 - width :]}"
 
 
-def fit(text: str, width: int) -> str:
+def fit_to_width(text: str, width: int) -> str:
     """Pad the text, or truncate it with an ellipsis, to exactly `width` cells."""
     if width <= 0:
         return ""
@@ -67,9 +67,9 @@ def one_line(text: str) -> str:
     return text if text.isprintable() else screen_text.one_line(text.replace("\t", "    "))
 
 
-def shorten(text: str, letters: int) -> str:
-    """Truncate the text with an ellipsis to at most `letters` characters."""
-    return text if len(text) <= letters else text[: letters - 1] + "…"
+def shorten(text: str, max_length: int) -> str:
+    """Truncate the text with an ellipsis to at most `max_length` characters."""
+    return text if len(text) <= max_length else text[: max_length - 1] + "…"
 
 
 def fit_name(name: str, width: int) -> str:
@@ -83,9 +83,9 @@ def fit_name(name: str, width: int) -> str:
 def _truncate_middle(name: str, width: int) -> str:
     """Cut out the middle of a long name, because related names differ at the end: `worker-emails`, `worker-reports`."""
     if cell_len(name) <= width:
-        return fit(name, width)
+        return fit_to_width(name, width)
     end = set_cell_size(name[::-1], max(0, width - 1) // 2).rstrip()[::-1]
-    return fit(name, width - cell_len(end)) + end
+    return fit_to_width(name, width - cell_len(end)) + end
 
 
 def spans_up_to(line: Line, column: int) -> Line:
@@ -114,41 +114,41 @@ class Pen:
         """Write as much of the text as fits."""
         length = len(text) if text.isascii() else cell_len(text)
         if length > self.room:
-            text = fit(text, self.room)
+            text = fit_to_width(text, self.room)
             length = self.room
         if text:
             self._spans.append((text, ink))
             self.column += length
         return self
 
-    def field(self, text: str, width: int, ink: str = PLAIN) -> Pen:
+    def write_padded(self, text: str, width: int, ink: str = PLAIN) -> Pen:
         """Write the text, padded or truncated to exactly `width` cells."""
-        return self.write(fit(text, width), ink)
+        return self.write(fit_to_width(text, width), ink)
 
-    def number(self, text: str, width: int, ink: str = PLAIN) -> Pen:
+    def write_number(self, text: str, width: int, ink: str = PLAIN) -> Pen:
         """Write the text right-aligned in `width` cells."""
-        return self.write(text.rjust(width) if len(text) <= width else fit(text, width), ink)
+        return self.write(text.rjust(width) if len(text) <= width else fit_to_width(text, width), ink)
 
     def skip(self, cells: int = 1) -> Pen:
         return self.write(" " * cells)
 
-    def to(self, column: int) -> Pen:
+    def move_to(self, column: int) -> Pen:
         """Advance to `column`, unless the pen is already past it."""
         if column > self.column:
             self.write(" " * (column - self.column))
         return self
 
-    def spans(self, spans: Iterable[Span]) -> Pen:
+    def write_spans(self, spans: Iterable[Span]) -> Pen:
         for text, ink in spans:
             self.write(text, ink)
         return self
 
-    def right(self, spans: Iterable[Span]) -> Pen:
+    def write_right(self, spans: Iterable[Span]) -> Pen:
         """Write the spans at the right edge, if they fit with at least one cell of space before them."""
         spans = list(spans)
         length = sum(cell_len(text) for text, _ in spans)
         if length < self.room:
-            self.to(self.width - length).spans(spans)
+            self.move_to(self.width - length).write_spans(spans)
         return self
 
     def line(self) -> Line:

@@ -73,9 +73,9 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
     cell = box_width(max((box.term for row in rows for box in row.boxes), default=0))
     labels = max([len("index"), *(line_width(row.label) for row in rows)])
     skips = [position > 0 and index > indexes[position - 1] + 1 for position, index in enumerate(indexes)]
-    lines = [_index_row(Pen(width).field("index", labels, "quiet"), indexes, skips, cell)]
+    lines = [_index_row(Pen(width).write_padded("index", labels, "quiet"), indexes, skips, cell)]
     for row in rows:
-        pen = Pen(width).spans(row.label).to(labels)
+        pen = Pen(width).write_spans(row.label).move_to(labels)
         for box, skip in zip(row.boxes, skips, strict=True):
             if skip:
                 pen.write(ELISION[::-1], "quiet")
@@ -83,19 +83,21 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
             pen.write(*box_span(box, cell - 1, is_faded=row.is_faded, is_solid=spaced))
         if spaced and len(lines) > 1:
             lines.append((("╳" * pen.column, "error"),) if row.is_behind_wall else ())
-        lines.append(pen.skip(2).spans(row.note).line())
+        lines.append(pen.skip(2).write_spans(row.note).line())
     return lines
 
 
-def _index_row(pen: Pen, indexes: Sequence[int], skips: Sequence[bool], cell: int) -> Line:
+def _index_row(pen: Pen, indexes: Sequence[int], gap_before: Sequence[bool], cell_width: int) -> Line:
     """Draw the indexes. If they are wider than a box, label only every second or fourth box."""
     digits = min(INDEX_DIGITS_MAX, len(str(max(indexes, default=0))))
-    every, column = 1 if digits < cell else 2 if digits < 2 * cell else 4, pen.column
-    for index, skip in zip(indexes, skips, strict=True):
+    every, column = 1 if digits < cell_width else 2 if digits < 2 * cell_width else 4, pen.column
+    for index, skip in zip(indexes, gap_before, strict=True):
         column += len(ELISION) * skip
         if index % every == 0 and pen.column <= column:
-            pen.to(column + 1).write(last_digits(index, max(digits, cell - 1)).center(cell - 1), "quiet")
-        column += cell
+            pen.move_to(column + 1).write(
+                last_digits(index, max(digits, cell_width - 1)).center(cell_width - 1), "quiet"
+            )
+        column += cell_width
     return pen.line()
 
 

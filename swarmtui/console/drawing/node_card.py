@@ -11,7 +11,7 @@ from collections.abc import Sequence
 import attrs
 
 from swarmtui.console.drawing.frame import DASHED, DOUBLE, FRAME_CELLS, HEAVY, ROUND, framed
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit, line_width, shorten, term_ink
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, line_width, shorten, term_ink
 
 CARD_WIDTH_MIN = 11
 CARD_ROWS = 4  # the height without task rows
@@ -59,8 +59,8 @@ def node_card(card: Card, width: int, task_rows: int = 0) -> list[Line]:
     room = text_width(width)
     margin = " " * ((width - FRAME_CELLS - room) // 2)
     role = card.role if len(card.role) <= room else card.role.split(" ", 1)[-1]
-    rows: list[Line] = [((margin + fit(role, room) + margin, role_ink),)]
-    rows += [((margin, ""), *row) for row in (_second_row(card, room), *wrap_words(card.tasks, room, task_rows))]
+    rows: list[Line] = [((margin + fit_to_width(role, room) + margin, role_ink),)]
+    rows += [((margin, ""), *row) for row in (_election_row(card, room), *wrap_words(card.tasks, room, task_rows))]
     name = shorten(card.name, width - 6)
     title = (f" ▸ {name} ", "title-focus") if card.is_selected else (f" {name} ", "strong" if ink == "frame" else ink)
     term = f" term {card.term} " if len(str(card.term)) + 11 <= width else f" t{card.term} "
@@ -75,7 +75,7 @@ def text_width(card_width: int) -> int:
     return card_width - FRAME_CELLS - 2 * (card_width >= PADDED_WIDTH_MIN)
 
 
-def _second_row(card: Card, room: int) -> Line:
+def _election_row(card: Card, room: int) -> Line:
     pen = Pen(room)
     if card.note is not None:
         return pen.write(*card.note).line()
@@ -119,4 +119,4 @@ def wrap_words(words: Sequence[Span], width: int, rows: int) -> list[Line]:
                 break
             lines.append([])
         lines[-1].append(word)
-    return [Pen(width).spans([span for word in line for span in ((" ", ""), word)][1:]).line() for line in lines]
+    return [Pen(width).write_spans([span for word in line for span in ((" ", ""), word)][1:]).line() for line in lines]

@@ -45,7 +45,7 @@ def leader_row(seconds: Sequence[Second], width: int) -> Line:
     """Draw the row that shows which node led at each time."""
     columns = _stretch_to_width(seconds, width)
     cells: list[Span] = []
-    for (leader, term), run in groupby(columns, _leadership):
+    for (leader, term), run in groupby(columns, _leader_and_term):
         length = len(list(run))
         verb = "leads" if len(cells) + length == width else "led"
         label = next((text for text in (f"{leader} {verb} term {term} ", f"{leader} ") if len(text) <= length), "")
@@ -53,7 +53,7 @@ def leader_row(seconds: Sequence[Second], width: int) -> Line:
     return merge_spans(cells)
 
 
-def _leadership(second: Second) -> tuple[str, int]:
+def _leader_and_term(second: Second) -> tuple[str, int]:
     return ("", 0) if second.is_outage or second.writes is None else (second.leader, second.term)
 
 

@@ -40,17 +40,17 @@ class Chunk:
         elif isinstance(observation, RecordsSeen):
             self.size += RECORD_BYTES * len(observation.change.records)
 
-    def index(self, moment: float, event: Event) -> None:
+    def index_event(self, moment: float, event: Event) -> None:
         """Add an event to the index used for stepping and searching."""
         self._moments.append(moment)
         self._texts.append(f"{event.node}\n{event.kind}\n{event.text}")
 
-    def seal(self) -> None:
+    def compress(self) -> None:
         self._sealed = Packed(self._items), Packed(self._texts)
         self._items, self._texts = [], []
         self.size += sum(part.size for part in self._sealed) + self._moments.itemsize * len(self._moments)
 
-    def items(self) -> list[TimedObservation]:
+    def observations(self) -> list[TimedObservation]:
         return self._items if self._sealed is None else self._sealed[0].unpack()
 
     def event_moments(self, words: str) -> list[float]:

@@ -40,7 +40,7 @@ def prepend_journals(
         latest = max(latest, moment)
         earlier.add(observation, latest)
         if number % READ_AT_ONCE == 0:
-            earlier.forget()
+            earlier.drop_old_chunks()
             yield
     if latest:
         # A journal older than KEPT_S may be truncated. Its node is unknown before its first item, so start there.

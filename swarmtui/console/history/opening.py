@@ -39,12 +39,12 @@ def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[T
             for index in told
         )
         yield now, observations.LogSeen(node, LogLines(lines, log.first, log.last, log.commit))
-    stored = model.records.stored
+    stored = model.records.records_of
     records: tuple[AnyRecord, ...] = (*stored(Cluster), *stored(Node), *stored(Service), *stored(Task))
     if records:
         yield now, observations.RecordsSeen("", RecordsChanged(model.records.index, True, records))
         yield now, observations.UsageSeen(tuple(model.usage.values()))
-        yield now, _accumulated_state(model, now)
+        yield now, _history_so_far(model, now)
 
 
 def _node_and_host_observations(model: Model, latest: Latest) -> Iterator[TimedObservation]:
@@ -61,7 +61,7 @@ def _node_and_host_observations(model: Model, latest: Latest) -> Iterator[TimedO
             yield node.link_since, observations.NodeLost(node.name, node.link_reason, node.link is LinkState.REFUSED)
 
 
-def _accumulated_state(model: Model, now: float) -> observations.OpeningSeen:
+def _history_so_far(model: Model, now: float) -> observations.OpeningSeen:
     picture, recorded = model.picture(now), None
     if (banner := picture.banner) is not None:
         until = banner.since + SHOWN_FOR_S if banner.settled else now + UNSETTLED_BANNER_S

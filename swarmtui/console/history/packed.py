@@ -38,7 +38,7 @@ class Packed(Generic[T]):
         file = io.BytesIO()
         pickler = pickle.Pickler(file, pickle.HIGHEST_PROTOCOL)
         pickler.dispatch_table = {
-            **dict.fromkeys(SHARED, self._reduce_shared),
+            **dict.fromkeys(SHARED, self._pickle_by_reference),
             **dict.fromkeys(TUPLE_GETTERS, _as_tuple),
             EventSeen: lambda seen: (EventSeen, (seen.event,)),
         }
@@ -47,7 +47,7 @@ class Packed(Generic[T]):
         self._data = zlib.compress(file.getbuffer(), 1)
         self.size = len(self._data) + POINTER_BYTES * len(self._shared)
 
-    def _reduce_shared(self, value: object) -> Any:
+    def _pickle_by_reference(self, value: object) -> Any:
         self._shared.append(value)
         return _Shared, (len(self._shared) - 1,)
 

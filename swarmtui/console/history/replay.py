@@ -43,7 +43,7 @@ class Replay(Travel):
             self._read_batch()
         self.show(self.timeline.begins if self.timeline.is_complete else self.ends)
         if at:
-            self._read_up_to(at)
+            self._read_until_found(at)
             self.go_to(at)
 
     @property
@@ -61,21 +61,25 @@ class Replay(Travel):
             self.timeline.flush()
             self.is_read = True
 
-    def _read_up_to(self, text: str) -> None:
+    def _read_until_found(self, time_or_words: str) -> None:
         with contextlib.suppress(ValueError):  # `go_to` reports the invalid time later
             looked = start = self.hold().moment
-            seconds = parse_time_offset(text, start, utc=self._utc)
+            seconds = parse_time_offset(time_or_words, start, utc=self._utc)
             while not self.is_read:
-                if self.timeline.next_event(looked, 1, text) if seconds is None else self.ends > start + seconds:
+                if (
+                    self.timeline.next_event(looked, 1, time_or_words)
+                    if seconds is None
+                    else self.ends > start + seconds
+                ):
                     return
                 looked = self.ends
                 self._read_batch()
-                self.timeline.forget()
+                self.timeline.drop_old_chunks()
 
     def continue_reading(self, seconds: float) -> None:
         """Continue reading the file for at most `seconds`."""
         until = time.monotonic() + seconds
-        self.timeline.forget(keep_from=self.hold().moment)
+        self.timeline.drop_old_chunks(keep_from=self.hold().moment)
         while not self.is_read and not self.timeline.is_full and time.monotonic() < until:
             self._read_batch()
 
@@ -87,7 +91,7 @@ class Replay(Travel):
             self.show(moment)
             self._played_at = None if self.is_read and moment == self.ends else now
 
-    def toggle(self) -> None:
+    def toggle_pause(self) -> None:
         """Play or pause. At the end of the recording, restart from the beginning."""
         self._played_at = self._now() if self._played_at is None else None
         if self.is_read and self.hold().moment >= self.ends and self.timeline.is_complete:
@@ -96,9 +100,9 @@ class Replay(Travel):
     def change_speed(self, steps: int) -> None:
         self.speed = SPEEDS[min(max(SPEEDS.index(self.speed) + steps, 0), len(SPEEDS) - 1)]
 
-    def _show_found(self, moment: float | None, direction: int, what: str) -> None:
+    def _show_search_result(self, moment: float | None, direction: int, searched_for: str) -> None:
         self._played_at = None
-        super()._show_found(moment, direction, what)
+        super()._show_search_result(moment, direction, searched_for)
 
     def go_to(self, text: str) -> None:
         self._played_at = None

@@ -95,17 +95,17 @@ class Timeline:
     def _append(self, moment: float, observation: Observation) -> None:
         chunk = self._chunks[-1]
         if chunk.weight >= self._chunk_weight or self._fold_s > CHUNK_FOLD_S or chunk.shift != self._shift:
-            chunk.seal()
+            chunk.compress()
             chunk, self._fold_s = Chunk(self._model, moment, self._shift), 0.0
             self._chunks.append(chunk)
         chunk.add(moment, observation)
         began = time.thread_time()
-        self._model.fold(observation, moment - chunk.shift)
+        self._model.apply_observation(observation, moment - chunk.shift)
         self._fold_s += time.thread_time() - began
         if isinstance(observation, EventSeen):
             self._index_event(chunk, moment, observation.event)
         elif isinstance(observation, OpeningSeen) or (
-            not self.is_complete and (moment > self._first + COMPLETE_AFTER_S or _is_complete(self._model, moment))
+            not self.is_complete and (moment > self._first + COMPLETE_AFTER_S or _has_all_reports(self._model, moment))
         ):
             self.begins, self.is_complete = moment, True
 
@@ -118,7 +118,7 @@ class Timeline:
         if event.kind == MARKER:  # a marker can be set in the past
             self.add_landmark(event.time + self._shift, event)
         elif event.time + self._shift >= self._first:  # skip older events that a node sent on connecting
-            chunk.index(moment, event)
+            chunk.index_event(moment, event)
             if is_landmark:
                 self.add_landmark(moment, event)
 
@@ -132,7 +132,7 @@ class Timeline:
         earlier.flush()
         if self.has_forgotten or not 0 < earlier.begins < self.begins:
             return
-        earlier._chunks[-1].seal()
+        earlier._chunks[-1].compress()
         for chunk in self._chunks:
             chunk.start = max(chunk.start, self.begins)
         self._chunks[:0] = earlier._chunks
@@ -143,7 +143,7 @@ class Timeline:
     def is_full(self) -> bool:
         return sum(chunk.size for chunk in self._chunks) > TIMELINE_BYTES_MAX
 
-    def forget(self, *, before: float = 0.0, keep_from: float = math.inf) -> None:
+    def drop_old_chunks(self, *, before: float = 0.0, keep_from: float = math.inf) -> None:
         """Drop the chunks older than `before`, and further ones while the timeline is full. Stop at `keep_from`."""
         while len(self._chunks) > 1 and (start := self._chunks[1].start) <= keep_from:
             if start > before and not self.is_full:
@@ -161,17 +161,17 @@ class Timeline:
         """Convert a moment on the timeline to wall-clock time."""
         return moment - self._chunks[self._chunk_index(moment)].shift
 
-    def at(self, moment: float) -> tuple[Model, Event | None]:
+    def state_at(self, moment: float) -> tuple[Model, Event | None]:
         """Return the model at this moment and the last event up to it. The model is valid only until the next call."""
         chunk, cursor = self._chunks[self._chunk_index(moment)], self._cursor
         if cursor is None or cursor.chunk is not chunk or cursor.moment > moment:
-            items = cursor.items if cursor is not None and cursor.chunk is chunk else chunk.items()
+            items = cursor.items if cursor is not None and cursor.chunk is chunk else chunk.observations()
             cursor = self._cursor = _Cursor(chunk, items, chunk.state.unpack())
             cursor.event = next(reversed(cursor.model.events.events), None)
         cursor.moment = moment
         while cursor.folded < len(cursor.items) and cursor.items[cursor.folded][0] <= moment:
             then, observation = cursor.items[cursor.folded]
-            cursor.model.fold(observation, then - chunk.shift)
+            cursor.model.apply_observation(observation, then - chunk.shift)
             cursor.folded += 1
             if isinstance(observation, EventSeen):
                 cursor.event = observation.event if then == moment else cursor.model.events.events[-1]
@@ -199,7 +199,7 @@ class Timeline:
         return max(0, bisect_right(self._chunks, moment, key=_START) - 1)
 
 
-def _is_complete(model: Model, now: float) -> bool:
+def _has_all_reports(model: Model, now: float) -> bool:
     """Whether every source has reported: the host, the records, each node, each log and a current leader."""
     if model.swarm is not None:
         return bool(model.records.index or model.swarm.failure)
@@ -210,5 +210,5 @@ def _is_complete(model: Model, now: float) -> bool:
         marks = (node.mark for node in situation.nodes.values() if node.mark is not None)
         if any(mark.term == leader.term and mark.last > leader.last for mark in marks):
             return False
-    logs = (log for name, log in model.log.nodes.items() if name in situation.answering)
-    return NodeCondition.ASKING not in situation.own_conditions.values() and all(log.last_fetched for log in logs)
+    logs = (log for name, log in model.log.nodes.items() if name in situation.responding_nodes)
+    return NodeCondition.ASKING not in situation.direct_conditions.values() and all(log.last_fetched for log in logs)

@@ -43,9 +43,9 @@ class Travel:
     def tick(self) -> None:
         self.timeline.flush(self._now())
         shown = math.inf if self.held is None else self.held.moment
-        self.timeline.forget(before=min(shown, self.ends - REMEMBERED_S))
+        self.timeline.drop_old_chunks(before=min(shown, self.ends - REMEMBERED_S))
 
-    def toggle(self) -> None:
+    def toggle_pause(self) -> None:
         """Switch between the live view and a held one."""
         if self.held is None:
             self.hold()
@@ -61,25 +61,25 @@ class Travel:
 
     def show(self, moment: float, *, is_past: bool = True) -> HeldView:
         with gc_suspended():  # the old model is freed as the new one is allocated, so no collection is needed
-            model, event = self.timeline.at(moment)
+            model, event = self.timeline.state_at(moment)
             model.reuse_rows_of(self.held.model if self.held else self._live)
             self.held = HeldView(
                 model, moment, self.timeline.wall_time(moment), event if is_past else None, is_past=is_past
             )
         return self.held
 
-    def step(self, direction: int, words: str = "") -> None:
+    def step_to_event(self, direction: int, words: str = "") -> None:
         """Move to the next (1) or previous (-1) event that matches the filter `words`."""
         found = self.timeline.next_event(self.hold().moment, direction, words)
-        self._show_found(found, direction, f"event matching {words!r}" if words else "event")
+        self._show_search_result(found, direction, f"event matching {words!r}" if words else "event")
 
     def jump_to_landmark(self, direction: int) -> None:
         found = self.timeline.next_landmark(self.hold().moment, direction)
-        self._show_found(found, direction, "election, fault or marker")
+        self._show_search_result(found, direction, "election, fault or marker")
 
-    def _show_found(self, moment: float | None, direction: int, what: str) -> None:
+    def _show_search_result(self, moment: float | None, direction: int, searched_for: str) -> None:
         if moment is None:
-            raise NoSuchMoment(f"no {'later' if direction > 0 else 'earlier'} {what} {self._range_text()}")
+            raise NoSuchMoment(f"no {'later' if direction > 0 else 'earlier'} {searched_for} {self._time_range_text()}")
         self.show(moment)
 
     def go_to(self, text: str) -> None:
@@ -95,7 +95,7 @@ class Travel:
         elif self.timeline.begins - 1 <= held.moment + seconds <= self.ends + 1:
             self.show(min(max(held.moment + seconds, self.timeline.begins), self.ends))
         else:
-            raise NoSuchMoment(f"{text} is not {self._range_text()}")
+            raise NoSuchMoment(f"{text} is not {self._time_range_text()}")
 
     def _search(self, words: str, moment: float, direction: int = -1) -> None:
         """Move to the nearest matching event in this direction, wrapping around at the end."""
@@ -103,13 +103,13 @@ class Travel:
             if (found := self.timeline.next_event(start, direction, words)) is not None:
                 self.show(found)
                 return
-        raise NoSuchMoment(f"no event matching {words!r} {self._range_text()}")
+        raise NoSuchMoment(f"no event matching {words!r} {self._time_range_text()}")
 
-    def _range_text(self) -> str:
+    def _time_range_text(self) -> str:
         view = self.time_view()
         return f"between {clock_text(view.begins, utc=self._utc)} and {clock_text(view.ends, utc=self._utc)}"
 
-    def mark(self, title: str, moment: float) -> Event:
+    def add_marker(self, title: str, moment: float) -> Event:
         """Set a marker and return its event."""
         event = Event(self.timeline.wall_time(moment), "you", 0, MARKER, title[:MARKER_LETTERS_MAX] or "here")
         self.timeline.add_landmark(moment, event)

@@ -10,8 +10,8 @@ from swarmtui.objects.quantities import parse_duration_s
 _TIME_OF_DAY = re.compile(r"(\d\d?):(\d\d)(?::(\d\d)(?:\.(\d{1,6}))?)?")
 
 
-def parse_time_offset(text: str, shown: float, *, utc: bool = False) -> float | None:
-    """Return the seconds from `shown` to the typed time, or None if the text does not look like a time.
+def parse_time_offset(text: str, shown_time: float, *, utc: bool = False) -> float | None:
+    """Return the seconds from `shown_time` to the typed time, or None if the text does not look like a time.
 
     A time of day means its nearest occurrence. Raises ValueError for an invalid time.
     """
@@ -24,9 +24,9 @@ def parse_time_offset(text: str, shown: float, *, utc: bool = False) -> float | 
     # Event times are displayed truncated to milliseconds. Round up, so that a copied time includes its event.
     microsecond = int(fraction.ljust(6, "9" if len(fraction) == 3 else "0"))
     try:
-        typed = datetime.fromtimestamp(shown, UTC if utc else None).replace(
+        typed = datetime.fromtimestamp(shown_time, UTC if utc else None).replace(
             hour=int(hour), minute=int(minute), second=int(second or 0), microsecond=microsecond
         )
     except ValueError:
         raise ValueError(f"invalid time {text!r}: expected a time such as 14:02:11") from None
-    return min(((typed + timedelta(days)).timestamp() - shown for days in (-1, 0, 1)), key=abs)
+    return min(((typed + timedelta(days)).timestamp() - shown_time for days in (-1, 0, 1)), key=abs)

@@ -77,7 +77,7 @@ def invocation_for(action: str, target: Target | None, picture: Picture) -> Invo
         return Invocation((action,))
     if target is None:
         return NotApplicable("")
-    word = argument_for(target, picture)
+    word = target_argument(target, picture)
     if word is None:
         return NotApplicable(f"{target.name} no longer exists: select something else")
     if not picture.can.injects_faults:
@@ -102,7 +102,7 @@ def invocation_for(action: str, target: Target | None, picture: Picture) -> Invo
 def _exited_task_invocation(action: str, task: TaskRow, picture: Picture) -> Invocation | NotApplicable:
     if any(other.name == task.name and not other.past for other in picture.tasks):
         return NotApplicable(f"this attempt of {task.name} has exited; select the current one in Tasks (3)")
-    service = argument_for(Target("service", task.service), picture)
+    service = target_argument(Target("service", task.service), picture)
     if service is None or not picture.can.injects_faults:
         return NotApplicable(f"{task.name} has exited")
     return (
@@ -110,7 +110,7 @@ def _exited_task_invocation(action: str, task: TaskRow, picture: Picture) -> Inv
     )
 
 
-def argument_for(target: Target, picture: Picture) -> str | None:
+def target_argument(target: Target, picture: Picture) -> str | None:
     """Return an unambiguous command-line argument for the target, or None if it no longer exists.
 
     That is its name, `kind/name` if the name is ambiguous, or the ID for a task that has been replaced.
@@ -126,21 +126,21 @@ def argument_for(target: Target, picture: Picture) -> str | None:
     return f"{target.kind}/{target.name}" if is_shared else target.name
 
 
-def _node_invocation(action: str, node: NodeRow, word: str) -> Invocation | NotApplicable:
+def _node_invocation(action: str, node: NodeRow, argument: str) -> Invocation | NotApplicable:
     condition = node.condition
     if action == "role":
         return Invocation(("node", "demote" if node.is_manager else "promote", node.name))
     if action == "drain":
-        return Invocation(("activate" if node.availability is not Availability.ACTIVE else "drain", word))
+        return Invocation(("activate" if node.availability is not Availability.ACTIVE else "drain", argument))
     if action == "restart":
         if condition is NodeCondition.PAUSED:
-            return Invocation(("resume", word))
-        return Invocation(("start" if condition.is_dead else "restart", word))
+            return Invocation(("resume", argument))
+        return Invocation(("start" if condition.is_dead else "restart", argument))
     if condition.is_dead:
         return NotApplicable(f"{node.name} is already {LOOKS[condition].word.lower()}: R starts it")
     if action == "pause":
-        return Invocation(("resume" if condition is NodeCondition.PAUSED else "pause", word))
-    return Invocation((action, word))
+        return Invocation(("resume" if condition is NodeCondition.PAUSED else "pause", argument))
+    return Invocation((action, argument))
 
 
 def parse_sides(words: Sequence[str]) -> tuple[tuple[str, ...], ...]:
@@ -156,7 +156,7 @@ def parse_sides(words: Sequence[str]) -> tuple[tuple[str, ...], ...]:
     return tuple(tuple(group) for group in groups if group)
 
 
-def question_for(
+def confirmation_for(
     invocation: Invocation, effect: Effect, picture: Picture, *, verb: str = "", undo: str = "", held_at: str = ""
 ) -> Question | None:
     """Return the confirmation question for a command, or None if it needs none.
@@ -186,14 +186,14 @@ def question_for(
     if verb == "partition" and any(map(picture.node, invocation.words[1:])):
         sides = complete_sides(parse_sides(invocation.words[1:]), [node.name for node in picture.nodes])
         lines.extend(describe_partition_side(side, picture) for side in sides)
-    lines.extend(_describe_last_replicas(effect))
+    lines.extend(_describe_last_replica_losses(effect))
     way_back = UNDO.get(invocation.words[0], undo) or "not possible"
     if verb == "stop" and all(map(picture.service, invocation.words[1:])):
         way_back = "R starts it again"
     return Question(f"{invocation.words[0].capitalize()} {names}?", verb, tuple(lines), way_back, invocation)
 
 
-def _describe_last_replicas(effect: Effect) -> Iterator[str]:
+def _describe_last_replica_losses(effect: Effect) -> Iterator[str]:
     """Describe the services that would lose their last replica, and whether they will restart."""
     endings = effect.endings
     for ending in endings[:LAST_REPLICAS_LISTED_MAX]:
@@ -221,7 +221,7 @@ UNDO = {
 def describe_partition_side(side: Sequence[str], picture: Picture) -> str:
     """Describe one side of a partition: `n1 n2: 2 of 5 managers, 3 needed: no writes`."""
     managers = [node.name for node in picture.managers]
-    up = [node.name for node in picture.managers if node.condition.answers]
+    up = [node.name for node in picture.managers if node.condition.is_responding]
     here = [name for name in side if name in up]
     needed = picture.quorum.needed
     verdict = "writes continue" if len(here) >= needed else "no writes"

@@ -29,24 +29,24 @@ class Key:
     help: str
     changes: bool = False
 
-    def is_offered(self, *, watch: bool, can: Capabilities) -> bool:
+    def is_offered(self, *, read_only: bool, capabilities: Capabilities) -> bool:
         """Whether the key bar and the help list this key."""
-        return not (watch and self.changes) and self.action not in unavailable_actions(can)
+        return not (read_only and self.changes) and self.action not in unavailable_actions(capabilities)
 
 
 CHANGE_KEYS: tuple[Key, ...] = (
-    Key("target.kill", "K", "K", "order('kill')", "kill", "kill with SIGKILL, like a power failure", changes=True),
+    Key("target.kill", "K", "K", "submit('kill')", "kill", "kill with SIGKILL, like a power failure", changes=True),
     Key(
         "target.stop",
         "S",
         "S",
-        "order('stop')",
+        "submit('stop')",
         "stop",
         "stop gracefully: transfer leadership and stop tasks first",
         changes=True,
     ),
-    Key("target.pause", "P", "P", "order('pause')", "pause", "pause or resume, including its tasks", changes=True),
-    Key("target.restart", "R", "R", "order('restart')", "restart", "start or restart", changes=True),
+    Key("target.pause", "P", "P", "submit('pause')", "pause", "pause or resume, including its tasks", changes=True),
+    Key("target.restart", "R", "R", "submit('restart')", "restart", "start or restart", changes=True),
     Key(
         "node.partition",
         "X",
@@ -60,16 +60,16 @@ CHANGE_KEYS: tuple[Key, ...] = (
         "node.drain",
         "D",
         "D",
-        "order('drain')",
+        "submit('drain')",
         "drain",
         "drain the node of tasks, or activate it again",
         changes=True,
     ),
 )
-ROLE_KEY = Key("node.role", "M", "M", "order('role')", "promote", "promote a worker or demote a manager", changes=True)
+ROLE_KEY = Key("node.role", "M", "M", "submit('role')", "promote", "promote a worker or demote a manager", changes=True)
 HEAL_KEYS: tuple[Key, ...] = (
-    Key("fault.undo", "u", "u", "order('undo')", "undo", "undo the last fault", changes=True),
-    Key("fault.heal", "H", "H", "order('heal')", "heal all", "heal all faults", changes=True),
+    Key("fault.undo", "u", "u", "submit('undo')", "undo", "undo the last fault", changes=True),
+    Key("fault.heal", "H", "H", "submit('heal')", "heal all", "heal all faults", changes=True),
 )
 PACE_KEYS: tuple[Key, ...] = (
     Key(
@@ -78,77 +78,101 @@ PACE_KEYS: tuple[Key, ...] = (
     Key("pace.faster", "plus", "+", "pace(-1)", "", "faster, up to full speed", changes=True),
 )
 SERVICE_KEYS: tuple[Key, ...] = (
-    Key("service.deploy", "U", "U", "work('deploy')", "deploy", "swarmtui up: deploy what changed in the file", True),
-    Key("service.rollback", "B", "B", "work('rollback')", "rollback", "roll back to the previous version", True),
-    Key("service.scale", "N", "N", "work('scale')", "scale", "scale the service: enter the number of replicas", True),
     Key(
-        "service.shell", "E", "E", "work('shell')", "shell", "open a shell in the task's environment or container", True
+        "service.deploy", "U", "U", "dev_key('deploy')", "deploy", "swarmtui up: deploy what changed in the file", True
     ),
-    Key("service.browse", "o", "o", "work('browse')", "open", "open its address in the browser"),
+    Key("service.rollback", "B", "B", "dev_key('rollback')", "rollback", "roll back to the previous version", True),
+    Key(
+        "service.scale", "N", "N", "dev_key('scale')", "scale", "scale the service: enter the number of replicas", True
+    ),
+    Key(
+        "service.shell",
+        "E",
+        "E",
+        "dev_key('shell')",
+        "shell",
+        "open a shell in the task's environment or container",
+        True,
+    ),
+    Key("service.browse", "o", "o", "dev_key('browse')", "open", "open its address in the browser"),
 )
 OUTPUT_KEYS: tuple[Key, ...] = (
-    Key("view.full", "f", "f", "work('full_screen')", "full", "toggle full screen for this pane"),
-    Key("output.wrap", "w", "w", "work('wrap')", "wrap", "toggle line wrapping"),
-    Key("output.previous", "p", "p", "work('previous')", "crashed", "show the output of the last crashed attempt"),
-    Key("view.follow", "f5", "F5", "work('follow')", "", "toggle following new lines"),
+    Key("view.full", "f", "f", "dev_key('full_screen')", "full", "toggle full screen for this pane"),
+    Key("output.wrap", "w", "w", "dev_key('wrap')", "wrap", "toggle line wrapping"),
+    Key("output.previous", "p", "p", "dev_key('previous')", "crashed", "show the output of the last crashed attempt"),
+    Key("view.follow", "f5", "F5", "dev_key('follow')", "", "toggle following new lines"),
 )
 VIEW_KEYS: tuple[Key, ...] = (
-    Key("view.output", "l", "l", "output", "output", "show the output of the task, service or node"),
+    Key("view.output", "l", "l", "show_output", "output", "show the output of the task, service or node"),
     Key("view.why", "e", "e", "explain", "explain", "explain the last fault, or the selected node, task or entry"),
-    Key("view.hold", "space", "space", "hold", "hold", "freeze the view; the cluster keeps running"),
+    Key("view.hold", "space", "space", "toggle_hold", "hold", "freeze the view; the cluster keeps running"),
     Key("view.filter", "slash", "/", "filter", "filter", "filter this pane by words or patterns; !word excludes"),
     Key("app.command", "colon", ":", "command", "command", "run any swarmtui command; tab completes"),
-    Key("view.layout", "v", "v", "work('layout')", "layout", "switch between the services and Raft layouts"),
+    Key("view.layout", "v", "v", "dev_key('layout')", "layout", "switch between the services and Raft layouts"),
     Key("view.theme", "t", "t", "theme", "theme", "switch to the next theme"),
     Key("app.help", "question_mark", "?", "help", "help", "show this help"),
     Key("app.leave", "q", "q", "leave", "quit", "quit; the cluster keeps running"),
 )
 TEXT_KEYS: tuple[Key, ...] = (
-    Key("text.search", "ctrl+f", "ctrl+f", "text('search')", "search", "search this pane, showing each hit in context"),
-    Key("text.next", "n", "n", "text('next')", "next", "go to the next hit below"),
-    Key("text.previous", "b", "b", "text('previous')", "back", "go to the previous hit above"),
-    Key("text.select", "x", "x", "text('select')", "select", "start a selection and extend it with ↑ ↓, or drag"),
-    Key("text.copy", "c", "c", "text('copy')", "copy", "copy the selection, the line or an open page"),
+    Key(
+        "text.search",
+        "ctrl+f",
+        "ctrl+f",
+        "text_key('search')",
+        "search",
+        "search this pane, showing each hit in context",
+    ),
+    Key("text.next", "n", "n", "text_key('next')", "next", "go to the next hit below"),
+    Key("text.previous", "b", "b", "text_key('previous')", "back", "go to the previous hit above"),
+    Key("text.select", "x", "x", "text_key('select')", "select", "start a selection and extend it with ↑ ↓, or drag"),
+    Key("text.copy", "c", "c", "text_key('copy')", "copy", "copy the selection, the line or an open page"),
     Key(
         "text.copy_pane",
         "ctrl+x",
         "ctrl+x",
-        "text('copy_pane')",
+        "text_key('copy_pane')",
         "",
         "copy all rows of this pane that match its filter",
     ),
 )
 TIME_KEYS: tuple[Key, ...] = (
-    Key("time.back", "left_square_bracket", "[  ]", "step(-1)", "", "previous or next event"),
-    Key("time.on", "right_square_bracket", "", "step(1)", "", ""),
-    Key("time.leap_back", "left_curly_bracket", "{  }", "leap(-1)", "", "previous or next election, fault or marker"),
-    Key("time.leap_on", "right_curly_bracket", "", "leap(1)", "", ""),
-    Key("time.go_to", "at", "@", "go_to", "", "go to a time, or search the events"),
-    Key("time.marker", "m", "m", "marker", "", "set a marker at this time"),
+    Key("time.back", "left_square_bracket", "[  ]", "step_to_event(-1)", "", "previous or next event"),
+    Key("time.on", "right_square_bracket", "", "step_to_event(1)", "", ""),
+    Key(
+        "time.leap_back",
+        "left_curly_bracket",
+        "{  }",
+        "to_landmark(-1)",
+        "",
+        "previous or next election, fault or marker",
+    ),
+    Key("time.leap_on", "right_curly_bracket", "", "to_landmark(1)", "", ""),
+    Key("time.go_to", "at", "@", "go_to_time", "", "go to a time, or search the events"),
+    Key("time.marker", "m", "m", "set_marker", "", "set a marker at this time"),
     Key("time.record", "ctrl+r", "ctrl+r", "record", "", "start or stop recording; :record FILE names the file"),
 )
 OTHER_KEYS: tuple[Key, ...] = (
-    Key("view.detail", "enter", "enter", "detail", "detail", "show details of the node, service or task"),
+    Key("view.detail", "enter", "enter", "show_details", "detail", "show details of the node, service or task"),
     Key("view.election", "d", "d", "election", "diagram", "draw the selected or latest election as a sequence diagram"),
-    Key("pane.raft", "1", "0  1–5", "pane(1)", "", "go to Nodes, Log, Services, Tasks, Output, Events"),
-    Key("pane.services", "2", "", "pane(2)", "", ""),
-    Key("pane.tasks", "3", "", "pane(3)", "", ""),
-    Key("pane.output", "4", "", "pane(4)", "", ""),
-    Key("pane.events", "5", "", "pane(5)", "", ""),
+    Key("pane.raft", "1", "0  1–5", "show_pane(1)", "", "go to Nodes, Log, Services, Tasks, Output, Events"),
+    Key("pane.services", "2", "", "show_pane(2)", "", ""),
+    Key("pane.tasks", "3", "", "show_pane(3)", "", ""),
+    Key("pane.output", "4", "", "show_pane(4)", "", ""),
+    Key("pane.events", "5", "", "show_pane(5)", "", ""),
     Key("pane.next", "tab", "tab", "next_pane", "", "switch between the nodes and the panes"),
-    Key("tasks.past", "a", "a", "past", "all", "show all past attempts; in Output, all services"),
+    Key("tasks.past", "a", "a", "show_all", "all", "show all past attempts; in Output, all services"),
     Key("view.sort_back", "less_than_sign", "<  >", "sort(-1)", "", "sort services or tasks by another column"),
     Key("view.sort", "greater_than_sign", "", "sort(1)", "", ""),
-    Key("habit.k9s", "s", "s", "work('as_in_k9s')", "", "as in k9s: scale a service, shell in a task, follow"),
-    Key("habit.restart", "r", "", "work('restart_hint')", "", ""),
+    Key("habit.k9s", "s", "s", "dev_key('as_in_k9s')", "", "as in k9s: scale a service, shell in a task, follow"),
+    Key("habit.restart", "r", "", "dev_key('restart_hint')", "", ""),
     Key("view.save", "ctrl+s", "ctrl+s", "save", "", "save the screen as SVG and text; :save FILE names the file"),
-    Key("view.back", "escape", "esc", "step_back", "", "close a message, selection, search, filter or full screen"),
+    Key("view.back", "escape", "esc", "escape", "", "close a message, selection, search, filter or full screen"),
 )
 MOVE_KEYS = (  # (Textual key names, action)
     ("up,k", "move(-1)"),
     ("down,j", "move(1)"),
-    ("left", "across(-1)"),
-    ("right", "across(1)"),
+    ("left", "move_sideways(-1)"),
+    ("right", "move_sideways(1)"),
     ("pageup", "page(-1)"),
     ("pagedown", "page(1)"),
     ("home,g", "home"),
@@ -178,15 +202,15 @@ KEY_BY_ID = {key.id: key for key in KEYS}
 
 
 @cache
-def unavailable_actions(can: Capabilities) -> frozenset[str]:
+def unavailable_actions(capabilities: Capabilities) -> frozenset[str]:
     """Return the actions that this kind of cluster does not support. Their keys are hidden and refused."""
     ids: list[str] = []
-    if not can.injects_faults:
+    if not capabilities.injects_faults:
         ids += ("target.kill", "target.stop", "target.pause", "node.partition")
         ids += ("fault.undo", "fault.heal", "pace.slower", "pace.faster")
-    if not can.shows_raft:
+    if not capabilities.shows_raft:
         ids += ("view.why", "view.election", "pane.raft")
-    if not can.is_local:
+    if not capabilities.is_local:
         ids += ("service.deploy", "service.browse")
     return frozenset(KEY_BY_ID[id].action for id in ids)
 

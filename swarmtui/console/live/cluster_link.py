@@ -249,7 +249,7 @@ class ClusterLink:
     async def _follow_records(self, cluster: Cluster) -> None:
         """Stream the records from the best manager, switching whenever another becomes better."""
         while True:
-            source = best_source(self._fresh_marks())
+            source = best_records_source(self._recent_node_statuses())
             if not source:
                 self._mark_received = trio.Event()
                 await self._mark_received.wait()
@@ -272,13 +272,13 @@ class ClusterLink:
     async def _cancel_when_outdated(self, source: str, scope: trio.CancelScope) -> None:
         while True:
             await trio.sleep(SOURCE_CHECK_S)
-            marks = self._fresh_marks()
-            best = best_source(marks)
+            marks = self._recent_node_statuses()
+            best = best_records_source(marks)
             if best and best != source and should_switch_source(marks.get(source), marks[best]):
                 scope.cancel()
                 return
 
-    def _fresh_marks(self) -> dict[str, Mark]:
+    def _recent_node_statuses(self) -> dict[str, Mark]:
         """Return the latest status update of each node that sent one recently."""
         now = time.monotonic()
         return {node: mark for node, (mark, heard) in self._marks.items() if now - heard < SOURCE_SILENT_S}
@@ -310,7 +310,7 @@ class ClusterLink:
                 if self._starting is not None:
                     await trio.sleep(STARTING_RETRY_S)
                     continue
-                gone = self._why_gone(cluster)
+                gone = self._why_cluster_is_gone(cluster)
                 self._emit(HostSeen(None, gone or str(error), final=bool(gone)))
                 pause = min(HOST_POLL_MAX_S, pause * 1.5)
             with trio.move_on_after(pause):
@@ -318,7 +318,7 @@ class ClusterLink:
             self._host_changed = trio.Event()
 
     @staticmethod
-    def _why_gone(cluster: Cluster) -> str:
+    def _why_cluster_is_gone(cluster: Cluster) -> str:
         """Return why this cluster is permanently gone, or "" if it may come back."""
         try:
             now_here = read_manifest(cluster.directory)
@@ -333,33 +333,33 @@ def _describe_error(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
 
 
-def best_source(marks: Mapping[str, Mark]) -> str:
+def best_records_source(marks: Mapping[str, Mark]) -> str:
     """Choose the manager to read records from, based on the nodes' status updates. Return "" if there is none."""
     managers = {node: mark for node, mark in marks.items() if mark.last}
     return max(managers, key=lambda node: (managers[node].holds_quorum, managers[node].applied, node), default="")
 
 
-def should_switch_source(mine: Mark | None, best: Mark | None) -> bool:
+def should_switch_source(current: Mark | None, best: Mark | None) -> bool:
     """Whether to switch sources because the current one is silent, behind or on the minority side of a partition.
 
     Being one entry behind is enough, because an idle cluster may never write another.
     """
-    if mine is None or best is None:
-        return mine is None
-    is_on_the_wrong_side = best.holds_quorum and best.term > mine.term
-    return best.applied > mine.applied or is_on_the_wrong_side
+    if current is None or best is None:
+        return current is None
+    is_on_the_wrong_side = best.holds_quorum and best.term > current.term
+    return best.applied > current.applied or is_on_the_wrong_side
 
 
-async def _measure_usage(machine: Machine, cluster: Cluster, records: RecordBook, sink: Sink, may_enter: bool) -> None:
-    """Report task usage until cancelled, as `stats` does. Containers are measured only with `may_enter` (admin)."""
+async def _measure_usage(machine: Machine, cluster: Cluster, records: RecordBook, sink: Sink, is_admin: bool) -> None:
+    """Report task usage until cancelled, as `stats` does. Containers are measured only if `is_admin`."""
     before: Mapping[str, Usage] = {}
     while True:
         began = trio.current_time()
         started = (
-            task for task in records.stored(Task) if task.status.state in (TaskState.STARTING, TaskState.RUNNING)
+            task for task in records.records_of(Task) if task.status.state in (TaskState.STARTING, TaskState.RUNNING)
         )
-        tasks = [task for task in started if may_enter or not task.spec.is_container]
-        now = await usage_of_tasks(machine, cluster, tasks, {node.id: node.name for node in records.stored(Node)})
+        tasks = [task for task in started if is_admin or not task.spec.is_container]
+        now = await usage_of_tasks(machine, cluster, tasks, {node.id: node.name for node in records.records_of(Node)})
         if now or before:
             used = (TaskUsage(id, one.cpu_percent(before.get(id, one)), one.memory_bytes) for id, one in now.items())
             sink(UsageSeen(tuple(used)))

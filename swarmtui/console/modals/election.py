@@ -34,8 +34,8 @@ class ElectionPage(TextPage):
     """Shows the election for `term`. The keys `[` and `]` step through the other elections."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
-        Binding("left_square_bracket", "turn(-1)", "previous", show=False, priority=True),
-        Binding("right_square_bracket", "turn(1)", "next", show=False, priority=True),
+        Binding("left_square_bracket", "switch_election(-1)", "previous", show=False, priority=True),
+        Binding("right_square_bracket", "switch_election(1)", "next", show=False, priority=True),
         Binding("d", "leave", "close", show=False, priority=True),
     ]
 
@@ -62,7 +62,7 @@ class ElectionPage(TextPage):
             styled.append(to_ascii(text) if self.ascii_only else text, style)
         return styled
 
-    def action_turn(self, step: int) -> None:
+    def action_switch_election(self, step: int) -> None:
         if step in self._neighbours:
             self.app.switch_screen(ElectionPage(self._elections, self._neighbours[step], self._view))
 

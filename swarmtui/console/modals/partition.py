@@ -28,8 +28,8 @@ class Partition(Dialog[Invocation | None]):
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("left,h,up,k", "move(-1)", "previous", show=False, priority=True),
         Binding("right,l,down,j,tab", "move(1)", "next", show=False, priority=True),
-        Binding("space,X,x", "switch", "switch side", show=False, priority=True),
-        Binding("enter,y", "cut", "cut", show=False, priority=True),
+        Binding("space,X,x", "switch_side", "switch side", show=False, priority=True),
+        Binding("enter,y", "confirm", "cut", show=False, priority=True),
         Binding("escape,n,q", "leave", "leave", show=False, priority=True),
     ]
 
@@ -89,11 +89,11 @@ class Partition(Dialog[Invocation | None]):
         self.at = (self.at + step) % max(1, len(self.names))
         self._update_labels()
 
-    def action_switch(self) -> None:
+    def action_switch_side(self) -> None:
         self.left ^= set(self.names[self.at : self.at + 1])
         self._update_labels()
 
-    def action_cut(self) -> None:
+    def action_confirm(self) -> None:
         if self.invocation is not None:
             self.dismiss(self.invocation)
 

@@ -29,8 +29,8 @@ class TextPage(Dialog[None]):
         Binding("c,ctrl+x", "copy", "copy", show=False, priority=True),
         Binding("down,j", "scroll(1)", "down", show=False, priority=True),
         Binding("up,k", "scroll(-1)", "up", show=False, priority=True),
-        Binding("right,l", "across(8)", "right", show=False, priority=True),
-        Binding("left,h", "across(-8)", "left", show=False, priority=True),
+        Binding("right,l", "move_sideways(8)", "right", show=False, priority=True),
+        Binding("left,h", "move_sideways(-8)", "left", show=False, priority=True),
         Binding("pagedown", "scroll(10)", "page down", show=False, priority=True),
         Binding("pageup", "scroll(-10)", "page up", show=False, priority=True),
     ]
@@ -43,9 +43,9 @@ class TextPage(Dialog[None]):
         self.ascii_only = ascii_only
         self.more_keys: list[str] = []
         self.source = lines if callable(lines) else None
-        self.text = self._text(lines() if callable(lines) else lines)
+        self.text = self._printable_text(lines() if callable(lines) else lines)
 
-    def _text(self, lines: Sequence[str]) -> str:
+    def _printable_text(self, lines: Sequence[str]) -> str:
         left_out = len(lines) - TEXT_LINES_MAX
         kept = [*lines[:TEXT_LINES_MAX], *([f"… {left_out} more lines"] if left_out > 0 else [])]
         safe = map(one_line, kept)  # strip escape sequences, which a kv value may contain
@@ -53,7 +53,7 @@ class TextPage(Dialog[None]):
 
     def compose(self) -> ComposeResult:
         with VerticalScroll(id="page", classes="dialog") as page:
-            page.border_title = escape(self._text([self.page_title]))  # Textual parses titles as markup
+            page.border_title = escape(self._printable_text([self.page_title]))  # Textual parses titles as markup
             yield Static(self.text, markup=False)
 
     def on_mount(self) -> None:
@@ -70,11 +70,11 @@ class TextPage(Dialog[None]):
         page = self.query_one("#page", VerticalScroll)
         scroll_keys = [*(["↑ ↓ more"] if page.max_scroll_y else []), *(["← → rest"] if page.max_scroll_x else [])]
         keys = [*scroll_keys, *self.more_keys, "esc"]
-        page.border_subtitle = self._text(["   ".join(keys)])
+        page.border_subtitle = self._printable_text(["   ".join(keys)])
 
     def reload(self) -> None:
         assert self.source is not None
-        text = self._text(self.source())
+        text = self._printable_text(self.source())
         if text != self.text:
             self.text = text
             self.query_one(Static).update(text)
@@ -85,7 +85,7 @@ class TextPage(Dialog[None]):
     def action_scroll(self, rows: int) -> None:
         self.query_one("#page", VerticalScroll).scroll_relative(y=rows, animate=False)
 
-    def action_across(self, columns: int) -> None:
+    def action_move_sideways(self, columns: int) -> None:
         self.query_one("#page", VerticalScroll).scroll_relative(x=columns, animate=False)
 
     async def action_command(self) -> None:

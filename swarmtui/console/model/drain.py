@@ -55,7 +55,7 @@ class Drain:
         parts = [f"{names} drained → {self._tasks_text()}"]
         if self.bound:
             parts.append(f"{len(self.bound)} global {'task stops' if len(self.bound) == 1 else 'tasks stop'}")
-        if voters := [name for name in drained if name in situation.reachable]:
+        if voters := [name for name in drained if name in situation.reachable_voters]:
             parts.append(f"{join_names(voters)} still {'votes' if len(voters) == 1 else 'vote'}")
         settled = len(self.moved) == len(self.slots)
         return Banner(tuple(parts), settled=settled, ink="good" if settled else "warn", since=self.began)

@@ -86,9 +86,9 @@ class Model:
 
     # ------------------------------------------------------------------------------------------------------- fold
 
-    def fold(self, observation: observations.Observation, now: float) -> None:
+    def apply_observation(self, observation: observations.Observation, now: float) -> None:
         """Apply one observation that arrived at `now`."""
-        self._apply(observation, now)
+        self._dispatch_observation(observation, now)
         if abs(now - self._settled_at) >= SETTLE_S:
             self._record_state(now)
 
@@ -97,11 +97,11 @@ class Model:
         self._settled_at = now
         situation = self.situation(now)
         for name, node in self.nodes.items():
-            condition = situation.lane_condition(name)
+            condition = situation.history_condition(name)
             node.lane.record(node.condition_began_at(condition, now), condition, node.term)
         self.incidents.update(situation)
 
-    def _apply(self, observation: observations.Observation, now: float) -> None:
+    def _dispatch_observation(self, observation: observations.Observation, now: float) -> None:
         match observation:
             case observations.MarkSeen(node, mark):
                 if (known := self._node(node)) is not None:
@@ -110,7 +110,7 @@ class Model:
                     self.incidents.record_response(known.name, mark.time)
                     self.write_rate.apply_mark(mark, now)
                     if known.is_manager:
-                        self.log.update_extent(
+                        self.log.update_bounds(
                             known.name,
                             term=mark.term,
                             first=mark.first,
@@ -120,8 +120,8 @@ class Model:
                             follows=mark.raft_role != "leader" and bool(mark.leader_id),
                         )
                     if before is None or quiet_for > QUIET_S or _condition_may_differ(before, mark):
-                        self._record_lane(known, now)
-                    self._on_mark(known, mark.time)
+                        self._record_role_history(known, now)
+                    self._on_node_status(known, mark.time)
                     if before is not None and before.heard != mark.heard:
                         self._record_state(now)
             case observations.EventSeen(event):
@@ -133,21 +133,21 @@ class Model:
                 if (known := self._node(node)) is not None:
                     known.apply_connect(report, now)
                     if known.is_manager:
-                        self.log.update_extent(
+                        self.log.update_bounds(
                             known.name, term=report.term, first=report.first, last=report.last, commit=report.commit
                         )
-                    self._record_lane(known, now)
+                    self._record_role_history(known, now)
                     if not known.is_manager:  # a manager's history is rebuilt from its election events instead
                         known.lane.backfill(report.started_at, NodeCondition.WORKER, 0)
-                    self._on_mark(known, now)
+                    self._on_node_status(known, now)
             case observations.NodeLost(node, reason, refused):
                 if (known := self._node(node)) is not None:
                     was_known_dead = known.condition(now).is_dead
                     known.apply_disconnect(reason, refused, now)
-                    self._record_lane(known, now)
+                    self._record_role_history(known, now)
                     if refused and not was_known_dead and self.host is None and known.heard_at is not None:
                         # No host process is reporting, so open the incident for this node's death here.
-                        self.incidents.open(now, "ended", (known.name,), True, self.state(now))
+                        self.incidents.open_incident(now, "ended", (known.name,), True, self.state(now))
             case observations.SwarmSeen():
                 self.swarm = observation
                 self._record_state(now)
@@ -184,7 +184,7 @@ class Model:
     def _node(self, name: str) -> NodeKnowledge | None:
         return self.nodes.get(name) or self.nodes.get(self.names.get(name, ""))
 
-    def _on_mark(self, node: NodeKnowledge, moment: float) -> None:
+    def _on_node_status(self, node: NodeKnowledge, moment: float) -> None:
         mark = node.mark
         assert mark is not None
         if mark.raft_role == "leader":
@@ -193,7 +193,7 @@ class Model:
                 self.leaderships.record_write(mark.term, moment, mark.commit)
         self.leaderships.record_commit(mark.commit)
 
-    def _record_lane(self, node: NodeKnowledge, now: float) -> None:
+    def _record_role_history(self, node: NodeKnowledge, now: float) -> None:
         node.lane.record(now, self.situation(now).conditions[node.name], node.term)
 
     def _on_event(self, event: Event) -> None:
@@ -217,17 +217,17 @@ class Model:
             self._track_drains(change, now)
         self.records.apply(change)
         if self.swarm is not None:
-            nodes = self.records.stored(Node)
+            nodes = self.records.records_of(Node)
             self._set_nodes(
                 NodeEntry(id=one.id, name=one.name, role=one.role, address=one.status.address) for one in nodes
             )
         for record in change.records:
             if isinstance(record, Task):
                 self._record_task_state(record)
-        for node in self.records.stored(Node):
+        for node in self.records.records_of(Node):
             if (known := self.nodes.get(self.names.get(node.id, ""))) is not None:
                 known.availability, known.stored = node.spec.availability, node.status.state
-        self.service_inks.inks(self._services())  # assigns colours in the order in which services appear
+        self.service_inks.assign_colours(self._services())  # assigns colours in the order in which services appear
         self._is_table_current, self._records_at = False, now
         if self.incidents.current is not None and not self.incidents.current.closed:
             self.incidents.record_tasks(self.state(now))
@@ -246,7 +246,7 @@ class Model:
                     self.incidents.open_drain(known.name, node.updated_at or now, self.state(now))
 
     def _record_task_state(self, task: Task) -> None:
-        letter = services.path_letter(task.status.state)
+        letter = services.state_letter(task.status.state)
         path = self._paths.get(task.id, "")
         if not path.endswith(letter):
             self._paths[task.id] = path + letter
@@ -260,12 +260,12 @@ class Model:
             return
         for power in report.nodes:
             if (known := self._node(power.name)) is not None:
-                known.apply_power(power, now)
+                known.apply_process_state(power, now)
         self._record_state(now)
         for power in report.nodes:
             if (known := self._node(power.name)) is not None:
                 condition = known.condition(now)
-                if power.since and not condition.answers:
+                if power.since and not condition.is_responding:
                     known.lane.backfill(power.since, condition, known.term)
         self.incidents.apply_host_report(report, self.state(now), is_first=before is None)
         self.incidents.record_tasks(self.state(now))  # tasks may have moved before the fault was reported
@@ -275,13 +275,13 @@ class Model:
     @property
     def is_down(self) -> bool:
         """Whether `swarmtui down` was run, according to the cluster record or the host's event."""
-        noted = any(cluster.shutting_down for cluster in self.records.stored(Cluster))
+        noted = any(cluster.shutting_down for cluster in self.records.records_of(Cluster))
         return noted or bool(self.down_by and (self.host is None or self.host.pid == self.down_by))
 
     def situation(self, now: float) -> Situation:
         """Return the state of the nodes, the leader and the quorum at `now`."""
         if self.swarm is not None:
-            return SwarmSituation(self.nodes, self.records.stored(Node), self.swarm, now)
+            return SwarmSituation(self.nodes, self.records.records_of(Node), self.swarm, now)
         links = self.host.links if self.host is not None else {}
         timers_run = self.host is None or not any(fault.stops_timers for fault in self.host.faults)
         return Situation(self.nodes, self.names, links, now, is_down=self.is_down, timers_run=timers_run)
@@ -292,14 +292,14 @@ class Model:
         return ClusterState(situation, self._service_table(situation).tasks)
 
     def _services(self) -> list[Service]:
-        return sorted(self.records.stored(Service), key=lambda service: service.name)
+        return sorted(self.records.records_of(Service), key=lambda service: service.name)
 
     def _service_table(self, situation: Situation) -> ServiceTable:
         """Return the service table, rebuilding it if the records or a node's state have changed."""
         outages = situation.outages
         if self._table is None or not self._is_table_current or outages != self._table.context.outages:
-            context = NodeContext(self.records.stored(Node), dict(self.names), outages, self.swarm is not None)
-            inks = self.service_inks.inks(self._services())
+            context = NodeContext(self.records.records_of(Node), dict(self.names), outages, self.swarm is not None)
+            inks = self.service_inks.assign_colours(self._services())
             self._table = ServiceTable(self.records, inks, self._paths, context, self._records_at, self._table)
             self._is_table_current = True
         return self._table
@@ -317,7 +317,7 @@ class Model:
         else:
             banner = self.incidents.banner(ClusterState(situation, table.tasks))
             banner = self._prefer_recorded_banner(self.reasons.with_reasons(banner, self.incidents.current, facts), now)
-        banner = prefer_rollback_banner(banner, self.records.stored(Service), now)
+        banner = prefer_rollback_banner(banner, self.records.records_of(Service), now)
         in_force = self.host.faults if self.host is not None else ()
         return Picture(
             now=now,
@@ -329,7 +329,7 @@ class Model:
             leadership=situation.leadership,
             nodes=node_rows(situation, table, self.leaderships),
             voters=situation.voters,
-            reachable=situation.reachable,
+            reachable=situation.reachable_voters,
             has_records=self.records.index > 0,
             services=table.rows(self.host, now),
             tasks=table.tasks,
@@ -344,10 +344,10 @@ class Model:
             facts=facts,
             usage=self.usage,
             earlier=self.incidents.earlier_banners(banner),
-            sides=situation.sides,
+            sides=situation.partition_sides,
             writes=self.write_rate.counts,
             outages=tuple(self.incidents.outages.items()),
-            leaders=tuple((span.name, span.term, span.led_at) for span in self.leaderships.since(0.0)),
+            leaders=tuple((span.name, span.term, span.led_at) for span in self.leaderships.started_since(0.0)),
             can=self.can,
         )
 

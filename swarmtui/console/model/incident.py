@@ -94,8 +94,8 @@ class Incident:
         parts = [f"{self._heading()} → {self._leader_text(now, quorum, situation.leadership)}"]
         ink = "good"
         if (minority_leader := situation.minority_leader) is not None and not quorum.held:
-            parts = [f"{self._heading()} → {minority_leader.sentence}", minority_leader.outlook]
-        elif (writes := self._writes_text(now, quorum)) is not None:
+            parts = [f"{self._heading()} → {minority_leader.description}", minority_leader.election_forecast]
+        elif (writes := self._write_outage_text(now, quorum)) is not None:
             parts.append(writes)
         if quorum.health is QuorumHealth.NO_QUORUM:
             missing = quorum.needed - quorum.up
@@ -106,7 +106,7 @@ class Incident:
             ink = "bad"
         elif quorum.health in (QuorumHealth.NO_LEADER, QuorumHealth.ELECTING, QuorumHealth.AT_RISK):
             ink = "warn"
-        waits = self._is_unsettled(quorum)
+        waits = self._is_still_recovering(quorum)
         return Banner(tuple(parts), settled=not waits, ink=ink, since=self.last_fault_at)
 
     def _heading(self) -> str:
@@ -129,7 +129,7 @@ class Incident:
             return "no leader yet"
         return f"{leadership.name} still leads term {leadership.term}" if leadership.name else "no leader"
 
-    def _writes_text(self, now: float, quorum: Quorum) -> str | None:
+    def _write_outage_text(self, now: float, quorum: Quorum) -> str | None:
         if quorum.health.stops_writes:
             since = self.began if self.writes_after_s is None else self.last_fault_at
             return f"no writes for {format_duration(now - since)}"
@@ -155,7 +155,7 @@ class Incident:
             parts.append(f"{bound} for {nodes}")
         return ", ".join(parts)
 
-    def _is_unsettled(self, quorum: Quorum) -> bool:
+    def _is_still_recovering(self, quorum: Quorum) -> bool:
         if self.closed:
             return False
         awaits_writes = bool(self.leader_after and self.writes_after_s is None)
@@ -166,9 +166,9 @@ def _task_count_text(tasks: int) -> str:
     return f"{tasks} task{'s' * (tasks != 1)}"
 
 
-def tasks_on(tasks: Sequence[TaskRow], nodes: Sequence[str]) -> tuple[dict[str, str], tuple[str, ...]]:
+def slots_and_global_tasks_on(tasks: Sequence[TaskRow], nodes: Sequence[str]) -> tuple[dict[str, str], tuple[str, ...]]:
     """Return the tasks on these nodes as a pair: replicated tasks' IDs by slot name, and global tasks' names."""
-    here = [task for task in tasks if task.node in nodes and (task.lost or not task.past)]
+    here = [task for task in tasks if task.node in nodes and (task.is_lost or not task.past)]
     slots = {task.name: task.id for task in here if not task.name.endswith(f".{task.node}")}
     return slots, tuple(task.name for task in here if task.name not in slots)
 

@@ -58,7 +58,7 @@ class Incidents:
     def record_tasks(self, state: ClusterState) -> None:
         """Check whether tasks have moved, after a change to the records."""
         if self.current is not None:
-            self.current.record_tasks(state.tasks, state.situation.dead)
+            self.current.record_tasks(state.tasks, state.situation.dead_nodes)
 
     def apply_host_report(self, report: HostReport, state: ClusterState, *, is_first: bool) -> None:
         """Open an incident or a recovery for each change in the host's report.
@@ -80,7 +80,7 @@ class Incidents:
                 verb, loses_tasks = incident.VERBS.get(fault.kind, (fault.kind, False))
                 hit = state.situation.smaller_side if fault.kind == "partition" else fault.nodes
                 subject = f"link {' '.join(fault.nodes)}" if fault.kind in ("cut", "link") else ""
-                self.open(fault.since, verb, hit or fault.nodes, loses_tasks, state, subject, fault.order)
+                self.open_incident(fault.since, verb, hit or fault.nodes, loses_tasks, state, subject, fault.order)
 
     def _open_recovery(self, ended: list[FaultReport], report: HostReport, state: ClusterState) -> None:
         """Start a recovery for faults that were healed or have expired."""
@@ -106,7 +106,7 @@ class Incidents:
         """Return the incident that stopped writes, or None if they had resumed by `moment`."""
         if self._outage is None:
             return None
-        spans = self._leaderships.since(self._outage.began)
+        spans = self._leaderships.started_since(self._outage.began)
         return None if any(span.wrote_at is not None and span.wrote_at <= moment for span in spans) else self._outage
 
     def _track_exits(self, report: HostReport, state: ClusterState, is_first: bool) -> None:
@@ -116,9 +116,9 @@ class Incidents:
         if not is_first:
             for power in report.nodes:
                 if power.name in fresh:
-                    self.open(power.since or state.now, "exited unexpectedly", (power.name,), True, state)
+                    self.open_incident(power.since or state.now, "exited unexpectedly", (power.name,), True, state)
 
-    def open(
+    def open_incident(
         self,
         began: float,
         verb: str,
@@ -133,10 +133,10 @@ class Incidents:
         Faults are merged into one incident if they come from one command, in quick succession or during one outage.
         """
         current, situation = self.current, state.situation
-        slots, bound = incident.tasks_on(state.tasks, nodes) if loses_tasks else ({}, ())
-        if len(situation.dead) == len(situation.nodes):
+        slots, bound = incident.slots_and_global_tasks_on(state.tasks, nodes) if loses_tasks else ({}, ())
+        if len(situation.dead_nodes) == len(situation.nodes):
             subject = "all nodes"  # naming only the last node to die would mislead
-        leading = self._leaderships.before(began)
+        leading = self._leaderships.last_before(began)
         opened = Incident(
             began=began,
             verb=verb,
@@ -157,7 +157,7 @@ class Incidents:
 
     def open_drain(self, node: str, began: float, state: ClusterState) -> None:
         """Start tracking a drain, given the `state` before it. Nodes that are drained together share a banner."""
-        slots, bound = incident.tasks_on([task for task in state.tasks if not task.past], (node,))
+        slots, bound = incident.slots_and_global_tasks_on([task for task in state.tasks if not task.past], (node,))
         last = self.current
         if isinstance(last, Drain) and node not in last.nodes and began - last.began < incident.SAME_STEP_S:
             self.current = Drain(last.began, (*last.nodes, node), slots | last.slots, last.bound + bound)
@@ -216,5 +216,5 @@ class Incidents:
         return banner if state.now - banner.since <= incident.SHOWN_FOR_S else None
 
     def _update_and_build_banner(self, current: Incident | Recovery | Drain, situation: Situation) -> Banner:
-        current.record_leaders(self._leaderships.since(current.began))
+        current.record_leaders(self._leaderships.started_since(current.began))
         return current.banner(situation)

@@ -56,16 +56,16 @@ class Leaderships:
         if span.wrote_at is None or moment < span.wrote_at:
             span.wrote_at = moment
 
-    def votes(self, name: str, term: int) -> tuple[str, ...]:
+    def votes_for(self, name: str, term: int) -> tuple[str, ...]:
         span = self._leaderships.get(term)
         return span.votes if span is not None and span.name == name else ()
 
-    def before(self, moment: float) -> LeadershipSpan | None:
+    def last_before(self, moment: float) -> LeadershipSpan | None:
         """Return the last leadership that began before `moment`."""
         earlier = [span for span in self._leaderships.values() if span.led_at < moment]
         return max(earlier, key=lambda span: span.term, default=None)
 
-    def since(self, moment: float) -> list[LeadershipSpan]:
+    def started_since(self, moment: float) -> list[LeadershipSpan]:
         """Return the leaderships that began at or after `moment`, in term order."""
         by_term = (self._leaderships[term] for term in sorted(self._leaderships))
         return [leadership for leadership in by_term if leadership.led_at >= moment]

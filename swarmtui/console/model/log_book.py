@@ -119,7 +119,7 @@ class LogBook:
         other._deleted, other.term_starts = dict(self._deleted), dict(self.term_starts)
         return other
 
-    def update_extent(
+    def update_bounds(
         self, node: str, *, term: int, first: int, last: int, commit: int, truncated_from: int = 0, follows: bool = True
     ) -> None:
         """Update the bounds of a node's log, and discard the cached entries that may have been overwritten.
@@ -175,10 +175,10 @@ class LogBook:
                 log.uncommitted.discard(index)
 
     @property
-    def last(self) -> int:
+    def last_index(self) -> int:
         return max((log.last for log in self.nodes.values()), default=0)
 
-    def displayed_end(self, nodes: Sequence[str]) -> int:
+    def last_index_to_show(self, nodes: Sequence[str]) -> int:
         """Return the last index to display: the highest one that has been fetched from all these nodes.
 
         Nodes that lag by more than READABLE_LAG_MAX are ignored.
@@ -190,12 +190,12 @@ class LogBook:
             and log.last_fetched
             and 0 < log.last - log.last_fetched <= READABLE_LAG_MAX
         ]
-        newest = self.last
+        newest = self.last_index
         lagging = min(behind, default=newest)
         return lagging if newest - lagging <= READABLE_LAG_MAX else newest
 
     @property
-    def first(self) -> int:
+    def first_index(self) -> int:
         return min((log.first for log in self.nodes.values() if log.last), default=1)
 
     def missing_ranges(self, nodes: Sequence[str], top: int, count: int) -> list[tuple[str, int, int]]:
@@ -206,17 +206,15 @@ class LogBook:
     def tail_ranges(self, nodes: Sequence[str], count: int) -> list[tuple[str, int, int]]:
         """Return the requests for the last `count` entries of each node's own log.
 
-        In a partition a node's log can end far behind the others. If its end were never fetched, `displayed_end` would
-        stall.
+        In a partition a node's log can end far behind the others. If its end were never fetched,
+        `last_index_to_show` would stall.
         """
         ranges = (
             (node, self._missing_range(node, self.nodes[node].last, count)) for node in nodes if node in self.nodes
         )
         return [(node, *span) for node, span in ranges if span is not None]
 
-    def tail_or_older_ranges(
-        self, nodes: Sequence[str], count: int, indexes: Sequence[int]
-    ) -> list[tuple[str, int, int]]:
+    def ranges_to_fetch(self, nodes: Sequence[str], count: int, indexes: Sequence[int]) -> list[tuple[str, int, int]]:
         """Return the requests of `tail_ranges`, except for a node whose older entries in `indexes` are unfetched."""
         ranges = {node: (first, last) for node, first, last in self.tail_ranges(nodes, count)}
         for node in nodes:
@@ -240,10 +238,10 @@ class LogBook:
     def rows(self, nodes: Sequence[str], voters: Sequence[str], leader: str, top: int, count: int) -> list[LogRow]:
         """Return up to `count` rows from index `top` downwards, each with one cell for each of `nodes`."""
         order, commit = _leader_first(nodes, leader), self._highest_commit
-        bottom = max(self.first, top - count + 1, 1)
+        bottom = max(self.first_index, top - count + 1, 1)
         return [self._row(index, nodes, voters, order, commit) for index in range(top, bottom - 1, -1)]
 
-    def texts(self, nodes: Sequence[str], leader: str, top: int, count: int) -> Iterator[tuple[int, int, str]]:
+    def known_entries(self, nodes: Sequence[str], leader: str, top: int, count: int) -> Iterator[tuple[int, int, str]]:
         """Yield the index, term and text of the known entries that `rows` would show."""
         order, commit = _leader_first(nodes, leader), self._highest_commit
         logs = [self.nodes[name] for name in order if name in self.nodes]
@@ -264,7 +262,7 @@ class LogBook:
             texts |= {
                 (index, log.lines[index][0]): log.lines[index][2] for index in log.uncommitted if index > log.commit
             }
-        order, first, commit = _leader_first(nodes, leader), self.first, self._highest_commit
+        order, first, commit = _leader_first(nodes, leader), self.first_index, self._highest_commit
         rows = []
         for (index, term), text in sorted(texts.items()):
             shown = self._entry_to_show(index, order, committed=index <= commit)
@@ -314,9 +312,9 @@ class LogBook:
             voters=len(voters),
         )
 
-    def _entry_to_show(self, index: int, order: Sequence[str], *, committed: bool) -> tuple[int, str, str] | None:
-        """Return the entry to show: the committed one if there is one, else the first found on the nodes in `order`."""
-        logs = [self.nodes[name] for name in order if name in self.nodes]
+    def _entry_to_show(self, index: int, node_order: Sequence[str], *, committed: bool) -> tuple[int, str, str] | None:
+        """Return the entry to show: the committed one if there is one, else the first found in `node_order`."""
+        logs = [self.nodes[name] for name in node_order if name in self.nodes]
         if committed:
             return next((entry for log in logs if (entry := log.committed_entry(index)) is not None), None)
         return next((entry for log in logs if (entry := log.lines.get(index)) is not None), None)

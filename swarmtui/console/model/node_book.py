@@ -114,7 +114,7 @@ class NodeKnowledge:
             self.link, self.link_since = state, now
         self.link_reason = reason
 
-    def apply_power(self, power: NodePower, now: float) -> None:
+    def apply_process_state(self, power: NodePower, now: float) -> None:
         self.power, self.power_at = power, now
         self.address = power.address or self.address
         if power.pid:
@@ -162,7 +162,7 @@ class NodeKnowledge:
         heard_later = self.link is LinkState.LINKED and self.heard_at is not None and self.heard_at > self.power_at
         return None if heard_later else condition
 
-    def condition_since(self, condition: NodeCondition) -> float | None:
+    def outage_began_at(self, condition: NodeCondition) -> float | None:
         """Return when a death, pause or silence began, or None if that is unknown."""
         if condition in (NodeCondition.SILENT, NodeCondition.DOWN):
             return self.link_since if self.link is not LinkState.LINKED else self.heard_at
@@ -180,7 +180,7 @@ class NodeKnowledge:
     def term(self) -> int:
         return self.mark.term if self.mark is not None else 0
 
-    def timer(self, now: float) -> tuple[float, float] | None:
+    def election_timer(self, now: float) -> tuple[float, float] | None:
         """Return the election timer's extrapolated (remaining, total) seconds, or None if it is not running."""
         mark = self.mark
         if mark is None or mark.timer_left_s is None or not mark.timer_total_s:

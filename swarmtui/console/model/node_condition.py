@@ -36,7 +36,7 @@ class NodeCondition(enum.Enum):
         return self in _DEAD
 
     @property
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         return self in _ANSWERING
 
 

@@ -40,19 +40,19 @@ def _node_row(
         applied=mark.applied if mark else 0,
         first=mark.first if mark else 0,
         last=mark.last if mark else 0,
-        reached=situation.reached_by(node) if node.is_manager and mark else frozenset(),
+        reached=situation.voters_reached_by(node) if node.is_manager and mark else frozenset(),
         votes=_votes(node, situation, leaderships) if condition in ELECTED else frozenset(),
-        timer=node.timer(situation.now) if condition.answers else None,
+        timer=node.election_timer(situation.now) if condition.is_responding else None,
         availability=node.availability,
         cut_off=node.name in situation.cut_off_nodes,
-        since=node.condition_since(condition),
+        since=node.outage_began_at(condition),
         reason=_condition_reason(node, condition),
         address=node.address,
         pid=node.pid,
         tasks=tasks,
         record=record,
         lane=node.lane.with_change(
-            node.condition_began_at(condition, situation.now), situation.lane_condition(node.name), node.term
+            node.condition_began_at(condition, situation.now), situation.history_condition(node.name), node.term
         ),
     )
 
@@ -61,7 +61,7 @@ def _votes(node: NodeKnowledge, situation: Situation, leaderships: Leaderships) 
     """Return the nodes that voted for `node` in its current term, according to status updates and events."""
     marks = ((name, other.mark) for name, other in situation.nodes.items() if other.mark is not None)
     voters = (name for name, mark in marks if mark.term == node.term and node_of(mark.vote) == node.id)
-    return frozenset((*voters, *leaderships.votes(node.name, node.term)))
+    return frozenset((*voters, *leaderships.votes_for(node.name, node.term)))
 
 
 def _condition_reason(node: NodeKnowledge, condition: NodeCondition) -> str:

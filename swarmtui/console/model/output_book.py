@@ -46,7 +46,7 @@ class OutputBook:
         self._unfinished.clear()
         self.target, self.label_width = target, 0
 
-    def label(self, task_id: str, label: str, ink: int) -> None:
+    def set_label(self, task_id: str, label: str, ink: int) -> None:
         self._labels.pop(task_id, None)
         self._labels[task_id] = (label, ink)
         self.label_width = max(self.label_width, len(label))

@@ -27,7 +27,7 @@ def collect_facts(situation: Situation, records: tuple[Record, ...], pace: float
     """Collect the facts for `explain`. The events are left empty, for the caller to fill in."""
     standings = {}
     for name, node in situation.nodes.items():
-        if name in situation.answering and (mark := node.mark) is not None:
+        if name in situation.responding_nodes and (mark := node.mark) is not None:
             vote, follows = (situation.names.get(node_of(id), id) for id in (mark.vote, mark.leader_id))
             standings[name] = Standing(mark.raft_role, mark.term, vote, follows, mark.first, mark.last, mark.commit)
     return Facts(situation.now, records, (), standings, situation.voters, situation.leadership.name, pace=pace)
@@ -45,22 +45,25 @@ class Reasons:
             self._events.append(event)
 
     def with_reasons(
-        self, banner: Banner | None, of: Incident | Recovery | Drain | None, facts: Facts
+        self, banner: Banner | None, incident: Incident | Recovery | Drain | None, facts: Facts
     ) -> Banner | None:
         facts = attrs.evolve(facts, events=self._events)
         win = find_win(self._events, facts.standings[facts.leader].term) if facts.leader else None
-        if banner is None or of is None:
+        if banner is None or incident is None:
             return self._election_banner(win, facts)
-        if win is not None and win.time < of.began:
+        if win is not None and win.time < incident.began:
             win = None
-        if win is not None and (isinstance(of, Drain) or (of.term_after != win.term and (of.closed or of.term_after))):
+        if win is not None and (
+            isinstance(incident, Drain)
+            or (incident.term_after != win.term and (incident.closed or incident.term_after))
+        ):
             return self._election_banner(win, facts) or banner
         reasons = _election_reasons(win, facts) if win is not None else []
-        if isinstance(of, Recovery):
-            recent = (event for event in self._events if event.time > of.began - HEARD_LATE_S)
+        if isinstance(incident, Recovery):
+            recent = (event for event in self._events if event.time > incident.began - HEARD_LATE_S)
             reasons.insert(0, describe_truncations(recent))
-        elif facts.leader and (isinstance(of, Incident) or not banner.settled):
-            reasons.append(_why_not_replaced(of, facts))
+        elif facts.leader and (isinstance(incident, Incident) or not banner.settled):
+            reasons.append(_why_not_replaced(incident, facts))
         return attrs.evolve(banner, why=tuple(filter(None, reasons)))
 
     def _election_banner(self, win: Event | None, facts: Facts) -> Banner | None:
@@ -77,9 +80,9 @@ def _election_reasons(win: Event, facts: Facts) -> list[str]:
     return list(filter(None, (describe_leaderless_terms(win.term, facts), describe_win(facts.events, win.term))))
 
 
-def _why_not_replaced(of: Incident | Drain, facts: Facts) -> str:
+def _why_not_replaced(incident: Incident | Drain, facts: Facts) -> str:
     """Explain why the first task that has not been replaced is still waiting."""
-    name = next((name for name in of.slots if name not in of.moved), "")
-    old = facts.tasks.get(of.slots[name]) if name else None
+    name = next((name for name in incident.slots if name not in incident.moved), "")
+    old = facts.tasks.get(incident.slots[name]) if name else None
     why = why_not_replaced(old, facts) if old is not None else ""
     return f"{name} not replaced yet: {why}" if why else ""

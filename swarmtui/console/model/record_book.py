@@ -28,7 +28,7 @@ class RecordBook:
     def __getstate__(self) -> dict[str, object]:
         return {**vars(self), "_sorted": {}}
 
-    def stored(self, cls: type[R]) -> tuple[R, ...]:
+    def records_of(self, cls: type[R]) -> tuple[R, ...]:
         """Return the records of this class, sorted by ID."""
         if cls.TABLE not in self._sorted:
             table = self._tables[cls.TABLE]

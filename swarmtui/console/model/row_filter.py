@@ -46,13 +46,13 @@ class RowFilter:
             found = [pair for pair, is_hit in zip(found, hits, strict=True) if is_hit == is_wanted]
         return [row for row, _ in found]
 
-    def offset_in(self, text: str) -> int:
+    def match_offset(self, text: str) -> int:
         """Return the offset of a match in a row's text, or 0 if there is none."""
         for word in (word for word, is_wanted in self._words if is_wanted):
             if (offset := text.lower().find(word.lower())) >= 0:
                 return offset
             if pattern := self._patterns.get(word):
-                with self._time_limited(word):
+                with self._limit_match_time(word):
                     if found := pattern.search(text):
                         return found.start()
         return 0
@@ -60,12 +60,12 @@ class RowFilter:
     def _match_word(self, word: str, texts: list[str]) -> list[bool]:
         plain = word.lower()
         if pattern := self._patterns.get(word):
-            with self._time_limited(word):
+            with self._limit_match_time(word):
                 return [plain in text or pattern.search(text) is not None for text in texts]
         return [plain in text for text in texts]
 
     @contextmanager
-    def _time_limited(self, word: str) -> Iterator[None]:
+    def _limit_match_time(self, word: str) -> Iterator[None]:
         """Abort the block if the word's pattern is too slow, and treat the word as plain text from then on."""
         try:
             with _cpu_limit(PATTERN_CPU_MAX_S):

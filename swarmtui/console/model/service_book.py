@@ -17,7 +17,7 @@ class ServiceBook:
     def __init__(self) -> None:
         self._inks: dict[str, int] = {}
 
-    def inks(self, services: Sequence[Service]) -> Mapping[str, int]:
+    def assign_colours(self, services: Sequence[Service]) -> Mapping[str, int]:
         """Return each service's colour number by service ID. A new service gets the least used colour."""
         names = [service.name for service in services]
         used = Counter(self._inks[name] for name in names if name in self._inks)

@@ -120,10 +120,10 @@ class ServiceTable:
         earlier: ServiceTable | None,
     ) -> None:
         self.context = context
-        services = {service.name: service for service in records.stored(Service)}
-        known = make_lookup(services.values(), records.stored(Task), context.nodes, changed_at)
+        services = {service.name: service for service in records.records_of(Service)}
+        known = make_lookup(services.values(), records.records_of(Task), context.nodes, changed_at)
         tasks: dict[str, list[Task]] = defaultdict(list)
-        for task in records.stored(Task):
+        for task in records.records_of(Task):
             tasks[task.service_name].append(task)
         self._entries: dict[str, _Entry] = {}
         reusable = earlier._entries if earlier is not None and earlier.context == context else {}
@@ -141,7 +141,7 @@ class ServiceTable:
         """The tasks of each node: those that may still be running, and those that died with the node."""
         found = defaultdict(list)
         for task in self.tasks:
-            if not task.past or task.is_unknown or task.lost:
+            if not task.past or task.is_unknown or task.is_lost:
                 found[task.node].append(task)
         return {node: tuple(tasks) for node, tasks in found.items()}
 
@@ -151,15 +151,15 @@ class ServiceTable:
 
 
 def _add_trouble_to_row(
-    row: ServiceRow, service: Service, own: Sequence[Task], trouble: Trouble | None, now: float
+    row: ServiceRow, service: Service, tasks: Sequence[Task], trouble: Trouble | None, now: float
 ) -> ServiceRow:
     if trouble is not None:
         text = trouble.reason
         if service.is_job and trouble.kind is Kind.FAILED:
-            run = run_progress(service, own)
+            run = run_progress(service, tasks)
             text = f"{run.error} ({describe_job(service, run)})"
         return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=shorten_error(text), trouble=trouble)
-    if row.wanted and (loop := find_crash_loop(service, own, now)):  # the tasks keep exiting with code 0
+    if row.wanted and (loop := find_crash_loop(service, tasks, now)):  # the tasks keep exiting with code 0
         return attrs.evolve(row, state=ServiceState.RESTARTING, text=loop.text(now))
     return row
 

@@ -83,7 +83,7 @@ class ServiceRow:
         return Replicas(self.name, self.running, self.wanted, self.completed, self.is_job)
 
     @property
-    def is_short(self) -> bool:
+    def is_below_desired(self) -> bool:
         return self.running < self.wanted and self.replicas.lacks_tasks
 
 
@@ -120,12 +120,12 @@ class TaskRow:
         return f"{LOOPBACK}:{self.port}" if self.port and self.is_running else ""
 
     @property
-    def why(self) -> str:
+    def state_reason(self) -> str:
         """The reason for the task's state."""
         return self.error or self.waits or self.message
 
     @property
-    def lost(self) -> bool:
+    def is_lost(self) -> bool:
         """Whether the task is recorded as alive although its node is known to be dead."""
         return self.override is Override.LOST
 
@@ -139,7 +139,7 @@ class TaskRow:
         return self.state is TaskState.RUNNING and not self.past and self.override is Override.NONE
 
     @property
-    def is_leaving(self) -> bool:
+    def is_stopping(self) -> bool:
         """Whether the task was told to stop and has not stopped yet."""
         is_gone = self.override in (Override.LOST, Override.STOPPED)
         return self.past and not is_gone and TaskState.ASSIGNED <= self.state <= TaskState.RUNNING
@@ -157,7 +157,7 @@ _UPDATE_FAILED = re.compile(r" due to failure or early termination of task (\w{2
 _NO_NODE = re.compile(r"^no suitable node \((.*)\)$")  # the scheduler's wording
 
 
-def path_letter(state: TaskState) -> str:
+def state_letter(state: TaskState) -> str:
     return _PATH_LETTERS[state]
 
 
@@ -192,7 +192,7 @@ class Outages:
     unreachable: Collection[str] = ()
     is_down: bool = False
 
-    def override(self, task: Task, node: str) -> Override:
+    def state_override(self, task: Task, node: str) -> Override:
         if not TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING:
             return Override.NONE  # the task has not reached its node yet, or has exited
         if node in self.died:
@@ -228,7 +228,7 @@ def task_rows(
             if past_shown > HISTORY_SHOWN_MAX:
                 break
             node = node_names.get(task.node_id, task.node_id[:8])
-            override = outages.override(task, node)
+            override = outages.state_override(task, node)
             since = task.status.timestamp
             if override in (Override.LOST, Override.STOPPED):
                 since = outages.died[node]
@@ -252,7 +252,7 @@ def task_rows(
                     message=task.status.message if task.status.state < TaskState.RUNNING else "",
                     past=past,
                     override=override,
-                    path=paths.get(task.id, path_letter(task.status.state)),
+                    path=paths.get(task.id, state_letter(task.status.state)),
                     restarts=task.restarts,
                     version=versions[made_of],
                     exit_code=task.status.exit_code,
@@ -307,7 +307,7 @@ def _state_and_text(service: Service, replicas: Replicas, tasks: list[TaskRow]) 
         return ServiceState.UPDATING, f"{word}: {shorten_error(update.message)}" if update.message else word
     if running < wanted:
         return _why_below_desired(tasks, wanted_tasks)
-    if leaving := [task for task in tasks if task.is_leaving]:
+    if leaving := [task for task in tasks if task.is_stopping]:
         unknown = [task.node for task in leaving if task.is_unknown]
         where = " ".join(sorted(set(unknown)))
         parts = [(len(leaving) - len(unknown), "{} stopping"), (len(unknown), "+{} unreachable on {}")]
@@ -321,9 +321,9 @@ def _state_and_text(service: Service, replicas: Replicas, tasks: list[TaskRow]) 
 
 def _why_below_desired(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tuple[ServiceState, str]:
     """Explain why fewer tasks run than are desired, choosing the most serious reason."""
-    if any(task.lost for task in wanted_tasks):
+    if any(task.is_lost for task in wanted_tasks):
         slots = {task.name for task in wanted_tasks}
-        lost = [task for task in tasks if task.lost and not (task.past and task.name in slots)]  # not yet replaced
+        lost = [task for task in tasks if task.is_lost and not (task.past and task.name in slots)]  # not yet replaced
         return ServiceState.STARTING, f"lost with {' '.join(sorted({task.node for task in lost}))}"
     paused = [task for task in wanted_tasks if task.override is Override.PAUSED]
     if paused:

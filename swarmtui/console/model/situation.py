@@ -35,14 +35,14 @@ class MinorityLeader:
     elects_in_s: tuple[float, float] | None
 
     @property
-    def sentence(self) -> str:
+    def description(self) -> str:
         """The state as text, such as `n5 is in the minority: it cannot commit`."""
         if self.is_cut_off:
             return f"{self.name} is in the minority: it cannot commit"
         return f"{self.name} reaches {self.reached} of {self.voters} managers: it cannot commit"
 
     @property
-    def outlook(self) -> str:
+    def election_forecast(self) -> str:
         """The forecast in words, such as `election expected in 2 to 4 s`."""
         if self.elects_in_s is None:
             return "election expected"
@@ -86,56 +86,58 @@ class Situation:
         return tuple(name for _, name in max(reporting, key=lambda node: node.voters_as_of).voters)
 
     @cached_property
-    def own_conditions(self) -> Mapping[str, NodeCondition]:
+    def direct_conditions(self) -> Mapping[str, NodeCondition]:
         """Each node's condition, ignoring what other nodes report."""
         return {name: node.condition(self.now) for name, node in self.nodes.items()}
 
     @cached_property
     def conditions(self) -> Mapping[str, NodeCondition]:
         """Each node's displayed condition. A node that claims to lead but is not `leader` is DOUBTED."""
-        return {name: self._condition_in_context(name, alone) for name, alone in self.own_conditions.items()}
+        return {name: self._displayed_condition(name, alone) for name, alone in self.direct_conditions.items()}
 
-    def lane_condition(self, name: str) -> NodeCondition:
+    def history_condition(self, name: str) -> NodeCondition:
         """Return the condition to record in the node's role history."""
         return self.conditions[name]
 
-    def _condition_in_context(self, name: str, alone: NodeCondition) -> NodeCondition:
-        if alone is NodeCondition.LEADER and self.nodes[name] is not self.leader:
+    def _displayed_condition(self, name: str, direct: NodeCondition) -> NodeCondition:
+        if direct is NodeCondition.LEADER and self.nodes[name] is not self.leader:
             return NodeCondition.DOUBTED
-        return NodeCondition.STOPPED if self.is_down and alone is NodeCondition.DOWN else alone
+        return NodeCondition.STOPPED if self.is_down and direct is NodeCondition.DOWN else direct
 
     @cached_property
-    def dead(self) -> frozenset[str]:
+    def dead_nodes(self) -> frozenset[str]:
         """The nodes that are known to be dead."""
-        return frozenset(name for name, condition in self.own_conditions.items() if condition.is_dead)
+        return frozenset(name for name, condition in self.direct_conditions.items() if condition.is_dead)
 
     @property
     def death_times(self) -> Mapping[str, float]:
         """Each dead node's time of death, or 0 if it is unknown."""
-        return {name: self.nodes[name].condition_since(self.own_conditions[name]) or 0.0 for name in self.dead}
+        return {name: self.nodes[name].outage_began_at(self.direct_conditions[name]) or 0.0 for name in self.dead_nodes}
 
     @cached_property
-    def paused(self) -> frozenset[str]:
-        return frozenset(name for name, condition in self.own_conditions.items() if condition is NodeCondition.PAUSED)
+    def paused_nodes(self) -> frozenset[str]:
+        return frozenset(
+            name for name, condition in self.direct_conditions.items() if condition is NodeCondition.PAUSED
+        )
 
     @property
     def outages(self) -> Outages:
         """The nodes that are dead, paused, or down according to the managers."""
         unreachable = frozenset(
-            name for name, node in self.nodes.items() if node.stored is NodeState.DOWN and name not in self.dead
+            name for name, node in self.nodes.items() if node.stored is NodeState.DOWN and name not in self.dead_nodes
         )
-        return Outages(self.death_times, self.paused, unreachable, self.is_down)
+        return Outages(self.death_times, self.paused_nodes, unreachable, self.is_down)
 
     @cached_property
-    def answering(self) -> frozenset[str]:
-        return frozenset(name for name, condition in self.own_conditions.items() if condition.answers)
+    def responding_nodes(self) -> frozenset[str]:
+        return frozenset(name for name, condition in self.direct_conditions.items() if condition.is_responding)
 
     @cached_property
-    def halted(self) -> frozenset[str]:
+    def dead_or_paused_nodes(self) -> frozenset[str]:
         """The nodes that are dead or paused."""
-        return self.dead | self.paused
+        return self.dead_nodes | self.paused_nodes
 
-    def reached_by(self, node: NodeKnowledge) -> frozenset[str]:
+    def voters_reached_by(self, node: NodeKnowledge) -> frozenset[str]:
         """Return the voters that a node is in contact with, including itself.
 
         The node's last status update may be outdated. So this excludes voters that have since died, been paused, been
@@ -146,13 +148,15 @@ class Situation:
         lost = {
             name
             for name, member in heard.items()
-            if name in self.halted or self._is_still_cut(name, member, node) or self._has_started_election(name, node)
+            if name in self.dead_or_paused_nodes
+            or self._is_still_cut(name, member, node)
+            or self._has_started_election(name, node)
         }
         return frozenset(name for name in self.voters if name == node.name or (name in heard and name not in lost))
 
-    def _is_still_cut(self, name: str, member: str, leader: NodeKnowledge) -> bool:
+    def _is_still_cut(self, name: str, member_id: str, leader: NodeKnowledge) -> bool:
         """Whether the link is still cut. The leader can regain contact before the host reports the fault as healed."""
-        is_regained = leader.regained_at.get(member, 0.0) > leader.power_at
+        is_regained = leader.regained_at.get(member_id, 0.0) > leader.power_at
         return frozenset((name, leader.name)) in self.cut_pairs and not is_regained
 
     def _has_started_election(self, name: str, leader: NodeKnowledge) -> bool:
@@ -162,39 +166,43 @@ class Situation:
         return other.mark.term > leader.mark.term or other.mark.raft_role in ("pre-candidate", "candidate")
 
     @cached_property
-    def claimants(self) -> tuple[NodeKnowledge, ...]:
+    def claimed_leaders(self) -> tuple[NodeKnowledge, ...]:
         """The responding nodes that claim to lead."""
-        answering = (node for name, node in self.nodes.items() if name in self.answering)
+        answering = (node for name, node in self.nodes.items() if name in self.responding_nodes)
         return tuple(node for node in answering if node.mark is not None and node.mark.raft_role == "leader")
 
     @cached_property
     def leader(self) -> NodeKnowledge | None:
         """The node with the highest term among those that claim to lead and reach a quorum."""
-        with_quorum = (node for node in self.claimants if node.mark is not None and node.mark.holds_quorum)
-        leaders = [node for node in with_quorum if len(self.reached_by(node)) >= majority(len(self.voters))]
+        with_quorum = (node for node in self.claimed_leaders if node.mark is not None and node.mark.holds_quorum)
+        leaders = [node for node in with_quorum if len(self.voters_reached_by(node)) >= majority(len(self.voters))]
         return max(leaders, key=lambda node: node.term, default=None)
 
     @cached_property
-    def reachable(self) -> frozenset[str]:
+    def reachable_voters(self) -> frozenset[str]:
         """The voters that the leader reaches, including itself. Without a leader, all voters that respond."""
-        return self.answering.intersection(self.voters) if self.leader is None else self.reached_by(self.leader)
+        return (
+            self.responding_nodes.intersection(self.voters)
+            if self.leader is None
+            else self.voters_reached_by(self.leader)
+        )
 
     @cached_property
     def minority_leader(self) -> MinorityLeader | None:
         """The leader that has lost its majority while enough voters remain to elect another, or None."""
         if self.leader is not None or self.quorum.up < self.quorum.needed:
             return None
-        node = max(self.claimants, key=lambda node: node.term, default=None)
+        node = max(self.claimed_leaders, key=lambda node: node.term, default=None)
         if node is None:
             return None
-        others = [self.nodes[name] for name in self.voters if name in self.answering and name != node.name]
+        others = [self.nodes[name] for name in self.voters if name in self.responding_nodes and name != node.name]
         is_cut_off = any(frozenset((node.name, other.name)) in self.cut_pairs for other in others)
         if is_cut_off:
             others = [other for other in others if frozenset((node.name, other.name)) in self.cut_pairs]
-        timers = [timer[0] for other in others if (timer := other.timer(self.now)) is not None]
+        timers = [timer[0] for other in others if (timer := other.election_timer(self.now)) is not None]
         return MinorityLeader(
             name=node.name,
-            reached=len(self.reached_by(node)),
+            reached=len(self.voters_reached_by(node)),
             voters=len(self.voters),
             is_cut_off=is_cut_off,
             elects_in_s=(min(timers), max(timers)) if timers and self.timers_run else None,
@@ -203,7 +211,7 @@ class Situation:
     @cached_property
     def leadership(self) -> Leadership:
         leader = self.leader
-        claims = tuple((node.name, node.term) for node in self.claimants if node is not leader)
+        claims = tuple((node.name, node.term) for node in self.claimed_leaders if node is not leader)
         if leader is None:
             return Leadership(term=max((node.term for node in self.nodes.values()), default=0), claims=claims)
         return Leadership(leader.name, leader.term, leader.leader_since, claims)
@@ -212,24 +220,28 @@ class Situation:
     def quorum(self) -> Quorum:
         """The voters that the leader reaches or, without a leader, the largest connected group of voters."""
         if self.leader is not None:
-            return Quorum(len(self.voters), len(self.reached_by(self.leader)), held=True)
+            return Quorum(len(self.voters), len(self.voters_reached_by(self.leader)), held=True)
         needed = majority(len(self.voters))
-        answering = faults.largest_side_size([name for name in self.voters if name in self.answering], self.cut_pairs)
-        living = faults.largest_side_size([name for name in self.voters if name not in self.halted], self.cut_pairs)
+        answering = faults.largest_side_size(
+            [name for name in self.voters if name in self.responding_nodes], self.cut_pairs
+        )
+        living = faults.largest_side_size(
+            [name for name in self.voters if name not in self.dead_or_paused_nodes], self.cut_pairs
+        )
         # Report "no quorum" or "no leader" only with evidence: a node that the console cannot reach may be working.
-        known = living < needed or (answering >= needed and not self.unseen_leader)
+        known = living < needed or (answering >= needed and not self.unobserved_leader)
         campaigning = (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
-        asks = any(one in campaigning for one in self.own_conditions.values())
+        asks = any(one in campaigning for one in self.direct_conditions.values())
         return Quorum(len(self.voters), answering, held=False, known=known and answering > 0, has_candidate=asks)
 
     @cached_property
-    def unseen_leader(self) -> str:
+    def unobserved_leader(self) -> str:
         """The leader that other voters follow although the console cannot reach it, or "" if there is none."""
         for name in self.voters:
-            mark = self.nodes[name].mark if name in self.answering else None
+            mark = self.nodes[name].mark if name in self.responding_nodes else None
             leader = self.names.get(node_of(mark.leader_id), "") if mark is not None else ""
             follows = mark is not None and mark.leader_id in mark.heard and leader != name
-            if follows and leader not in self.answering and leader not in self.halted:
+            if follows and leader not in self.responding_nodes and leader not in self.dead_or_paused_nodes:
                 return leader
         return ""
 
@@ -251,7 +263,7 @@ class Situation:
         return frozenset(name for name in self.nodes if frozenset((name, centre)) in self.cut_pairs)
 
     @cached_property
-    def sides(self) -> tuple[frozenset[str], ...]:
+    def partition_sides(self) -> tuple[frozenset[str], ...]:
         """The groups of nodes between which every link is cut, the largest first."""
         if not self.cut_pairs:
             return (frozenset(self.nodes),)
@@ -274,7 +286,7 @@ class Situation:
         """The connection state, its start time and its reason. It is LIVE while any node responds."""
         heard = [node.heard_at for node in self.nodes.values() if node.heard_at is not None]
         reasons = [node.link_reason for node in self.nodes.values() if node.link_reason]
-        if self.answering:
+        if self.responding_nodes:
             return Connection.LIVE, None, ""
         if self.is_down:
             return Connection.DOWN, max(heard, default=None), ""

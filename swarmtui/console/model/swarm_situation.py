@@ -32,7 +32,7 @@ class SwarmSituation(Situation):
         self._records, self._seen, self._managers = records, seen, SwarmQuorum(seen.managers)
 
     @cached_property
-    def own_conditions(self) -> Mapping[str, NodeCondition]:
+    def direct_conditions(self) -> Mapping[str, NodeCondition]:
         return {name: self._condition(node) for name, node in self.nodes.items()}
 
     def _condition(self, node: NodeKnowledge) -> NodeCondition:
@@ -44,7 +44,7 @@ class SwarmSituation(Situation):
         known = {REACHABLE: NodeCondition.REACHABLE, UNKNOWN: NodeCondition.UNKNOWN}
         return known.get(manager.reachability, NodeCondition.UNREACHABLE)
 
-    def lane_condition(self, name: str) -> NodeCondition:
+    def history_condition(self, name: str) -> NodeCondition:
         return NodeCondition.UNKNOWN if self._seen.failure else self.conditions[name]
 
     @cached_property
@@ -57,12 +57,12 @@ class SwarmSituation(Situation):
         return Leadership(self.leader.name if self.leader else "")
 
     @cached_property
-    def answering(self) -> frozenset[str]:
-        return frozenset(name for name in self.nodes if self.lane_condition(name).answers)
+    def responding_nodes(self) -> frozenset[str]:
+        return frozenset(name for name in self.nodes if self.history_condition(name).is_responding)
 
     @cached_property
-    def reachable(self) -> frozenset[str]:
-        return self.answering.intersection(self.voters)
+    def reachable_voters(self) -> frozenset[str]:
+        return self.responding_nodes.intersection(self.voters)
 
     @property
     def death_times(self) -> Mapping[str, float]:

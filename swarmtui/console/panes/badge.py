@@ -20,13 +20,13 @@ SERVICE_LOOKS = {Cause.TROUBLE: ("✗", "bad-fill"), Cause.MISSING_TASKS: ("◐"
 SERVICE_NAME_MAX = 16  # in characters
 
 
-def badge(picture: Picture, *, answers: bool = True) -> Span:
+def health_badge(picture: Picture, *, any_node_responds: bool = True) -> Span:
     """Return the health badge. If no node responds now, the health is unknown, even in a view of the past."""
     if picture.connection is Connection.DOWN:
         return " ■ STOPPED ", "quiet-fill"
     if picture.swarm and picture.swarm.failure:
         return " ✗ NO LEADER " if picture.swarm.is_leaderless else " ? NO CONNECTION ", "bad-fill"
-    if not answers:
+    if not any_node_responds:
         return " ? UNKNOWN ", "quiet-fill"
     headline = picture.headline
     if headline.cause is Cause.QUORUM:

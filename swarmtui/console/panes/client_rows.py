@@ -30,7 +30,7 @@ def client_rows(
     if not is_tall:
         return [*rows, client_row(lines, width)]
     for at, (request, line) in enumerate(zip(requests[-TALL_ROWS:], lines[-TALL_ROWS:], strict=True)):
-        pen = start_labelled_line("" if at else "client", width).spans(line)
+        pen = start_labelled_line("" if at else "client", width).write_spans(line)
         rows.append(pen.skip(2).write(one_line(request.reason), "quiet").line())
     return rows
 
@@ -42,7 +42,7 @@ def _values_row(key: str, values: NodeValues, managers: Sequence[str], width: in
         text, ink = (value.text, "strong") if value.is_current else (f"{value.text}?", "quiet")
         pen.write(f"{name}: ", "quiet").write(one_line(text), ink).skip(2)
     is_current = all(values.get(name, key).is_current for name in managers)
-    return pen.right([] if is_current else [("? = last seen ", "quiet")]).line()
+    return pen.write_right([] if is_current else [("? = last seen ", "quiet")]).line()
 
 
 def _request_line(request: Request, earlier: Sequence[Request]) -> Line:

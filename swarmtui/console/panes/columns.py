@@ -39,14 +39,14 @@ def write_columns(pen: Pen, columns: Iterable[Column], values: Mapping[str, Span
     """Write one row from `values`, which is keyed by column title. Without `values`, write the header."""
     for column in columns:
         text, ink = (column.title, "quiet") if values is None else values.get(column.title, ("", ""))
-        write = pen.number if column.is_number else pen.skip().field
+        write = pen.write_number if column.is_number else pen.skip().write_padded
         write(text, column.width, ink).skip()
     return pen.skip()
 
 
 def sum_usage(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, float]:
     """Return the tasks' total `cpu` in percent and `memory` in bytes, or {} if none was measured."""
-    living = (task for task in tasks if not task.state.is_terminal and not task.lost)
+    living = (task for task in tasks if not task.state.is_terminal and not task.is_lost)
     used = [picture.usage[task.id] for task in living if task.id in picture.usage]
     if not used:
         return {}

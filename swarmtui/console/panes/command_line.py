@@ -19,9 +19,9 @@ class CommandLine(Horizontal):
 
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("escape,ctrl+c", "leave", "leave", show=False, priority=True),
-        Binding("tab", "take", "complete", show=False, priority=True),
-        Binding("up", "older", "previous command", show=False, priority=True),
-        Binding("down", "newer", "next command", show=False, priority=True),
+        Binding("tab", "complete", "complete", show=False, priority=True),
+        Binding("up", "previous_command", "previous command", show=False, priority=True),
+        Binding("down", "next_command", "next command", show=False, priority=True),
     ]
 
     class Entered(Message):
@@ -110,15 +110,15 @@ class CommandLine(Horizontal):
             self.post_message(self.Filtered("", done=True))
         self.close()
 
-    def action_take(self) -> None:
+    def action_complete(self) -> None:
         line = self.query_one("#typed", Input)
         line.cursor_position = len(line.value)
         line.action_cursor_right()
 
-    def action_older(self) -> None:
+    def action_previous_command(self) -> None:
         self._step_through_history(-1)
 
-    def action_newer(self) -> None:
+    def action_next_command(self) -> None:
         self._step_through_history(1)
 
     def _step_through_history(self, step: int) -> None:

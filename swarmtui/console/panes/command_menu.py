@@ -29,7 +29,7 @@ class CommandMenu(LineWidget):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         shown = self._matches[:MENU_ROWS]
         names = max(map(len, shown), default=0) + 2
-        rows = [Pen(width).skip().field(name, names, "key").write(self.commands[name]).line() for name in shown]
+        rows = [Pen(width).skip().write_padded(name, names, "key").write(self.commands[name]).line() for name in shown]
         more = len(self._matches) - len(shown)
         detail = [(f" {more} more: type to narrow, tab completes ", "quiet")] if more else []
         return framed(rows, width, height, [(" Commands ", "title")], footer_detail=detail, ink="frame-focus")

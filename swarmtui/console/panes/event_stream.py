@@ -45,11 +45,11 @@ class EventStream(StreamPane):
             self.events, self._repeats = filter_events(view.events, self.filter, EVENTS_MAX), {}
         return len(self.events)
 
-    def key(self, position: int) -> object:
+    def row_key(self, position: int) -> object:
         event = self.events[position]
         return event.time, event.node, event.seq
 
-    def fields(self, position: int) -> tuple[str, ...]:
+    def row_fields(self, position: int) -> tuple[str, ...]:
         event = self.events[position]
         return clock_text(event.time, milliseconds=True, utc=self._utc), *event_columns(event)
 
@@ -57,7 +57,7 @@ class EventStream(StreamPane):
         return event_columns(self.events[position])
 
     @property
-    def chosen(self) -> Event | None:
+    def selected_event(self) -> Event | None:
         return None if self.chosen_row is None else self.events[self.chosen_row]
 
     def empty_text(self) -> str:
@@ -65,11 +65,11 @@ class EventStream(StreamPane):
 
     def row(self, position: int, width: int) -> Line:
         event = self.events[position]
-        pen = Pen(width).write(*self.pointer(position))
+        pen = Pen(width).write(*self.cursor_marker(position))
         pen.write(clock_text(event.time, milliseconds=True, utc=self._utc), "quiet").skip()
         if self.view is not None and self.view.picture.can.shows_raft:
-            pen.field("–" if event.node in ("", event.kind) else event.node, 5, "strong").skip()
-        pen.field(event.kind, 8, KIND_INKS.get(event.kind, "")).skip()
+            pen.write_padded("–" if event.node in ("", event.kind) else event.node, 5, "strong").skip()
+        pen.write_padded(event.kind, 8, KIND_INKS.get(event.kind, "")).skip()
         if (repeats := self._repeats.get(id(event), 1)) > 1:
             pen.write(f"×{repeats} ", "strong")
-        return pen.field(self.apply_scroll(event_text(event)), pen.room).line()
+        return pen.write_padded(self.scrolled_text(event_text(event)), pen.room).line()

@@ -27,7 +27,7 @@ class FramedPane(LineWidget):
         self.hidden_tabs: tuple[tuple[int, str], ...] = ()
         self.shows_echo = False
 
-    def in_frame(
+    def draw_framed(
         self,
         rows: Sequence[Line],
         size: tuple[int, int],

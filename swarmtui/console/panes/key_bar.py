@@ -22,13 +22,13 @@ from swarmtui.objects.states import Availability
 ARROWS = "↑ ↓"
 
 
-def _keys(*ids: str) -> tuple[Key, ...]:
+def _keys_with_ids(*ids: str) -> tuple[Key, ...]:
     return tuple(KEY_BY_ID[id] for id in ids)
 
 
 TARGET_KEYS = {
-    "node": _keys("target.kill", "target.restart", "node.partition", "target.pause", "node.drain"),
-    "service": _keys(
+    "node": _keys_with_ids("target.kill", "target.restart", "node.partition", "target.pause", "node.drain"),
+    "service": _keys_with_ids(
         "target.restart",
         "target.stop",
         "view.output",
@@ -37,18 +37,18 @@ TARGET_KEYS = {
         "node.partition",
         "service.scale",
     ),
-    "task": _keys("target.kill", "view.output", "service.shell", "output.previous", "node.partition"),
+    "task": _keys_with_ids("target.kill", "view.output", "service.shell", "output.previous", "node.partition"),
 }
 SWARM_TARGET_KEYS = {
-    "node": _keys("node.drain", "node.role"),
-    "service": _keys("service.scale", "target.restart", "service.rollback"),
-    "task": _keys("output.previous"),
+    "node": _keys_with_ids("node.drain", "node.role"),
+    "service": _keys_with_ids("service.scale", "target.restart", "service.rollback"),
+    "task": _keys_with_ids("output.previous"),
 }
-ANY_TARGET_KEYS = _keys("view.why", "view.detail", "view.output", "view.hold")
-OUTPUT_PANE_KEYS = _keys("view.filter", "text.search", "tasks.past", "text.copy", "view.full", "output.wrap")
-LIST_PANE_KEYS = _keys("view.why", "view.election", "view.filter", "view.hold", "view.full")
-SEARCH_KEYS = _keys("text.next", "text.previous")
-ALWAYS = _keys("app.command", "app.help", "app.leave")
+ANY_TARGET_KEYS = _keys_with_ids("view.why", "view.detail", "view.output", "view.hold")
+OUTPUT_PANE_KEYS = _keys_with_ids("view.filter", "text.search", "tasks.past", "text.copy", "view.full", "output.wrap")
+LIST_PANE_KEYS = _keys_with_ids("view.why", "view.election", "view.filter", "view.hold", "view.full")
+SEARCH_KEYS = _keys_with_ids("text.next", "text.previous")
+ALWAYS = _keys_with_ids("app.command", "app.help", "app.leave")
 EXPLAIN = KEY_BY_ID["view.why"]
 HEAL = KEY_BY_ID["fault.heal"]
 
@@ -114,11 +114,13 @@ class KeyBar(LineWidget):
                 word, is_named = f"{word} {shorten(one_line(target.name), 14)}", True
             yield shown, word
 
-    def _key_hint(self, key: Key, word: str, view: View) -> KeyHint:
-        return shown_key(key, self.custom_keys), word if key.is_offered(watch=view.watch, can=view.picture.can) else ""
+    def _key_hint(self, key: Key, label: str, view: View) -> KeyHint:
+        return shown_key(key, self.custom_keys), label if key.is_offered(
+            read_only=view.watch, capabilities=view.picture.can
+        ) else ""
 
 
-def key_label(key_id: str, word: str, target: Target | None, view: View) -> str:
+def key_label(key_id: str, default_label: str, target: Target | None, view: View) -> str:
     """Return a key's label for this target, or "" if the key does not apply to it."""
     if target is None:
         return ""
@@ -129,17 +131,17 @@ def key_label(key_id: str, word: str, target: Target | None, view: View) -> str:
         if key_id == "service.browse" and not service.address:
             return ""
     if target.kind != "node":
-        return word
+        return default_label
     node = view.picture.node(target.name)
     if node is None:
-        return word
+        return default_label
     if key_id == ROLE_KEY.id:
-        return "demote" if node.is_manager else word
+        return "demote" if node.is_manager else default_label
     if key_id == "node.drain":  # offered for dead swarm nodes too, to keep tasks off them when they return
         is_useless = view.picture.quorum.health.stops_writes or (node.condition.is_dead and view.picture.can.is_local)
         return "" if is_useless else "drain" if node.availability is Availability.ACTIVE else "activate"
     if node.condition.is_dead:
         return "start" if key_id == "target.restart" else ""
     if node.condition is NodeCondition.PAUSED:
-        return {"target.pause": "resume", "target.restart": "", "target.stop": ""}.get(key_id, word)
-    return "" if key_id == "target.restart" else word
+        return {"target.pause": "resume", "target.restart": "", "target.stop": ""}.get(key_id, default_label)
+    return "" if key_id == "target.restart" else default_label

@@ -9,7 +9,7 @@ from textual.widgets import Input
 
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
-from swarmtui.console.drawing.caption import CAPTION_ROWS_MIN, caption_frame, paragraph
+from swarmtui.console.drawing.caption import CAPTION_ROWS_MIN, caption_frame, wrap_paragraph
 from swarmtui.console.drawing.ink import Line, Span, line_width, one_line
 from swarmtui.console.layouts import TALL
 from swarmtui.console.panes.client_rows import client_rows
@@ -25,7 +25,7 @@ KEY_OF_SHOWN = {"PgDn": "pagedown", "PgUp": "pageup", "esc": "escape", "any key"
 class _Lines(LineWidget):
     """A widget that shows the given lines and takes their height."""
 
-    def put(self, lines: list[Line], view: View) -> None:
+    def set_lines(self, lines: list[Line], view: View) -> None:
         self._given = lines
         self.styles.height = len(lines)
         self.show(view)
@@ -67,19 +67,19 @@ class LessonPanel(Vertical):
             caption = self._caption(width)
             self.styles.height = len(caption)
             self.answer.styles.offset = (2, len(caption) - 2)
-            self.text.put(caption, view)
-            self.client.put(client, view)
-            self.keys.put([key_row(self._key_hints(), self._right_edge_hints(), width)], view)
+            self.text.set_lines(caption, view)
+            self.client.set_lines(client, view)
+            self.keys.set_lines([key_row(self._key_hints(), self._right_edge_hints(), width)], view)
 
     def _caption(self, width: int) -> list[Line]:
         lesson, page = self._course.lesson, self._course.page
         ink = "strong" if page.asks else ""
-        rows = paragraph(page.text, width, ink, (page.verdict, "good" if page.is_good else "warn"))
+        rows = wrap_paragraph(page.text, width, ink, (page.verdict, "good" if page.is_good else "warn"))
         footer = self._footer()
         if line_width(footer) + FOOTER_MARGIN > width and not self.is_busy:
-            rows, footer = rows + paragraph(page.commands, width, "key", ("runs:", "quiet")), []
+            rows, footer = rows + wrap_paragraph(page.commands, width, "key", ("runs:", "quiet")), []
         if self._notes and page.notes:
-            rows += paragraph(page.notes, width, "quiet", ("notes:", "title"))
+            rows += wrap_paragraph(page.notes, width, "quiet", ("notes:", "title"))
         if self.answer.display:  # leave the last row free for the answer field
             rows += [()] * max(1, CAPTION_ROWS_MIN - len(rows))
         title = f"Lesson {lesson.number}: {lesson.title}" if lesson.number else lesson.title
@@ -103,7 +103,7 @@ class LessonPanel(Vertical):
             return []
         if self.answer.has_focus:
             return [("enter", "answer"), ("PgDn", "skip"), ("PgUp", "back"), ("esc", "look around first")]
-        if page.is_off_course:
+        if page.is_failure:
             return [("PgDn", "restart"), ("PgUp", "back")]
         if page.is_last:
             return [("K", "kill"), ("X", "partition"), ("H", "heal"), (":", "command"), ("PgUp", "back")]

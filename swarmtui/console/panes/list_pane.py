@@ -26,11 +26,11 @@ MARGIN = 1  # cells at the right edge
 
 
 class ListPane(FramedPane, can_focus=True):
-    """A scrollable list whose first visible row is `top`. Subclasses implement `load`, `row` and `fields`.
+    """A scrollable list whose first visible row is `top`. Subclasses implement `load`, `row` and `row_fields`.
 
     A pane with `HAS_CURSOR` has one selected row and scrolls to keep it visible. Other panes derive from `StreamPane`.
 
-    The cursor stays on the same object (`identity`) as other rows come and go. If that object disappears, nothing is
+    The cursor stays on the same object (`object_id`) as other rows come and go. If that object disappears, nothing is
     selected until the user selects again, so that a key such as K cannot act on the wrong row.
     """
 
@@ -45,13 +45,13 @@ class ListPane(FramedPane, can_focus=True):
         super().__init__(id=id)
         self.top = 0
         self.cursor = 0
-        self.chosen_id = ""  # the selected row's `identity`; "" until there is a row
+        self.chosen_id = ""  # the selected row's `object_id`; "" until there is a row
         self.is_gone = False  # whether the selected object has disappeared
         self.filter = ""
         self.search = ""
         self.hit_text = ""  # the position among the search hits, such as `2 of 5`
-        self.hit_key: object = None  # the `key` of the row that the last jump found
-        self.selection_start: object = None  # the `key` of the row where the selection starts; it ends at the cursor
+        self.hit_key: object = None  # the `row_key` of the row that the last jump found
+        self.selection_start: object = None  # the `row_key` where the selection starts; it ends at the cursor
         self._pressed_key: object = None
         self.sorting = Sorting()
         self._head = 0  # the number of lines above the rows
@@ -65,23 +65,23 @@ class ListPane(FramedPane, can_focus=True):
         """Read the rows from the view and return their number after filtering."""
         raise NotImplementedError
 
-    def identity(self, position: int) -> str:
+    def object_id(self, position: int) -> str:
         """Return the ID of the row's object. Only panes with `HAS_CURSOR` need this."""
         raise NotImplementedError
 
-    def key(self, position: int) -> object:
+    def row_key(self, position: int) -> object:
         """Return a value that identifies the row even if its position changes."""
-        return self.identity(position)
+        return self.object_id(position)
 
-    def find(self, key: object) -> int | None:
-        return next((at for at in range(self.count) if self.key(at) == key), None)
+    def position_of(self, key: object) -> int | None:
+        return next((at for at in range(self.count) if self.row_key(at) == key), None)
 
-    def fields(self, position: int) -> tuple[str, ...]:
+    def row_fields(self, position: int) -> tuple[str, ...]:
         """Return the row's untruncated fields, for copying."""
         raise NotImplementedError
 
     def searched_fields(self, position: int) -> tuple[str, ...]:
-        return self.fields(position)
+        return self.row_fields(position)
 
     @property
     def line_count(self) -> int:
@@ -96,7 +96,7 @@ class ListPane(FramedPane, can_focus=True):
         return self.full_text(position)
 
     def full_text(self, position: int) -> str:
-        return "  ".join(one_line(field) for field in self.fields(position) if field)
+        return "  ".join(one_line(field) for field in self.row_fields(position) if field)
 
     def header(self, width: int) -> Line:
         """Draw the column titles. Only panes with a header need this."""
@@ -109,7 +109,7 @@ class ListPane(FramedPane, can_focus=True):
         """Return the text to show when there are no rows."""
         return "nothing here yet"
 
-    def detail(self) -> list[Span]:
+    def title_detail(self) -> list[Span]:
         """Return the text for the frame's top right: the selection, search, filter, scrolling and sorting."""
         spans: list[Span] = []
         if self.filter:
@@ -117,7 +117,9 @@ class ListPane(FramedPane, can_focus=True):
         elif self.HAS_CURSOR and self.count > self.window > 0:
             spans.append((f" {self.top + 1:,}–{min(self.count, self.top + self.window):,} of {self.count:,} ", "quiet"))
         if self.search:
-            is_current = self.hit_key is None or (self.chosen_row is not None and self.key(self.cursor) == self.hit_key)
+            is_current = self.hit_key is None or (
+                self.chosen_row is not None and self.row_key(self.cursor) == self.hit_key
+            )
             result = f": {self.hit_text}" if is_current else ""
             spans.insert(0, (f" {shorten(self.search, SEARCH_SHOWN_MAX)}{result} ", "warn"))
         if self.selection_start is not None:
@@ -126,7 +128,7 @@ class ListPane(FramedPane, can_focus=True):
             spans.append((f" {problem} ", "warn"))
         if self.shift:
             spans.append((f" ←{self.shift} ", "warn"))
-        return spans + self.sorting.detail()
+        return spans + self.sorting.label_spans()
 
     def activate(self, view: View) -> None:
         """Load the rows when the user enters the pane, so that a row is selected even before it is drawn."""
@@ -152,7 +154,7 @@ class ListPane(FramedPane, can_focus=True):
         for position in range(self.top, min(self.count, self.top + self.window)):
             line = self.row(position, inner)
             lines.append(tuple((text, SELECTED_INK) for text, _ in line) if position in selected else line)
-        return self.in_frame(lines, (width, height), self.title, self.NUMBER, self.detail())
+        return self.draw_framed(lines, (width, height), self.title, self.NUMBER, self.title_detail())
 
     @property
     def title(self) -> str:
@@ -162,13 +164,13 @@ class ListPane(FramedPane, can_focus=True):
     def has_header(self) -> bool:
         return self.HAS_HEADER
 
-    def is_unknown(self, view: View) -> bool:
+    def is_awaiting_data(self, view: View) -> bool:
         """Whether the pane is still waiting for its data."""
         picture = view.picture
         return self.NEEDS_RECORDS and (picture.connection is Connection.CONNECTING or not picture.has_records)
 
     def _placeholder_text(self, view: View) -> str:
-        if self.is_unknown(view):
+        if self.is_awaiting_data(view):
             return "not known yet"
         return f"nothing matches /{self.filter}   esc shows all" if self.filter else self.empty_text()
 
@@ -190,14 +192,14 @@ class ListPane(FramedPane, can_focus=True):
             self._choose(self.cursor)
             return
         likeliest = [self.cursor] if self.cursor < self.count else []
-        found = next((at for at in chain(likeliest, range(self.count)) if self.identity(at) == self.chosen_id), None)
+        found = next((at for at in chain(likeliest, range(self.count)) if self.object_id(at) == self.chosen_id), None)
         self.is_gone = found is None
         if found is not None:
             self.cursor = found
 
     def _choose(self, position: int) -> None:
         self.cursor = min(max(0, position), max(0, self.count - 1))
-        self.chosen_id = self.identity(self.cursor) if self.count else ""
+        self.chosen_id = self.object_id(self.cursor) if self.count else ""
         self.is_gone = False
 
     @property
@@ -210,7 +212,7 @@ class ListPane(FramedPane, can_focus=True):
             return None
         return self._head + self.cursor - self.top
 
-    def pointer(self, position: int) -> Span:
+    def cursor_marker(self, position: int) -> Span:
         """Return the `▸` for the selected row of the current pane. A highlight alone is invisible on a projector."""
         return ("▸" if position == self.chosen_row and self.is_current_pane else " "), "key"
 
@@ -223,12 +225,12 @@ class ListPane(FramedPane, can_focus=True):
     def action_page(self, pages: int) -> None:
         self.action_move(pages * max(1, self.window - 1))
 
-    def action_across(self, steps: int) -> None:
+    def action_move_sideways(self, steps: int) -> None:
         """Scroll long rows sideways."""
         self.shift = max(0, self.shift + steps * SHIFT_LETTERS)
         self.redraw()
 
-    def apply_scroll(self, text: str) -> str:
+    def scrolled_text(self, text: str) -> str:
         """Apply the horizontal scroll offset to a row's last field."""
         return text[self.shift :]
 
@@ -255,13 +257,13 @@ class ListPane(FramedPane, can_focus=True):
         elif self.SORTS and self.has_header and event.y == self._head - 1:
             spans = self.spans_before_click(event.x, event.y)
             if spans and (title := spans[-1][0].strip()).isalpha():  # ignore spaces and truncated titles
-                self.sorting.choose(title)
+                self.sorting.choose_column(title)
                 self._after_sort()
 
-    def sort_by_next(self, step: int) -> None:
+    def sort_by_next_column(self, step: int) -> None:
         """Sort by the next or previous visible column. Each column takes two steps, one for each direction."""
         titles = [text.strip() for text, _ in self.header(self.size.width - FRAME_CELLS - MARGIN)]
-        self.sorting.step([title for title in titles if title.isalpha()], step)
+        self.sorting.cycle_order([title for title in titles if title.isalpha()], step)
         self._after_sort()
 
     def _after_sort(self) -> None:
@@ -277,7 +279,7 @@ class ListPane(FramedPane, can_focus=True):
         self.filter, self.selection_start = words.strip(), None
         if self.view is not None and self.HAS_CURSOR:
             self.count = self.load(self.view)
-            if self.chosen_id not in map(self.identity, range(self.count)):
+            if self.chosen_id not in map(self.object_id, range(self.count)):
                 self._choose(0)
         self.redraw()
 
@@ -293,17 +295,17 @@ class ListPane(FramedPane, can_focus=True):
         self.top = max(0, position - self.window // 2)
         self.action_move(position - self.cursor)
 
-    def show_hit(self, position: int) -> None:
+    def show_match(self, position: int) -> None:
         """Jump to a row that matches the search."""
         self.jump_to(position)
 
     def toggle_selection(self) -> None:
         self.ensure_cursor()
-        self.selection_start = self.key(self.cursor) if self.selection_start is None and self.count else None
+        self.selection_start = self.row_key(self.cursor) if self.selection_start is None and self.count else None
         self.redraw()
 
     def selection(self) -> range:
-        start = None if self.selection_start is None else self.find(self.selection_start)
+        start = None if self.selection_start is None else self.position_of(self.selection_start)
         if start is None:
             return range(0)
         return range(min(start, self.cursor), min(self.count, max(start, self.cursor) + 1))
@@ -321,7 +323,7 @@ class ListPane(FramedPane, can_focus=True):
     def on_mouse_down(self, event: events.MouseDown) -> None:
         position = self.top + event.y - self._head
         self.selection_start = None
-        self._pressed_key = self.key(position) if self.top <= position < self.count else None
+        self._pressed_key = self.row_key(position) if self.top <= position < self.count else None
 
     def on_mouse_up(self) -> None:
         self._pressed_key = None

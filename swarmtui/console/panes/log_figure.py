@@ -42,14 +42,14 @@ class LogFigure:
     newest: Line
 
 
-def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> LogFigure:
-    """Draw the log diagram. `shown_before` is the last index drawn previously; the diagram never scrolls back."""
+def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> LogFigure:
+    """Draw the log diagram. `previous_end` is the last index drawn previously; the diagram never scrolls back."""
     picture, book = view.picture, view.log
     managers = picture.managers
-    end = book.last
+    end = book.last_index
     if view.held_at is None:
-        answering = [node.name for node in managers if node.condition.answers]
-        end = min(end, max(shown_before, book.displayed_end(answering)))
+        answering = [node.name for node in managers if node.condition.is_responding]
+        end = min(end, max(previous_end, book.last_index_to_show(answering)))
     words_width = width * 3 // 8 if width >= WORDS_FROM_WIDTH else 0
     boxes_width = width - words_width
     labels = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
@@ -64,16 +64,18 @@ def log_figure(view: View, width: int, height: int, shown_before: int = 0) -> Lo
         rows += [attrs.evolve(row, is_behind_wall=bool(rows) and row is own[0]) for row in own]
     lines = log_boxes(indexes, rows, boxes_width, spaced=height >= 2 * len(rows))
     if not words_width:
-        return LogFigure(indexes, rows, lines, next(iter(_describe_newest(book, picture, end, width - 12, 1)), ()))
-    words = [(("newest entries", "quiet"),), *_describe_newest(book, picture, end, words_width - 1, height - 1)]
+        return LogFigure(
+            indexes, rows, lines, next(iter(_describe_newest_entries(book, picture, end, width - 12, 1)), ())
+        )
+    words = [(("newest entries", "quiet"),), *_describe_newest_entries(book, picture, end, words_width - 1, height - 1)]
     lines += [()] * (len(words) - len(lines))
     beside = [(*padded(line, boxes_width), *word) for line, word in zip(lines, words, strict=False)]
     return LogFigure(indexes, rows, beside + lines[len(words) :], ())
 
 
-def shown_indexes(book: LogBook, managers: Sequence[NodeRow], end: int, width: int, cell: int) -> list[int]:
+def shown_indexes(book: LogBook, managers: Sequence[NodeRow], end: int, width: int, cell_width: int) -> list[int]:
     """Choose the most informative indexes that fit in `width`, in ascending order."""
-    first = max(1, book.first)
+    first = max(1, book.first_index)
     logs = [log for node in managers if (log := book.nodes.get(node.name)) is not None and log.last]
     parted = [(log.commit, log.commit + 1, min(log.last, log.commit + 2)) for log in logs if log.last > log.commit]
     ended = [(log.last, log.last + 1) for log in logs]
@@ -83,7 +85,7 @@ def shown_indexes(book: LogBook, managers: Sequence[NodeRow], end: int, width: i
 
     def fits(indexes: set[int]) -> bool:
         gaps = sum(index - 1 not in indexes for index in indexes) - 1
-        return len(indexes) * cell + gaps * len(ELISION) <= width
+        return len(indexes) * cell_width + gaps * len(ELISION) <= width
 
     shown: set[int] = set()
     for group in chain([range(end - NEWEST_MIN + 1, end + 1)], places, context):
@@ -106,26 +108,26 @@ def _boxes_at_index(book: LogBook, picture: Picture, index: int) -> list[Box]:
     managers = picture.managers
     boxes = [_cell_to_box(cell, row, node) for cell, node in zip(row.cells, managers, strict=True)]
 
-    def is_on_a_minority() -> bool:
+    def only_minority_has_entry() -> bool:
         lacking = (Entry.MISSING, Entry.CONFLICTING)
         without = sum(
             one.name in picture.voters and box.entry in lacking for one, box in zip(managers, boxes, strict=True)
         )
         return len(picture.voters) - without < picture.quorum.needed
 
-    if row.committed and is_on_a_minority():  # an unresponsive node may have the entry, so show it as unknown
+    if row.committed and only_minority_has_entry():  # an unresponsive node may have the entry, so show it as unknown
         boxes = [
-            box if node.condition.answers or box.entry is not Entry.MISSING else Box(Entry.UNKNOWN)
+            box if node.condition.is_responding or box.entry is not Entry.MISSING else Box(Entry.UNKNOWN)
             for node, box in zip(managers, boxes, strict=True)
         ]
-    if row.committed and is_on_a_minority():  # the other nodes' reports have not arrived yet
+    if row.committed and only_minority_has_entry():  # the other nodes' reports have not arrived yet
         boxes = [Box(Entry.UNCOMMITTED, box.term) if box.entry is Entry.COMMITTED else box for box in boxes]
     return boxes
 
 
 def _cell_to_box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
     if cell.state == "absent":
-        is_known = node.condition.answers or node.condition.is_dead or node.condition is NodeCondition.PAUSED
+        is_known = node.condition.is_responding or node.condition.is_dead or node.condition is NodeCondition.PAUSED
         return Box(Entry.MISSING if is_known and node.term else Entry.UNKNOWN)
     if cell.state == "compacted":
         return Box(Entry.COMPACTED)
@@ -137,7 +139,7 @@ def _cell_to_box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
 
 
 def _node_box_row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: int) -> BoxRow:
-    look, answers = LOOKS[node.condition], node.condition.answers
+    look, answers = LOOKS[node.condition], node.condition.is_responding
     is_usual = node.condition is NodeCondition.FOLLOWER
     name = shorten(one_line(node.name), NAME_WIDTH_MAX)
     label = (f"  {name}", "") if is_usual else (f"{look.glyph} {name}", look.ink)
@@ -160,12 +162,12 @@ def _node_box_row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: in
     return BoxRow((label,), tuple(boxes), (note,), is_faded=not answers)
 
 
-def _describe_newest(book: LogBook, picture: Picture, end: int, width: int, count: int) -> list[Line]:
+def _describe_newest_entries(book: LogBook, picture: Picture, end: int, width: int, count: int) -> list[Line]:
     """Describe the newest entries, newest first. Consecutive entries that differ only in numbers share a line."""
     runs: list[list[tuple[int, int, str]]] = []
     shape = None
     manager_names = [node.name for node in picture.managers]
-    for index, term, text in book.texts(manager_names, picture.leadership.name, end, WORDS_DEPTH):
+    for index, term, text in book.known_entries(manager_names, picture.leadership.name, end, WORDS_DEPTH):
         if shape != (shape := (term, _NUMBER.sub("", text))):
             if len(runs) == count:
                 break

@@ -12,7 +12,7 @@ from typing import ClassVar
 
 import attrs
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit, last_digits, one_line, term_ink
+from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, last_digits, one_line, term_ink
 from swarmtui.console.drawing.log_boxes import legend
 from swarmtui.console.model.log_book import Cell, LogBook, LogRow
 from swarmtui.console.model.node_condition import NodeCondition
@@ -72,11 +72,11 @@ class LogGrid(StreamPane):
         return "Replicated log"
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        if self.shows_list or not view.log.last:
+        if self.shows_list or not view.log.last_index:
             self._boxed = ()
             return super().draw(view, width, height)
         picture, self._book = view.picture, view.log
-        self._answering = tuple(node.name for node in picture.managers if node.condition.answers)
+        self._answering = tuple(node.name for node in picture.managers if node.condition.is_responding)
         nodes = [(node.name, node.condition, node.cut_off) for node in picture.managers]
         leader = picture.leadership.name
         inputs = (view.log, view.log.version, nodes, picture.sides, picture.quorum, leader, width, height)
@@ -86,18 +86,18 @@ class LogGrid(StreamPane):
         self._boxed, self.window = figure.indexes, 0
         rows = [((" ", ""), *line) for line in figure.lines]
         newest = [(" newest: ", "quiet"), *figure.newest, (" ", "")] if figure.newest else []
-        return self.in_frame(rows, (width, height), self.title, self.NUMBER, legend(figure.rows), newest)
+        return self.draw_framed(rows, (width, height), self.title, self.NUMBER, legend(figure.rows), newest)
 
     def load(self, view: View) -> int:
         picture = view.picture
         self._book = view.log
         self._managers = tuple(node.name for node in picture.managers)
-        self._answering = tuple(node.name for node in picture.managers if node.condition.answers)
+        self._answering = tuple(node.name for node in picture.managers if node.condition.is_responding)
         self._voters = picture.voters
         leading = picture.leadership.name
         self._leader = leading or next((n.name for n in picture.managers if n.condition is NodeCondition.LEADER), "")
         self._rows = {}
-        last, first = view.log.last, view.log.first
+        last, first = view.log.last_index, view.log.first_index
         conflicts = view.log.conflicts(self._managers, self._leader)
         if self.filter:
             rows = view.log.rows(self._managers, self._voters, self._leader, last, FILTER_DEPTH)
@@ -107,7 +107,7 @@ class LogGrid(StreamPane):
             self._found = [row for row in rows if row.index in indexes]
             return len(self._found)
         # A live log can grow faster than it is fetched, so stop at the last fetched entry.
-        end = view.log.displayed_end(self._answering) if self.following and view.held_at is None else last
+        end = view.log.last_index_to_show(self._answering) if self.following and view.held_at is None else last
         count = max(0, end - first + 1) if last else 0
         self._first = first
         self._conflicts = {
@@ -117,31 +117,31 @@ class LogGrid(StreamPane):
         }
         return count + len(self._conflicts)
 
-    def key(self, position: int) -> tuple[int, int]:
+    def row_key(self, position: int) -> tuple[int, int]:
         row = self._found[position] if self.filter else self._conflicts.get(position)
         if row is not None:
             return row_key(row)
         return self._first + position - bisect_left(list(self._conflicts), position), 0
 
-    def find(self, key: object) -> int | None:
+    def position_of(self, key: object) -> int | None:
         if self.filter or not isinstance(key, tuple):
-            return super().find(key)
-        return bisect_left(range(self.count), key, key=self.key)
+            return super().position_of(key)
+        return bisect_left(range(self.count), key, key=self.row_key)
 
-    def fields(self, position: int) -> tuple[str, ...]:
+    def row_fields(self, position: int) -> tuple[str, ...]:
         assert self._book is not None
         if row := self._found[position] if self.filter else self._conflicts.get(position):
             return _columns(row)
-        rows = self._book.rows(self._managers, self._voters, self._leader, self.key(position)[0], 1)
+        rows = self._book.rows(self._managers, self._voters, self._leader, self.row_key(position)[0], 1)
         return _columns(rows[0]) if rows else ()
 
     def line_starts(self, rows: range) -> range:
         return rows[-FILTER_DEPTH:]
 
     @property
-    def chosen(self) -> int | None:
+    def selected_index(self) -> int | None:
         """The index of the entry under the cursor."""
-        return None if self.chosen_row is None else self.key(self.chosen_row)[0]
+        return None if self.chosen_row is None else self.row_key(self.chosen_row)[0]
 
     @property
     def _bottom_index(self) -> int:
@@ -158,11 +158,11 @@ class LogGrid(StreamPane):
     def missing_ranges(self) -> list[tuple[str, int, int]]:
         """Return the (node, first, last) ranges that must be fetched for the visible rows."""
         if self._book is not None and self._boxed:
-            return self._book.tail_or_older_ranges(self._answering, FOLLOWED_MARGIN, self._boxed)
+            return self._book.ranges_to_fetch(self._answering, FOLLOWED_MARGIN, self._boxed)
         if self._book is None or not self.window or not (self.count or self.filter):
             return []
         if self.filter:
-            return self._book.missing_ranges(self._answering, self._book.last, min(FILTER_DEPTH, 200))
+            return self._book.missing_ranges(self._answering, self._book.last_index, min(FILTER_DEPTH, 200))
         if self.following:
             return self._book.tail_ranges(self._answering, self.window + FOLLOWED_MARGIN)
         return self._book.missing_ranges(self._answering, self._bottom_index, self.window)
@@ -172,7 +172,7 @@ class LogGrid(StreamPane):
 
     # ------------------------------------------------------------------------------------------------------- draw
 
-    def _fields_for(self, width: int) -> Fields:
+    def _column_widths(self, width: int) -> Fields:
         """Return the widest columns that fit. The result is cached until the next tick."""
         if self._fields is None or self._fields.width != width:
             count = max(1, len(self._managers))
@@ -189,24 +189,24 @@ class LogGrid(StreamPane):
         return self._fields
 
     def header(self, width: int) -> Line:
-        fields = self._fields_for(width)
-        pen = Pen(width).number("index", _INDEX, "quiet").skip().field("term", fields.term, "quiet").skip()
-        pen.field("entry", fields.entry, "quiet").skip()
+        fields = self._column_widths(width)
+        pen = Pen(width).write_number("index", _INDEX, "quiet").skip().write_padded("term", fields.term, "quiet").skip()
+        pen.write_padded("entry", fields.entry, "quiet").skip()
         for name in self._managers:
             ink = "leader" if name == self._leader else "quiet"
             pen.write(name[: fields.cell].center(fields.cell), ink).skip(fields.gap)
-        return pen.skip().field("state", _STATE, "quiet").line()
+        return pen.skip().write_padded("state", _STATE, "quiet").line()
 
     def row(self, position: int, width: int) -> Line:
         if self.filter:
             row = self._found[position]
         else:
             assert self._book is not None
-            found = self._conflicts.get(position) or self._rows.get(self.key(position)[0])
+            found = self._conflicts.get(position) or self._rows.get(self.row_key(position)[0])
             if found is None:
                 return ()
             row = found
-        return log_line(row, self._fields_for(width), self.shift, self.pointer(position))
+        return log_line(row, self._column_widths(width), self.shift, self.cursor_marker(position))
 
 
 def _columns(row: LogRow) -> tuple[str, ...]:
@@ -220,14 +220,14 @@ def row_key(row: LogRow) -> tuple[int, int]:
 
 def log_line(row: LogRow, fields: Fields, shift: int = 0, pointer: Span = (" ", "")) -> Line:
     """Draw one index across all nodes. `shift` scrolls the entry's text by that many characters."""
-    agreed = is_agreed(row)
+    agreed = is_committed_everywhere(row)
     ink = "quiet" if agreed else ""
-    pen = Pen(fields.width).write(*pointer).number(last_digits(row.index, _INDEX - 1), _INDEX - 1, ink).skip()
+    pen = Pen(fields.width).write(*pointer).write_number(last_digits(row.index, _INDEX - 1), _INDEX - 1, ink).skip()
     if row.term is None:
-        pen.field("", fields.term)
+        pen.write_padded("", fields.term)
     else:
-        pen.field(f"t{last_digits(row.term, fields.term - 1)}", fields.term, term_ink(row.term))
-    entry = fit(entry_text(row)[shift:], fields.entry)
+        pen.write_padded(f"t{last_digits(row.term, fields.term - 1)}", fields.term, term_ink(row.term))
+    entry = fit_to_width(entry_text(row)[shift:], fields.entry)
     if row.is_overwritten:
         pen.skip().write(entry.rstrip(), "struck").skip(len(entry) - len(entry.rstrip()) + 1)
     else:
@@ -237,11 +237,11 @@ def log_line(row: LogRow, fields: Fields, shift: int = 0, pointer: Span = (" ", 
         pen.write(text, "quiet" if agreed else own).skip(fields.gap)
     pen.skip()
     if row.note:
-        return pen.field(row.note, pen.room, "bad").line()
+        return pen.write_padded(row.note, pen.room, "bad").line()
     return pen.write(state_text(row), ink if row.committed else "strong").line()
 
 
-def is_agreed(row: LogRow) -> bool:
+def is_committed_everywhere(row: LogRow) -> bool:
     """Whether every manager has this entry and knows that it is committed."""
     return all(cell.state == "compacted" or (cell.committed and cell.term == row.term) for cell in row.cells)
 
@@ -260,17 +260,17 @@ def state_text(row: LogRow) -> str:
     return row.note or f"{'committed' if row.committed else 'waiting'} {row.holders}/{row.voters}"
 
 
-def cell_span(place: Cell, width: int) -> Span:
+def cell_span(node_cell: Cell, width: int) -> Span:
     """Draw one node's cell: its term, filled if committed, or `·` if absent, or `▤` if compacted."""
-    if place.state == "absent" or place.differs:
+    if node_cell.state == "absent" or node_cell.differs:
         return "·".center(width), "faint"
-    if place.state == "compacted":
+    if node_cell.state == "compacted":
         return "▤".center(width), "quiet"
-    if place.term is None:
+    if node_cell.term is None:
         return "…".center(width), "quiet"
-    text = last_digits(place.term, width).center(width)
-    if place.state == "deleted":
+    text = last_digits(node_cell.term, width).center(width)
+    if node_cell.state == "deleted":
         return text, "struck"
-    if place.committed:
-        return text, term_ink(place.term, cell=True)
-    return text, term_ink(place.term)
+    if node_cell.committed:
+        return text, term_ink(node_cell.term, cell=True)
+    return text, term_ink(node_cell.term)

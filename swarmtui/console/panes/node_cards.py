@@ -31,7 +31,7 @@ AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tas
 def build_card(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_selected: bool) -> Card:
     """Build a node's card. `room` is the (width, rows) available for its tasks."""
     condition = node.condition
-    if condition.answers:
+    if condition.is_responding:
         standing = STANDINGS.get(condition, Standing.FOLLOWER)
     else:
         standing = Standing.DEAD if condition.is_dead else Standing.UNKNOWN
@@ -59,7 +59,7 @@ def build_card(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_sel
 
 def _followed_node(node: NodeRow, picture: Picture) -> NodeRow | None:
     """Return the leader that reaches this node, or the candidate that has its vote."""
-    if not node.condition.answers:
+    if not node.condition.is_responding:
         return None
     for other in picture.managers:
         if other is not node and other.term == node.term:
@@ -71,7 +71,7 @@ def _followed_node(node: NodeRow, picture: Picture) -> NodeRow | None:
 
 
 def _status_note(node: NodeRow, picture: Picture) -> Span | None:
-    if not node.condition.answers:
+    if not node.condition.is_responding:
         form = "{} ago" if node.condition.is_dead else "for {}"
         return ("" if node.since is None else form.format(format_age(picture.now - node.since))), "quiet"
     if node.condition is NodeCondition.DOUBTED:
@@ -86,7 +86,7 @@ def _status_note(node: NodeRow, picture: Picture) -> Span | None:
 
 def side_caption(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
     """Return a caption for a side of a partition that is too small to elect a leader, or "" for any other side."""
-    voters = sum(node.name in picture.voters and node.condition.answers for node in side)
+    voters = sum(node.name in picture.voters and node.condition.is_responding for node in side)
     is_cut_off = len(picture.sides) > 1 and any(node.cut_off for node in side)
     if voters >= picture.quorum.needed or not (is_cut_off or picture.quorum.health is QuorumHealth.NO_QUORUM):
         return ""
@@ -153,28 +153,30 @@ def availability_spans(node: NodeRow) -> list[Span]:
     return [(AVAILABILITIES[node.availability], "paused")] if node.availability in AVAILABILITIES else []
 
 
-def task_spans(node: NodeRow, picture: Picture, *, with_runs: bool = False) -> list[Span]:
+def task_spans(node: NodeRow, picture: Picture, *, with_runs_heading: bool = False) -> list[Span]:
     """List the node's services, such as `runs db, web`, `lost web`, `still runs web` or `cut web`."""
     words = [word for heading, names in _task_groups(node, picture) for word in (heading, *_with_commas(names))]
-    return words if with_runs else [word for word in words if word != RUNS]
+    return words if with_runs_heading else [word for word in words if word != RUNS]
 
 
 def _task_groups(node: NodeRow, picture: Picture) -> list[tuple[Span, list[Span]]]:
     """Group the node's services by heading, with the running ones first."""
     groups: dict[Span, list[Span]] = {}
-    counts = Counter((*_task_look(task, node, picture), task.service) for task in node.tasks)
+    counts = Counter((*_task_heading_and_ink(task, node, picture), task.service) for task in node.tasks)
     for (heading, ink, service), count in counts.items():
         groups.setdefault(heading, []).append((f"{one_line(service)}{f'×{count}' if count > 1 else ''}", ink))
     return sorted(groups.items(), key=lambda group: (group[0] != RUNS, group[0]))
 
 
-def _task_look(task: TaskRow, node: NodeRow, picture: Picture) -> tuple[Span, str]:
+def _task_heading_and_ink(task: TaskRow, node: NodeRow, picture: Picture) -> tuple[Span, str]:
     """Return the heading to list the task under, and the style of its name."""
-    if task.lost:
+    if task.is_lost:
         return ("lost", "error"), "quiet"
     if task.is_unknown and node.condition is NodeCondition.PAUSED:
         return (NOT_RUNNING[Override.PAUSED], "quiet"), "quiet"
-    if task.is_unknown and node.condition.answers and task.id in picture.usage:  # usage shows that its process is alive
+    if (
+        task.is_unknown and node.condition.is_responding and task.id in picture.usage
+    ):  # usage shows that its process is alive
         return ("still runs", "warn"), service_ink(task.ink)
     if task.is_unknown or (picture.can.is_local and node.condition in (NodeCondition.SILENT, NodeCondition.ASKING)):
         return ("unknown:", "quiet"), "quiet"

@@ -114,7 +114,7 @@ class NodeStrip(FramedPane, can_focus=True):
         self._places = {node.name: Region(0, y, width, 1) for y, node in enumerate(shown, 2)}
         self._cursor_line = self._places[self.chosen].y if self.chosen else None
         detail = [(f" {self.top + 1}–{self.top + rows} of {count} ", "quiet")] if count > rows else []
-        return self.in_frame(
+        return self.draw_framed(
             node_table(shown, picture, width - 3, self._highlighted_name), (width, height), "Nodes", 0, detail
         )
 
@@ -132,7 +132,7 @@ class NodeStrip(FramedPane, can_focus=True):
             if position > first and length + len(f" +{left}") * (left > 1) > pen.room:
                 return pen.write(f" +{left}", "quiet").line()
             self._places[nodes[position].name] = Region(pen.column, y, length, 1)
-            pen.spans(entries[position])
+            pen.write_spans(entries[position])
         return pen.line()
 
     def cursor_line(self) -> int | None:
@@ -181,9 +181,9 @@ def _node_spans(node: NodeRow, picture: Picture, room: int, *, is_selected: bool
     spans = [(" ", ""), (f" ▸ {name} ", "title-focus") if is_selected else (f" {name}", "strong")]
     if node.condition not in USUAL:
         spans.append((f" {look.glyph} {look.word}", look.ink))
-    if node.condition.answers and node.cut_off:
+    if node.condition.is_responding and node.cut_off:
         spans.append((" ╳ cut off", "bad"))
     spans += [(f" {word}", ink) for word, ink in availability_spans(node)]
     if node.tasks and (left := room - line_width(spans) - 2) >= CARD_WIDTH_MIN:
-        spans += [(" ", ""), *wrap_words(task_spans(node, picture, with_runs=True), left, 1)[0], (" ", "")]
+        spans += [(" ", ""), *wrap_words(task_spans(node, picture, with_runs_heading=True), left, 1)[0], (" ", "")]
     return spans

@@ -24,21 +24,21 @@ def node_table(nodes: Sequence[NodeRow], picture: Picture, width: int, selected:
     if width >= ROOMY_WIDTH and not picture.can.is_local:
         columns |= {"address": 15, "engine": 14}
     lane = LANE_CELLS if width >= ROOMY_WIDTH else 0
-    header = Pen(width).skip(3).field("node", names + 1, "quiet")
+    header = Pen(width).skip(3).write_padded("node", names + 1, "quiet")
     for title, room in columns.items():
-        header.field(title, room + 1, "quiet")
+        header.write_padded(title, room + 1, "quiet")
     tasks = header.room - lane - 1
-    lines = [header.field("tasks", tasks + 1, "quiet").write("last 60 s", "quiet").line()]
+    lines = [header.write_padded("tasks", tasks + 1, "quiet").write("last 60 s", "quiet").line()]
     for node in nodes:
         look, values = LOOKS[node.condition], _column_values(node)
         pen = Pen(width).write("▸" if node.name == selected else " ", "key").write(look.glyph, look.ink).skip()
-        pen.field(one_line(node.name), names, "strong" if node.condition.answers else look.ink).skip()
+        pen.write_padded(one_line(node.name), names, "strong" if node.condition.is_responding else look.ink).skip()
         for title, room in columns.items():
             text, ink = values.get(title, ("", ""))
-            pen.field(one_line(text), room, ink).skip()
+            pen.write_padded(one_line(text), room, ink).skip()
         words = wrap_words(task_spans(node, picture), tasks, 1)[0]
-        pen.spans(words).skip(tasks + 1 - line_width(words))
-        lines.append(pen.spans(merge_spans(map(_lane_cell, lane_cells(node.lane, picture.now, lane)))).line())
+        pen.write_spans(words).skip(tasks + 1 - line_width(words))
+        lines.append(pen.write_spans(merge_spans(map(_lane_cell, lane_cells(node.lane, picture.now, lane)))).line())
     return lines
 
 
@@ -53,7 +53,7 @@ def _column_values(node: NodeRow) -> dict[str, Span]:
     if record is not None:
         values["status"] = record.status.state.value, STATE_INKS.get(record.status.state, "unsure")
         values["engine"] = record.description.engine_version, "quiet"
-        if record.spec.role is not record.role and node.condition.answers:
+        if record.spec.role is not record.role and node.condition.is_responding:
             values["role"] = "demoting" if node.is_manager else "promoting", "warn"
         elif not node.is_manager and node.condition in (NodeCondition.DOWN, NodeCondition.UNKNOWN):
             values["role"] = "worker", "follower"  # the status column shows that it is down
@@ -68,8 +68,10 @@ def _lane_cell(cell: LaneCell) -> Span:
     if condition is None or condition is NodeCondition.ASKING:
         return " ", ""
     look = LOOKS[condition]
-    if condition in (NodeCondition.CANDIDATE, NodeCondition.PRE_CANDIDATE) or (cell.begins and not condition.answers):
+    if condition in (NodeCondition.CANDIDATE, NodeCondition.PRE_CANDIDATE) or (
+        cell.begins and not condition.is_responding
+    ):
         return look.glyph, look.ink
-    if not condition.answers:
+    if not condition.is_responding:
         return (" " if condition.is_dead else "┄"), "frame"
     return (LANE_GLYPHS[condition], look.ink) if condition in LANE_GLYPHS else ("─", "frame")

@@ -61,15 +61,15 @@ class OutputView(StreamPane):
         self.rows = [
             (row, number, piece)
             for row in newest
-            for number, piece in enumerate(wrap_line(row.text, room) if self.wraps else (self.apply_scroll(row.text),))
+            for number, piece in enumerate(wrap_line(row.text, room) if self.wraps else (self.scrolled_text(row.text),))
         ]
         return len(self.rows)
 
-    def key(self, position: int) -> object:
+    def row_key(self, position: int) -> object:
         row, number, _ = self.rows[position]
         return id(row), number  # by identity, because two lines can be equal
 
-    def fields(self, position: int) -> tuple[str, ...]:
+    def row_fields(self, position: int) -> tuple[str, ...]:
         row = self.rows[position][0]
         return clock_text(row.time, utc=self._utc), row.label, row.text
 
@@ -80,9 +80,9 @@ class OutputView(StreamPane):
     def line_count(self) -> int:
         return self._line_count
 
-    def show_hit(self, position: int) -> None:
+    def show_match(self, position: int) -> None:
         """Jump to a matching row, and scroll the matching part of a long line into view."""
-        offset = row_filter(self.search).offset_in(self.rows[position][0].text)
+        offset = row_filter(self.search).match_offset(self.rows[position][0].text)
         if self.wraps:
             while position + 1 < self.count and self.rows[position + 1][1] and offset >= len(self.rows[position][2]):
                 offset -= len(self.rows[position][2])
@@ -117,13 +117,13 @@ class OutputView(StreamPane):
         self.wraps, self.shift = not self.wraps, 0
         self.redraw()
 
-    def action_across(self, steps: int) -> None:
+    def action_move_sideways(self, steps: int) -> None:
         if not self.wraps:
-            super().action_across(steps)
+            super().action_move_sideways(steps)
 
-    def detail(self) -> list[Span]:
+    def title_detail(self) -> list[Span]:
         left_out = [(f" {counted(self._left_out, 'task')} not shown ", "warn")] if self._left_out else []
-        return [*left_out, *super().detail()]
+        return [*left_out, *super().title_detail()]
 
     def empty_text(self) -> str:
         if self.view is not None and self.view.time is not None and self.view.time.speed is not None:
@@ -135,12 +135,12 @@ class OutputView(StreamPane):
         start = self.shift + sum(len(piece) for _, _, piece in self.rows[position - number : position])
         pen, spans = Pen(width), coloured_spans(row, start, start + len(text))
         if position == self.chosen_row:
-            pen.write(*self.pointer(position))
+            pen.write(*self.cursor_marker(position))
         if number and position != self.top:
-            return pen.to(self._prefix_width).spans(spans).line()
-        pen.to(1).write(f"{clock_text(row.time, utc=self._utc)} " * self._shows_time, "quiet")
+            return pen.move_to(self._prefix_width).write_spans(spans).line()
+        pen.move_to(1).write(f"{clock_text(row.time, utc=self._utc)} " * self._shows_time, "quiet")
         pen.write(fit_name(row.label, self._labels), service_ink(row.ink))
-        return pen.write("! " if row.error else "  ", "error").spans(spans).line()
+        return pen.write("! " if row.error else "  ", "error").write_spans(spans).line()
 
 
 def _columns(row: OutputRow) -> tuple[str, str]:

@@ -21,8 +21,13 @@ def program_list_width(picture: Picture, screen_width: int) -> int:
 
 def program_header(pen: Pen) -> Line:
     """Draw the header, which is shown only with the usage columns."""
-    pen.skip(4).field("service", pen.room - STATE_WIDTH - USAGE_WIDTH - 1, "quiet").skip()
-    return pen.field("state", STATE_WIDTH, "quiet").number("cpu", 5, "quiet").number("memory", 7, "quiet").line()
+    pen.skip(4).write_padded("service", pen.room - STATE_WIDTH - USAGE_WIDTH - 1, "quiet").skip()
+    return (
+        pen.write_padded("state", STATE_WIDTH, "quiet")
+        .write_number("cpu", 5, "quiet")
+        .write_number("memory", 7, "quiet")
+        .line()
+    )
 
 
 def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *, with_usage: bool) -> Line:
@@ -32,11 +37,13 @@ def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *,
     if service.state is ServiceState.RUNNING and (
         marks := picture.traffic_summary(picture.tasks_by_service[service.name])
     ):
-        pen.field(marks, STATE_WIDTH, "warn")
+        pen.write_padded(marks, STATE_WIDTH, "warn")
     else:
-        pen.field(_state_text(service, picture), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink)
+        pen.write_padded(
+            _state_text(service, picture), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink
+        )
     if with_usage and (usage := format_usage(picture.tasks_by_service[service.name], picture)):
-        pen.number(usage["cpu"][0], 5, "quiet").number(usage["memory"][0], 7, "quiet")
+        pen.write_number(usage["cpu"][0], 5, "quiet").write_number(usage["memory"][0], 7, "quiet")
     return pen.line()
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from swarmtui.console.drawing.ink import PLAIN, Line, Pen, fit, one_line
+from swarmtui.console.drawing.ink import PLAIN, Line, Pen, fit_to_width, one_line
 
 LANE_WIDTH_MIN, LANE_WIDTH_MAX = 4, 14
 
@@ -32,7 +32,9 @@ def sequence_diagram(names: Sequence[str], rows: Iterable[Row], width: int) -> l
     heading = Pen(width).skip()
     for name in names:
         columns[name] = heading.column
-        heading.write(fit(one_line(name), LANE_WIDTH_MAX - 1).rstrip() + " ", "strong").to(columns[name] + lane)
+        heading.write(fit_to_width(one_line(name), LANE_WIDTH_MAX - 1).rstrip() + " ", "strong").move_to(
+            columns[name] + lane
+        )
     return [heading.line(), *(_draw_row(row, columns, width) for row in rows)]
 
 

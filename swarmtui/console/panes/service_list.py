@@ -32,10 +32,10 @@ STATE_LOOKS = {
 }
 
 
-def service_look(service: ServiceRow) -> tuple[str, str]:
+def service_glyph_and_ink(service: ServiceRow) -> tuple[str, str]:
     """Return a service's glyph and colour: red if it needs attention, amber if tasks are temporarily missing."""
     glyph, ink = STATE_LOOKS[service.state]
-    return glyph, "warn" if service.is_short and ink != "bad" else ink
+    return glyph, "warn" if service.is_below_desired and ink != "bad" else ink
 
 
 class ServiceList(ListPane):
@@ -79,10 +79,10 @@ class ServiceList(ListPane):
             }
         return len(self.services)
 
-    def identity(self, position: int) -> str:
+    def object_id(self, position: int) -> str:
         return self.services[position].id
 
-    def fields(self, position: int) -> tuple[str, ...]:
+    def row_fields(self, position: int) -> tuple[str, ...]:
         one = self.services[position]
         return one.name, f"{one.running}/{one.wanted}", one.mode, one.version, one.address or one.ports, one.text
 
@@ -119,9 +119,9 @@ class ServiceList(ListPane):
 
     def row(self, position: int, width: int) -> Line:
         service = self.services[position]
-        glyph, ink = service_look(service)
+        glyph, ink = service_glyph_and_ink(service)
         assert self.view is not None
-        picture, pen = self.view.picture, Pen(width).write(*self.pointer(position))
+        picture, pen = self.view.picture, Pen(width).write(*self.cursor_marker(position))
         if not self._is_table:
             return program_line(service, picture, (glyph, ink), pen, with_usage=self._has_usage)
         pen.write(f"{glyph} ", ink)
@@ -129,7 +129,7 @@ class ServiceList(ListPane):
         stack = ("│" if service.stack else "", "faint") if continues else (service.stack or "–", "title")
         self._write_names(pen, stack, (service.short_name, service_ink(service.ink)))
         values = {
-            "tasks": (f"{service.running}/{service.wanted}", ink if service.is_short else ""),
+            "tasks": (f"{service.running}/{service.wanted}", ink if service.is_below_desired else ""),
             **format_usage(picture.tasks_by_service[service.name], picture),
             "restarts": (str(service.restarts), "strong" if service.restarts else "quiet"),
             "age": (format_age(picture.now - service.created_at) if service.created_at else "", "quiet"),
@@ -143,11 +143,11 @@ class ServiceList(ListPane):
         write_columns(pen, self._columns, values)
         if marks := picture.traffic_summary(picture.tasks_by_service[service.name]):
             pen.write(f"{marks} ", "warn")
-        return pen.field(self.apply_scroll(one_line(service.text)), pen.room, ink).line()
+        return pen.write_padded(self.scrolled_text(one_line(service.text)), pen.room, ink).line()
 
     def _write_names(self, pen: Pen, stack: Span, service: Span) -> Pen:
         if longest := self._longest["stack"]:
-            pen.field(stack[0], min(max(5, longest), pen.width // 6), stack[1]).skip()
+            pen.write_padded(stack[0], min(max(5, longest), pen.width // 6), stack[1]).skip()
         room = min(max(7, self._longest["short_name"]), max(10, pen.width // 3))
         return pen.write(fit_name(service[0], room), service[1]).skip()
 

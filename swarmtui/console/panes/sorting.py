@@ -28,7 +28,7 @@ class Sorting:
     def order(self) -> tuple[str, bool]:
         return self._title, self._is_reversed
 
-    def choose(self, title: str) -> None:
+    def choose_column(self, title: str) -> None:
         if title != self._title:
             self._title, self._is_reversed = title, False
         elif self._is_reversed:
@@ -36,7 +36,7 @@ class Sorting:
         else:
             self._is_reversed = True
 
-    def step(self, titles: Sequence[str], step: int) -> None:
+    def cycle_order(self, titles: Sequence[str], step: int) -> None:
         orders = [("", False), *((title, is_reversed) for title in titles for is_reversed in (False, True))]
         at = orders.index(self.order) if self.order in orders else 0
         self._title, self._is_reversed = orders[(at + step) % len(orders)]
@@ -49,5 +49,5 @@ class Sorting:
         if self._title:
             rows.sort(key=key, reverse=self._is_reversed)
 
-    def detail(self) -> list[Span]:
+    def label_spans(self) -> list[Span]:
         return [(f" by {self._title}{', reversed' if self._is_reversed else ''} ", "strong")] if self._title else []

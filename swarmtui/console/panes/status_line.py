@@ -11,7 +11,7 @@ from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten, term_ink
 from swarmtui.console.model.picture import Connection, Picture
 from swarmtui.console.model.services import ServiceState, shorten_error
-from swarmtui.console.panes.badge import badge
+from swarmtui.console.panes.badge import health_badge
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.time_bar import history_label
 from swarmtui.console.view import View
@@ -34,7 +34,7 @@ class StatusLine(LineWidget):
         if not self.shows_health and picture.connection is Connection.LIVE:
             return [header_row(pen.line(), [_leader_clause(picture)] if picture.leadership.name else [], corner, width)]
         trouble = None if self.shows_raft else trouble_badge(view, width)
-        pen.write(*trouble or badge(picture, answers=view.answers))
+        pen.write(*trouble or health_badge(picture, any_node_responds=view.answers))
         clauses = _cluster_clauses(picture) if self.shows_raft else _service_clauses(picture)
         return [header_row(pen.line(), clauses, corner, width)]
 

@@ -41,14 +41,14 @@ class Story(FramedPane):
             rows += _banner_rows(banner, view, width - FRAME_CELLS, own, is_over=True)
         if self.hint:
             rows += [()] * (len(rows) < room and (bool(rows) or room > 1)) + [self.hint]
-        return self.in_frame(rows or [((" nothing yet", "quiet"),)], (width, height), "What happened")
+        return self.draw_framed(rows or [((" nothing yet", "quiet"),)], (width, height), "What happened")
 
     def rows(self, view: View, width: int, room: int) -> list[Line]:
         """Draw the current banner, problems and faults in at most `room` lines."""
         picture = view.picture
         if picture.connection is not Connection.LIVE:
             glyph, ink, parts = _connection_notice(view)
-            return _paragraph(glyph, list(map(one_line, parts)), ink, width, room)
+            return _draw_paragraph(glyph, list(map(one_line, parts)), ink, width, room)
         banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
         faults = _active_faults(picture, banner)
         is_news = banner is None or any(fault.since > banner.since for fault in faults)
@@ -75,10 +75,10 @@ class Story(FramedPane):
         most = min(room, NOTICE_ROWS_MAX)
         if not troubled:
             held = next((task for task in picture.tasks if task.waits_for_volume), None)
-            return _paragraph("◐", [one_line(f"{held.service} {held.error}")], "warn", width, most) if held else []
+            return _draw_paragraph("◐", [one_line(f"{held.service} {held.error}")], "warn", width, most) if held else []
         service = min(troubled, key=lambda service: service.name != self.service)
         text = one_line(f"{service.name}: {service.text}")
-        return _paragraph("✗", [text], "error", width, most)
+        return _draw_paragraph("✗", [text], "error", width, most)
 
     def dismiss(self) -> None:
         """Hide the current banner and all earlier ones."""
@@ -138,7 +138,11 @@ def _fault_row(fault: FaultRow, view: View, width: int, unshown_warnings: int) -
     if unshown_warnings:
         notes.append((f"; +{unshown_warnings} warning{'s' * (unshown_warnings > 1)} (enter)", "warn"))
     pen = Pen(width).write(f" {clock_text(fault.since, utc=view.utc)}  ", "quiet").write(f"{fault.glyph} ", "warn")
-    return pen.write(shorten(one_line(fault.text), max(16, pen.room - line_width(notes))), "strong").spans(notes).line()
+    return (
+        pen.write(shorten(one_line(fault.text), max(16, pen.room - line_width(notes))), "strong")
+        .write_spans(notes)
+        .line()
+    )
 
 
 def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: bool = False) -> list[Line]:
@@ -156,7 +160,7 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
         signs = "╰ " if number == len(listed) else "├│"
         for position, text in enumerate(rows):
             lines.append(
-                Pen(width).to(TIME_WIDTH).write(f"{signs[position > 0]} ", "frame").write(text, own_ink).line()
+                Pen(width).move_to(TIME_WIDTH).write(f"{signs[position > 0]} ", "frame").write(text, own_ink).line()
             )
     return lines[:room]
 
@@ -177,9 +181,9 @@ def _fit_steps(steps: Sequence[Span], width: int, room: int) -> list[tuple[list[
     return listed
 
 
-def _paragraph(glyph: str, parts: Sequence[str], ink: str, width: int, most: int) -> list[Line]:
+def _draw_paragraph(glyph: str, parts: Sequence[str], ink: str, width: int, max_rows: int) -> list[Line]:
     """Draw each part on its own row or, if that does not fit, all parts as running text."""
     rows = list(parts)
-    if len(rows) > most or any(len(row) > width - 4 for row in rows):
-        rows = textwrap.wrap("; ".join(parts), max(width - 4, 9), max_lines=max(1, most), placeholder=" …")
-    return [Pen(width).write(f" {' ' if at else glyph} {row}", ink).line() for at, row in enumerate(rows[:most])]
+    if len(rows) > max_rows or any(len(row) > width - 4 for row in rows):
+        rows = textwrap.wrap("; ".join(parts), max(width - 4, 9), max_lines=max(1, max_rows), placeholder=" …")
+    return [Pen(width).write(f" {' ' if at else glyph} {row}", ink).line() for at, row in enumerate(rows[:max_rows])]

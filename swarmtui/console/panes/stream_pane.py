@@ -32,11 +32,11 @@ class StreamPane(ListPane):
     def chosen_row(self) -> int | None:
         return self.cursor if self._has_cursor and not self.following and self.cursor < self.count else None
 
-    def detail(self) -> list[Span]:
+    def title_detail(self) -> list[Span]:
         if self.following:
-            return super().detail()
+            return super().title_detail()
         newer = max(0, self.count - self.top - self.window)
-        return [*super().detail(), (f" {newer:,} newer ", "strong"), ("G", "key"), (" follow ", "quiet")]
+        return [*super().title_detail(), (f" {newer:,} newer ", "strong"), ("G", "key"), (" follow ", "quiet")]
 
     def activate(self, view: View) -> None:
         super().activate(view)
@@ -47,7 +47,7 @@ class StreamPane(ListPane):
             self.top = self.cursor = self.count
             self._wants_cursor, self.selection_start = False, None
         else:
-            top, cursor = self.find(self._top_key), self.find(self._cursor_key)
+            top, cursor = self.position_of(self._top_key), self.position_of(self._cursor_key)
             self.top = self.top if top is None else top
             self.cursor = self.cursor if cursor is None else cursor
         self._remember_position()
@@ -56,7 +56,7 @@ class StreamPane(ListPane):
         self.cursor = max(0, min(self.cursor, self.count - 1))
         self._scroll_into_view(self.cursor if self._has_cursor else None)
         if self.count:
-            self._top_key, self._cursor_key = self.key(min(self.top, self.count - 1)), self.key(self.cursor)
+            self._top_key, self._cursor_key = self.row_key(min(self.top, self.count - 1)), self.row_key(self.cursor)
 
     def follow(self, following: bool) -> None:
         """Start or stop following the newest row."""
@@ -88,12 +88,12 @@ class StreamPane(ListPane):
     def select_row(self, position: int) -> None:
         # A click on a pane that follows new rows and has no cursor only focuses it.
         if self._has_cursor or not self.following or self.selection_start is not None:
-            self._wants_cursor, self._cursor_key = True, self.key(position)
+            self._wants_cursor, self._cursor_key = True, self.row_key(position)
             self.follow(False)
 
     def ensure_cursor(self) -> None:
         if self.chosen_row is None and self.count:
-            self._wants_cursor, self._cursor_key = True, self.key(min(self.count, self.top + self.window) - 1)
+            self._wants_cursor, self._cursor_key = True, self.row_key(min(self.count, self.top + self.window) - 1)
             self.follow(False)
 
     def all_lines(self) -> list[str]:

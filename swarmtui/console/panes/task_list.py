@@ -57,10 +57,10 @@ class TaskList(ListPane):
 
     def _reason_text(self, task: TaskRow) -> str:
         """Return the task's reason. Docker's errors are not shortened, so that they can be looked up."""
-        return one_line(task.why if self._is_swarm else shorten_error(task.why))
+        return one_line(task.state_reason if self._is_swarm else shorten_error(task.state_reason))
 
     def _filter_columns(self, task: TaskRow) -> tuple[str, ...]:
-        return task.name, task.node, task.version, task_look(task)[1], self._reason_text(task)
+        return task.name, task.node, task.version, task_appearance(task)[1], self._reason_text(task)
 
     def _filter_and_sort(self, picture: Picture) -> None:
         tasks = (task for task in picture.tasks if self.with_past or not task.past)
@@ -82,17 +82,17 @@ class TaskList(ListPane):
         ended = [task for task in self.tasks if task.state in ENDED_WELL and task.id != kept]
         return {task.id for task in sorted(ended, key=lambda task: task.since)[:too_many]}
 
-    def identity(self, position: int) -> str:
+    def object_id(self, position: int) -> str:
         return self.tasks[position].id
 
-    def fields(self, position: int) -> tuple[str, ...]:
+    def row_fields(self, position: int) -> tuple[str, ...]:
         return self._filter_columns(self.tasks[position])
 
     def chosen(self) -> TaskRow | None:
         return self.tasks[self.chosen_row] if self.chosen_row is not None else None
 
-    def detail(self) -> list[Span]:
-        spans = super().detail()
+    def title_detail(self) -> list[Span]:
+        spans = super().title_detail()
         if not self.with_past:
             spans.append((" current only ", "quiet"))
         elif self._left_out:
@@ -103,9 +103,9 @@ class TaskList(ListPane):
         return "no tasks"
 
     def header(self, width: int) -> Line:
-        pen = Pen(width).skip().field("task", self._name_width(width), "quiet").skip()
-        pen.field("node", self._node_width(width), "quiet").skip()
-        pen.field("state", 12, "quiet").number("age", 6, "quiet").skip()
+        pen = Pen(width).skip().write_padded("task", self._name_width(width), "quiet").skip()
+        pen.write_padded("node", self._node_width(width), "quiet").skip()
+        pen.write_padded("state", 12, "quiet").write_number("age", 6, "quiet").skip()
         longest = max(7, self._longest["version"])
         columns = [
             Column("version", longest, 2, is_number=False),
@@ -122,16 +122,16 @@ class TaskList(ListPane):
 
     def row(self, position: int, width: int) -> Line:
         task = self.tasks[position]
-        glyph, word, ink = task_look(task)
+        glyph, word, ink = task_appearance(task)
         quiet = "quiet" if task.past else ""
-        pen = Pen(width).write(*self.pointer(position))
+        pen = Pen(width).write(*self.cursor_marker(position))
         is_under_its_slot = task.past and position > 0 and self.tasks[position - 1].name == task.name
         name = f"└ {task.name}" if is_under_its_slot else task.name
-        pen.write(fit_name(one_line(name), self._name_width(width)), quiet or service_ink(task.ink)).skip().field(
-            one_line(task.node) or "–", self._node_width(width), quiet
-        ).skip()
-        pen.field(f"{glyph} {word}", 12, ink)
-        pen.number(format_age(self._now - task.since) if task.since else "", 6, "quiet").skip()
+        pen.write(
+            fit_name(one_line(name), self._name_width(width)), quiet or service_ink(task.ink)
+        ).skip().write_padded(one_line(task.node) or "–", self._node_width(width), quiet).skip()
+        pen.write_padded(f"{glyph} {word}", 12, ink)
+        pen.write_number(format_age(self._now - task.since) if task.since else "", 6, "quiet").skip()
         assert self.view is not None
         picture = self.view.picture
         service = picture.service(task.service)
@@ -151,7 +151,7 @@ class TaskList(ListPane):
         if marks := picture.traffic_summary([task]):
             pen.write(f"{marks} ", "warn")
         why_ink = "warn" if task.error and not task.past else "quiet"
-        return pen.field(self.apply_scroll(self._reason_text(task)), pen.room, why_ink).line()
+        return pen.write_padded(self.scrolled_text(self._reason_text(task)), pen.room, why_ink).line()
 
     def _name_width(self, width: int) -> int:
         longest = max(8, self._longest["name"] + len("└ "))
@@ -167,7 +167,7 @@ class TaskList(ListPane):
             self.top = first
             self._choose(first)
 
-    def toggle_past(self) -> None:
+    def toggle_past_attempts(self) -> None:
         """Show all past attempts if some are hidden. Otherwise hide them all."""
         self._shows_all = bool(self._left_out)
         self.with_past = self._shows_all or not self.with_past
@@ -182,7 +182,7 @@ OVERRIDE_LOOKS = {
 }
 
 
-def task_look(task: TaskRow) -> tuple[str, str, str]:
+def task_appearance(task: TaskRow) -> tuple[str, str, str]:
     """Return the glyph, label and style of a task's state."""
     if task.override is not Override.NONE:
         return OVERRIDE_LOOKS[task.override]
@@ -195,7 +195,7 @@ def task_look(task: TaskRow) -> tuple[str, str, str]:
         return "?", "orphaned", "quiet"
     if state.is_terminal:
         return "○", state.word.lower(), "quiet"
-    if task.past and not task.is_leaving:
+    if task.past and not task.is_stopping:
         return "○", "withdrawn", "quiet"  # shut down before it was assigned to a node
     if state <= TaskState.PENDING and task.error:
         return "◐", state.word.lower(), "bad"  # red, to match its stuck service
@@ -207,12 +207,12 @@ def _sort_values(task: TaskRow, picture: Picture) -> SortValues:
         **(sum_usage([task], picture) or NOT_MEASURED),
         "task": task.name,
         "node": task.node,
-        "state": task_look(task)[1],
+        "state": task_appearance(task)[1],
         "age": picture.now - task.since if task.since else -1,
         "version": task.version,
         "restarts": -1 if task.past else task.restarts,
         "pid": task.pid if task.is_running else -1,
         "port": task.port if task.address else -1,
         "path": task.path,
-        "why": shorten_error(task.why),
+        "why": shorten_error(task.state_reason),
     }

@@ -27,7 +27,7 @@ class TimeBar(LineWidget):
         if view.time is None:
             return []
         keys = keys_line(view.time, width, is_swarm=not view.picture.can.shows_raft)
-        return [keys, track_line(view.time, width, utc=view.utc)]
+        return [keys, draw_timeline(view.time, width, utc=view.utc)]
 
 
 def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
@@ -50,22 +50,24 @@ def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
     return pen.line()
 
 
-def track_line(time: TimeView, width: int, *, utc: bool) -> Line:
+def draw_timeline(time: TimeView, width: int, *, utc: bool) -> Line:
     """Draw the timeline with its landmarks and the current position."""
     end = f" {clock_text(time.ends, utc=utc)}{'…' if time.has_more else ' '}"
     pen = Pen(width).write(f" {clock_text(time.begins, utc=utc)} ", "quiet")
     length = max(1, pen.room - len(end))
 
-    def cell(place: float) -> int:
-        return min(max(int(place * length), 0), length - 1)
+    def column_at(fraction: float) -> int:
+        return min(max(int(fraction * length), 0), length - 1)
 
-    here = cell(time.place)
+    here = column_at(time.place)
     cells: list[Span] = [("━", "key") if at < here else ("─", "quiet") for at in range(length)]
     for kind, sign in LANDMARKS.items():
         for place in (place for place, of in time.landmarks if of == kind):
-            cells[cell(place)] = sign
+            cells[column_at(place)] = sign
     cells[here] = ("●", "held-fill")
-    return pen.spans((text * len(list(run)), ink) for (text, ink), run in groupby(cells)).write(end, "quiet").line()
+    return (
+        pen.write_spans((text * len(list(run)), ink) for (text, ink), run in groupby(cells)).write(end, "quiet").line()
+    )
 
 
 def history_label(view: View, time: TimeView) -> Span:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarmtui.console.drawing.ink import Line, Pen, fit
-from swarmtui.console.panes.badge import badge
+from swarmtui.console.drawing.ink import Line, Pen, fit_to_width
+from swarmtui.console.panes.badge import health_badge
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 
@@ -15,7 +15,7 @@ class TooSmall(LineWidget):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         lead = view.picture.leadership
-        first = Pen(width).write(*badge(view.picture, answers=view.answers))
+        first = Pen(width).write(*health_badge(view.picture, any_node_responds=view.answers))
         if len(view.picture.managers) > 1:
             first.write(f" {lead.name} t{lead.term}" if lead.name else " no leader")
         size = self.app.size
@@ -24,6 +24,6 @@ class TooSmall(LineWidget):
         while text and len(lines) < height:
             last_space = text.rfind(" ", 0, width + 1)
             cut = len(text) if len(text) <= width else last_space if last_space >= 0 else width
-            lines.append(((fit(text[:cut], width), "quiet"),))
+            lines.append(((fit_to_width(text[:cut], width), "quiet"),))
             text = text[cut:].lstrip()
         return lines

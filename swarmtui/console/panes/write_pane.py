@@ -32,14 +32,14 @@ class WritePane(FramedPane):
         rate = "?" if seconds[-1].writes is None else f"{seconds[-1].writes:,}"  # the value of the last bar
         if height == 1:
             pen = Pen(width).write(" writes  ", "quiet")
-            pen.spans(bar_rows(seconds, min(GRAPH_SECONDS, pen.room - LEGEND_WIDTH), 1)[0])
-            return [pen.write(f" {rate}/s ").spans(outage).line()]
+            pen.write_spans(bar_rows(seconds, min(GRAPH_SECONDS, pen.room - LEGEND_WIDTH), 1)[0])
+            return [pen.write(f" {rate}/s ").write_spans(outage).line()]
         rows = [*bar_rows(seconds, width - 4, height - 3), leader_row(seconds, width - 4)]
         shown = seconds_shown(len(seconds), width - 4)
         peak = max((second.writes or 0 for second in seconds[-shown:]), default=0)
         detail = [(f" now {rate} per second, peak {peak:,} ", ""), *outage]
         title = f"Writes in the last {shown} s"
-        return self.in_frame([((" ", ""), *row) for row in rows], (width, height), title, detail=detail)
+        return self.draw_framed([((" ", ""), *row) for row in rows], (width, height), title, detail=detail)
 
 
 def graph_seconds(picture: Picture) -> list[Second]:

@@ -23,7 +23,7 @@ class Share:
     is_hidden: bool = False
 
     @property
-    def viewers(self) -> int:
+    def viewer_count(self) -> int:
         return self._server.viewers
 
     def publish(self, frame: Frame) -> None:
@@ -53,12 +53,12 @@ class ShareBar(Static):
     def _publish(self) -> None:
         share = self._share
         state, action = ("HIDDEN", "show") if share.is_hidden else ("SHARED", "hide")
-        text = f" {state} {share.viewers}  {share.url}  ctrl+o {action}"
+        text = f" {state} {share.viewer_count}  {share.url}  ctrl+o {action}"
         if text != self.content:
             self.update(text, layout=False)
         if share.is_hidden:
             share.publish(HIDDEN)
-        elif not share.viewers:
+        elif not share.viewer_count:
             share.publish(WAITING)
         elif self.app.screen_stack and (size := laid_out_size(self.app.screen)):  # a new dialog has no layout yet
             # Capture Textual's screen, not the terminal, so that viewers never see a shell opened from the console.

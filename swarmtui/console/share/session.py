@@ -19,7 +19,7 @@ from swarmtui.console.share.server import ShareServer
 
 
 @contextmanager
-def sharing(address: ShareAddress) -> Iterator[Share]:
+def serve_viewers(address: ShareAddress) -> Iterator[Share]:
     """Serve viewers until the block ends. Raises CommandFailed if the address cannot be used."""
     started: Future[trio.lowlevel.TrioToken] = Future()
     scope = trio.CancelScope()

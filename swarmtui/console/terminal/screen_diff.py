@@ -32,7 +32,7 @@ class ScreenDiff:
         self._rows: defaultdict[int, list[Cell | None]] = defaultdict(list)  # None for an unknown cell
         self._style = "0"
 
-    def reduce(self, update: RenderableType) -> RenderableType:
+    def strip_unchanged(self, update: RenderableType) -> RenderableType:
         """Strip unchanged cells from a partial update. Keep a full update whole, so that it repairs the screen."""
         if isinstance(update, ChopsUpdate):
             return _Reduced(update, self)
@@ -42,7 +42,7 @@ class ScreenDiff:
     def invalidate(self) -> None:
         self._rows.clear()
 
-    def changes(self, output: str) -> str:
+    def diff_output(self, output: str) -> str:
         """Return shorter output with the same effect. Each piece of `output` must start with a cursor move."""
         before, *parts = _MOVE.split(output)
         self._style = "0"
@@ -97,7 +97,7 @@ class _Reduced(CompositorUpdate):
         self._diff = diff
 
     def render_segments(self, console: Console) -> str:
-        return self._diff.changes(self._update.render_segments(console))
+        return self._diff.diff_output(self._update.render_segments(console))
 
     def __rich_console__(self, console: Console, options: object) -> RenderResult:
         yield self._update

@@ -122,7 +122,7 @@ class LabApp(ShareableApp):
         return LabScreen()
 
     def on_load(self) -> None:
-        self.theme_switcher.open()
+        self.theme_switcher.apply_initial_theme()
 
     def on_mount(self) -> None:
         self.theme_switcher.warn_of_bad_files()
@@ -307,7 +307,7 @@ class LabApp(ShareableApp):
         return False
 
     def action_theme(self) -> None:
-        self.theme_switcher.next()
+        self.theme_switcher.switch_to_next()
 
     def action_help(self) -> None:
         self.push_screen(TextPage("The Raft lab", HELP, ascii_only=self.speaks_ascii))

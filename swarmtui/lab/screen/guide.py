@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.console.drawing.caption import caption_frame, paragraph
+from swarmtui.console.drawing.caption import caption_frame, wrap_paragraph
 from swarmtui.console.drawing.ink import PLAIN, Line, Span
 from swarmtui.lab.challenges import Challenge
 from swarmtui.lab.rules import RULES
@@ -69,13 +69,13 @@ def _next_key_hint(view: View) -> list[Span]:
 def _caption(view: View, width: int) -> list[Line]:
     run = view.run
     if run.challenge:
-        return paragraph(_challenge_text(view, run.challenge), width, "good" if run.moves_to_solve else PLAIN)
+        return wrap_paragraph(_challenge_text(view, run.challenge), width, "good" if run.moves_to_solve else PLAIN)
     if not run.position:
-        return paragraph(run.script.introduction or ("" if run.page_start_positions else WELCOME), width)
+        return wrap_paragraph(run.script.introduction or ("" if run.page_start_positions else WELCOME), width)
     statement, _, last_line = run.caption.rpartition("\n")
     if statement.endswith(".") and last_line.endswith("?"):
-        return [*paragraph(statement, width), *paragraph(last_line, width, "strong")]
-    return paragraph(run.caption, width)
+        return [*wrap_paragraph(statement, width), *wrap_paragraph(last_line, width, "strong")]
+    return wrap_paragraph(run.caption, width)
 
 
 def _challenge_text(view: View, challenge: Challenge) -> str:
@@ -90,16 +90,16 @@ def _latest_result(view: View, width: int) -> list[Line]:
     """Show the first that exists of: a notice, a new violation, the last move. Paging hides the last move."""
     run = view.run
     if view.notice:
-        return paragraph(view.notice, width, "warn")
+        return wrap_paragraph(view.notice, width, "warn")
     for violation in run.violations:
         if run.violating_move(violation) > view.highlight_start:
-            return paragraph(violation.detail, width, "bad")
-    return paragraph(run.played[-1].sentence, width, "strong") if run.played and not view.is_paging else []
+            return wrap_paragraph(violation.detail, width, "bad")
+    return wrap_paragraph(run.played[-1].sentence, width, "strong") if run.played and not view.is_paging else []
 
 
 def _compare_runs(run: Run, other: Played, width: int) -> list[Line]:
     now, before = ("OFF", "ON") if run.script.without else ("ON", "OFF")
     return [
-        *paragraph(other.sentence, width, "quiet", (f"Before, rule {before}:", "quiet")),
-        *paragraph(run.played[-1].sentence, width, "strong", (f"Now, rule {now}:", "key")),
+        *wrap_paragraph(other.sentence, width, "quiet", (f"Before, rule {before}:", "quiet")),
+        *wrap_paragraph(run.played[-1].sentence, width, "strong", (f"Now, rule {now}:", "key")),
     ]

@@ -107,7 +107,7 @@ def _describe_entries(cluster: Cluster, changes: Changes, first: int, width: int
 def draw_variables(changes: Changes, leader: Node | None, width: int) -> Block:
     block = Block(width).add(((" " * (LABEL_WIDTH + 2) + "  ".join(VARIABLES), "quiet"),))
     for id, (before, now) in changes.items():
-        pen = Pen(width).field(f"   {id}", LABEL_WIDTH + 1)
+        pen = Pen(width).write_padded(f"   {id}", LABEL_WIDTH + 1)
         for heading, name in VARIABLES.items():
             value = getattr(now, name)
             is_lost = now.condition is NodeCondition.DOWN and name == "commit"

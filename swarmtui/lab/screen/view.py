@@ -85,7 +85,10 @@ class Block:
     def joined_with(self, right: Block) -> Block:
         """Join two blocks of the same height."""
         left, width = self.width, self.width + right.width
-        lines = [Pen(width).spans(a).to(left).spans(b).line() for a, b in zip(self.lines, right.lines, strict=True)]
+        lines = [
+            Pen(width).write_spans(a).move_to(left).write_spans(b).line()
+            for a, b in zip(self.lines, right.lines, strict=True)
+        ]
         moved = [(y, range(columns.start + left, columns.stop + left), action) for y, columns, action in right.targets]
         return Block(width, lines, self.targets + moved)
 

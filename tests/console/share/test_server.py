@@ -13,7 +13,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.options.share import ShareAddress, parse_share_address
 from swarmtui.console.share import server
 from swarmtui.console.share.frames import encode_screen
-from swarmtui.console.share.session import sharing
+from swarmtui.console.share.session import serve_viewers
 from tests.cluster.conftest import PATIENCE_S
 from tests.console.share.viewer import changes_until, request
 from tests.waiting import wait_for
@@ -21,7 +21,7 @@ from tests.waiting import wait_for
 
 @pytest.fixture
 def share():
-    with sharing(ShareAddress()) as running:
+    with serve_viewers(ShareAddress()) as running:
         yield running
 
 
@@ -64,7 +64,7 @@ def test_a_viewer_beyond_the_limit_is_refused_until_another_leaves(share):
     url = f"{share.url}/events"
     with ExitStack() as stack:
         streams = [stack.enter_context(request(url)) for _ in range(server.VIEWERS_MAX)]
-        assert (share.viewers, status(url)) == (100, 503)
+        assert (share.viewer_count, status(url)) == (100, 503)
         streams[0].close()
         wait_for("a free place", lambda: status(url) == 200)
 
@@ -82,17 +82,17 @@ def test_a_connection_without_a_valid_request_is_closed(share, monkeypatch, sent
 
 def test_stopping_does_not_wait_for_viewers_and_the_next_url_differs():
     with ExitStack() as stack:
-        with sharing(ShareAddress()) as first:
+        with serve_viewers(ShareAddress()) as first:
             first.publish(frame("x" * 1_000_000))
             stack.enter_context(request(f"{first.url}/events"))
-        with sharing(ShareAddress(port=urlsplit(first.url).port)) as second:
+        with serve_viewers(ShareAddress(port=urlsplit(first.url).port)) as second:
             assert (status(first.url), status(second.url)) == (404, 200)
 
 
 def test_a_port_in_use_is_reported(share):
     port = urlsplit(share.url).port
     message = f"^cannot share on 127.0.0.1:{port}: address already in use$"
-    with pytest.raises(CommandFailed, match=message), sharing(ShareAddress(port=port)):
+    with pytest.raises(CommandFailed, match=message), serve_viewers(ShareAddress(port=port)):
         pass
 
 

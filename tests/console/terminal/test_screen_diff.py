@@ -26,23 +26,23 @@ def shown(outputs):
 @given(UPDATES)
 def test_a_terminal_shows_the_same_as_if_everything_were_sent(updates):
     outputs = ["\n".join(piece(*one) for one in update) for update in updates * 2]
-    assert shown(map(ScreenDiff().changes, outputs)) == shown(outputs)
+    assert shown(map(ScreenDiff().diff_output, outputs)) == shown(outputs)
 
 
 def test_only_the_changed_digit_of_a_counter_is_sent():
     diff = ScreenDiff()
-    diff.changes(piece(2, 1, [("1", "put ticker = "), ("32", "91")]))
+    diff.diff_output(piece(2, 1, [("1", "put ticker = "), ("32", "91")]))
     after = piece(2, 1, [("1", "put ticker = "), ("32", "92")])
-    assert diff.changes(after) == "\x1b[2;15H\x1b[0;32m2\x1b[0m"
-    assert diff.changes(after) == ""
-    diff.reduce("a whole screen")
-    assert "put ticker" in diff.changes(after)
+    assert diff.diff_output(after) == "\x1b[2;15H\x1b[0;32m2\x1b[0m"
+    assert diff.diff_output(after) == ""
+    diff.strip_unchanged("a whole screen")
+    assert "put ticker" in diff.diff_output(after)
 
 
 def test_ctrl_l_and_a_resize_repaint_the_whole_screen(ui):
     async def scene(app, cluster, pilot):
         sent = []
-        app.screen_diff.reduce = sent.append
+        app.screen_diff.strip_unchanged = sent.append
         for cause in (lambda: pilot.press("ctrl+l"), lambda: pilot.resize_terminal(*app.size)):
             await pilot.pause()
             sent.clear()
