@@ -221,7 +221,7 @@ class ConsoleApp(ShareableApp):
         return super().check_action(action, parameters)
 
     async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
-        """Run a key's action, unless this kind of cluster does not support it. This covers aliases and custom keys."""
+        """Run an action, or refuse it if this kind of cluster lacks it. Aliases and custom keys also pass here."""
         await wait_until_mounted(self.main_screen)  # mounting sets the focus
         if action in unavailable_actions(self.state.model.can) and self.check_action("submit", ()):
             self.notify("this key is not available on a Docker swarm; ? lists the keys")
@@ -253,7 +253,6 @@ class ConsoleApp(ShareableApp):
         self.main_screen.show_pane(number)
 
     def action_show_output(self) -> None:
-        """Show the output of the selected node, service or task."""
         self.show_output(self.main_screen.target)
 
     def show_output(self, target: Target | None, *more: Target) -> None:
@@ -383,7 +382,6 @@ class ConsoleApp(ShareableApp):
         self.run_typed_command(words)
 
     def run_typed_command(self, words: list[str]) -> None:
-        """Run a command that was typed after `:`."""
         if words and not self._run_console_command(words):
             self.dispatcher.submit(Invocation(expand_short_form(words)), typed=True)
 

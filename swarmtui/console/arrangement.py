@@ -68,7 +68,7 @@ def stack_panes(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regio
 
 
 def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
-    """Place the nodes, a list pane and the story. To fit, drop the write graph, the cards' tasks, then the cards."""
+    """Place the nodes, a list and the story pane. If space is short, omit the graph, then tasks, then node cards."""
     is_figure = needs.active == RAFT and not needs.lists_entries
     pane = needs.managers + TABLE_EDGES if is_figure else LIST_ROWS_MIN
     nodes = min(needs.nodes[-1], area.height - pane - STORY_ROWS_MIN)
@@ -117,7 +117,6 @@ def _arrange_services(needs: Needs, area: Region) -> Regions:
 
 
 def _arrange_swarm(needs: Needs, area: Region) -> Regions:
-    """Stack the tables of a Docker swarm."""
     services = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
     nodes = needs.nodes[-1] if area.height - needs.nodes[-1] - services - needs.notice > TABLE_EDGES + 1 else 1
     regions, area = stack_panes(area, [(NODES, nodes), (STORY, needs.notice), (SERVICES, services)])

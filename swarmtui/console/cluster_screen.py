@@ -193,7 +193,6 @@ class ClusterScreen(Screen[None]):
         self.show_again()
 
     def use_layout(self, layout: Layout) -> None:
-        """Switch to a layout, with its default panes and focus."""
         self.pane_layout, self.is_full = layout, False
         self.active, self._lower = (RAFT, EVENTS) if layout is Layout.RAFT else (SERVICES, OUTPUT)
         self.show_pane(0 if layout is Layout.RAFT else SERVICES)
@@ -208,7 +207,6 @@ class ClusterScreen(Screen[None]):
         self._schedule_repaint()
 
     def _arrange(self) -> None:
-        """Show, hide and position the panes for the current screen size."""
         if self.active in (OUTPUT, EVENTS):
             self._lower = self.active
         if self._view is None or (needs := self._layout_needs(self._view)) == self._arranged:

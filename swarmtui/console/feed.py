@@ -1,6 +1,6 @@
 """Buffers observations from the network until the next repaint.
 
-A full buffer first drops node status updates that have a newer one, then the oldest observations. The header shows how
+A full buffer first drops outdated node status updates, then the oldest observations. The header shows how
 many were dropped.
 """
 
@@ -17,8 +17,6 @@ FOLDED_MAX = 4_000  # observations applied per tick, so that a flood never delay
 
 
 class Buffer:
-    """A queue of observations with their arrival times."""
-
     def __init__(self) -> None:
         self._waiting: deque[tuple[float, Observation]] = deque()
         self.dropped = 0

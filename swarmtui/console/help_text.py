@@ -77,7 +77,6 @@ def help_lines(
     shows_raft: bool = True,
     custom_keys: Sequence[CustomKey] = (),
 ) -> list[str]:
-    """Return the lines of the help page: the legend of the symbols, then the keys."""
     swarm = not capabilities.is_local
     lines = [*(SWARM_SYMBOLS if swarm else LEGEND if shows_raft else ()), *SERVICE_LEGEND]
     reworded = {"app.leave": "quit and delete the lesson's cluster" if lesson else "quit"} if lesson or replay else {}

@@ -1,4 +1,4 @@
-"""Runs the console with a lesson panel, driven by the keys of a presenter's remote: Page Down, Page Up and `.`."""
+"""Runs the console with a lesson panel. Page Down, Page Up and `.` turn pages, so a presentation remote works."""
 
 from __future__ import annotations
 

@@ -10,7 +10,7 @@ from swarmtui.console.history.recorder import log_tail_requests
 
 MODAL_TICKS = 10  # ticks between repaints while a dialog is open
 OUTPUT_UPDATE_TICKS = 5  # ticks between checks for new tasks whose output should be followed
-FLOOD = 50  # with more observations than this in a tick, paint only one tick in FLOOD_TICKS
+FLOOD = 50  # above this many observations per tick, repaint only once every FLOOD_TICKS ticks
 FLOOD_TICKS = 5
 LOG_END_TICKS = 3
 

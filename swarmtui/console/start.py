@@ -70,7 +70,6 @@ def open_docker_console(request: OpenDockerConsole, share: Share | None = None) 
 
 
 def finish_startup_gc() -> None:
-    """Freeze the objects created during start-up and enable garbage collection."""
     if not gc.isenabled():
         gc.freeze()
         gc.set_threshold(*COLLECT_AFTER)

@@ -68,7 +68,6 @@ class ConsoleState:
         self._echo = (line, ink, self.now())
 
     def view(self) -> View:
-        """Return the view to draw: the live state or the held one."""
         now = self.now()
         held = self.held_view
         echo, ink, since = self._echo

@@ -56,7 +56,7 @@ class SwarmDispatcher(CommandDispatcher):
 
 
 class SwarmApp(ConsoleApp):
-    """The console on a live swarm. Display differences belong in the model, so that they also apply to a replay."""
+    """The console on a live swarm. How a swarm is displayed is decided in the model, so that replays match."""
 
     def __init__(self, link: SwarmLink, **options: Any) -> None:
         self._link, swarm = link, link.swarm

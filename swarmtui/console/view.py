@@ -64,7 +64,7 @@ class View:
 class HeldView:
     """One moment of the timeline, which stays on screen while the cluster keeps running.
 
-    `is_past` means that the user has since moved to another moment. `event` is then the last event up to that moment.
+    `is_past` means that the user moved through history after freezing the view. `event` is the last one up to `moment`.
     """
 
     def __init__(self, model: Model, moment: float, now: float, event: Event | None, *, is_past: bool) -> None:
@@ -83,7 +83,6 @@ class HeldView:
 
 
 def output_until(book: OutputBook, now: float) -> OutputBook:
-    """Return a copy of the output with only the lines printed up to `now`."""
     earlier = book.copy()
     while earlier.rows and earlier.rows[-1].time > now:
         earlier.rows.pop()

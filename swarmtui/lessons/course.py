@@ -16,7 +16,7 @@ class Page:
     """One page of a lesson.
 
     `asks` is the input prompt, and `verdict` is feedback such as "Right: 3.". `plays` is the step that runs when the
-    page is turned. `leads_to` is the next step, whose requirements are checked afterwards.
+    page is turned. `leads_to` is the next step; its requirements are checked once `plays` has run.
     """
 
     place: str
@@ -61,7 +61,6 @@ class Course:
         self.rewind()
 
     def rewind(self) -> None:
-        """Start from the first page, forgetting those already seen."""
         self._upcoming = self._generate_pages()
         self._seen = [self._fill_in_placeholders(next(self._upcoming))]
         self._at = 0

@@ -56,4 +56,4 @@ class Lesson:
     reset: Step
     alarms: bool = True  # whether the screen shows warnings about the cluster's health
     number: int = 0  # position among the built-in lessons
-    noun: str = "lesson"  # the word for this lesson in messages
+    noun: str = "lesson"  # what messages call this lesson, such as "tour"

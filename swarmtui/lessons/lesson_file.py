@@ -94,7 +94,7 @@ class _Reader:
         asked = document.table("prediction", ("question", "answer", "because"))
         _require_keys(document, "title", "goal")
         _require_keys(asked, "question", "answer", "because")
-        return Lesson(  # read in the order of play, because a step can define variables for later ones
+        return Lesson(  # read the parts in the order they run, because a step can define variables for later ones
             name=name,
             title=document.read("title", self._check_text, ""),
             goal=document.read("goal", self._check_text, ""),

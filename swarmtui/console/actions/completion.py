@@ -34,7 +34,7 @@ def command_summaries(commands: Iterable[str], *, is_read_only: bool) -> dict[st
 
 
 class Completer(Suggester):
-    """Suggests completions for the `:` line. `own` maps the console's own commands to their possible arguments."""
+    """Suggests completions for the `:` line. `own` gives the possible arguments of each console-only command."""
 
     def __init__(self, backend: Backend, picture: Picture, own: Mapping[str, Sequence[str]]) -> None:
         super().__init__(use_cache=False, case_sensitive=True)

@@ -15,7 +15,7 @@ from swarmtui.interpreter.answer import Answer
 from swarmtui.util.durations import clock_text
 
 ON_TERMINAL = ("exec", "run", "attach")
-# Deployments take seconds. Their output is not shown on a page, which would open late and steal the focus.
+# These commands take seconds, so their output never opens a page: it would appear late and steal the focus.
 DEPLOYMENTS = tuple(("service", verb) for verb in ("create", "update", "rollback", "scale"))
 # Commands that start with one of these words need a leader, unless they are read-only.
 THROUGH_LEADER = ("kv", "service", "secret", "config", "stack", "node", "swarm", "drain", "activate")
@@ -43,8 +43,6 @@ _DONE = {
 
 
 class CommandDispatcher:
-    """Runs commands on behalf of one application."""
-
     def __init__(self, context: KeyContext) -> None:
         self._context, self._app, self._state = context, context.app, context.state
 
@@ -160,11 +158,11 @@ class CommandDispatcher:
             self._app.push_screen(
                 TextPage(invocation.line, [*lines, *answer.error.splitlines()], ascii_only=self._state.ascii_only)
             )
-        elif answer.error and (typed or invocation.words[0] != "partition"):  # the story pane shows its warnings
+        elif answer.error and (typed or invocation.words[0] != "partition"):  # a partition's warnings go to a pane
             self._notify(invocation, " · ".join([*lines, *answer.error.splitlines()]), "warning")
         elif lines and (typed or is_deployment):
             banner = self._state.live_picture().banner
-            if is_deployment or banner is None or banner.since < began:  # else the banner shows the result
+            if is_deployment or banner is None or banner.since < began:  # a new banner already shows the result
                 self._notify(invocation, " · ".join(lines), "information")
 
     def _notify(self, invocation: Invocation, text: str, severity: SeverityLevel) -> None:

@@ -52,7 +52,6 @@ class HistoryKeys:
         self._prompt(MARK, "marker title")
 
     def handle_input(self, prompt_char: str, text: str) -> None:
-        """Handle the text typed after `@` or `m`."""
         if prompt_char == MARK:
             self._state.observe(EventSeen(self._state.travel.add_marker(text, self._marked_at)))
             self._app.notify("marker set; { and } jump between markers")

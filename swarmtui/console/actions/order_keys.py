@@ -1,4 +1,4 @@
-"""Handles the keys that change the cluster: the keys for a command such as K or R, partition, and slow motion."""
+"""Handles the keys that change the cluster, such as K (kill), R (restart), X (partition) and - (slow motion)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,6 @@ class OrderKeys:
         self._answered_at = 0.0
 
     def run_key_command(self, action: str, open_output: Callable[[Target], None]) -> None:
-        """Run the command for a key that changes the cluster, such as K or R."""
         if self._dispatcher.refuse_if_read_only(action):
             return
         target = self._screen.target
@@ -54,7 +53,7 @@ class OrderKeys:
         self._app.push_screen(Partition(self._state.live_picture(), target), submit_partition)
 
     def change_slow_motion(self, steps: int) -> None:
-        """Slow down by this many steps, or speed up if `steps` is negative. A press counts even if the host is late."""
+        """Slow down by `steps`, or speed up if negative. Presses add up even before the host reports the new speed."""
         if self._dispatcher.refuse_if_read_only("pace"):
             return
         if not self._is_sending and self._state.now() - self._answered_at > REPORT_DELAY_S:

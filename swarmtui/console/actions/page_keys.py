@@ -13,7 +13,6 @@ class PageKeys:
         self._app, self._screen, self._state, self._view = context.app, context.screen, context.state, context.view
 
     def show_details(self) -> None:
-        """Open the detail page of the selected node, service or task."""
         from swarmtui.console.details import detail_lines
 
         target = self._screen.target

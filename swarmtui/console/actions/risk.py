@@ -36,8 +36,6 @@ _STATES = {
 
 @attrs.frozen
 class Prediction:
-    """A parsed command and the effect that it would have now."""
-
     command: Command
     effect: Effect
 
@@ -74,7 +72,7 @@ def view_for_prediction(model: Model, picture: Picture) -> View:
     def node_status(node: NodeRow) -> NodeStatus:
         state = _STATES.get(node.condition, "down" if node.condition.is_dead else "unknown")
         if node.name in picture.voters and node.name not in picture.reachable:
-            # A partitioned node already does not count towards the quorum.
+            # A voter behind a partition is already lost to the quorum, so do not report it as running.
             state = state if not node.condition.is_responding else "unknown"
         role = "manager" if node.is_manager else "worker"
         return NodeStatus(

@@ -33,7 +33,7 @@ def save_screenshot(context: KeyContext, name: str) -> None:
 
 
 def handle_escape(context: KeyContext, toggle_full_screen: Callable[[], None]) -> None:
-    """Handle Esc: clear the notification. Also end the first of: selection, search, filter, full screen, banner."""
+    """Clear the notification, and close one thing, in this order: selection, search, filter, full screen, banner."""
     pane = context.screen.active_pane
     if pane.selection_start is not None:
         pane.selection_start = None

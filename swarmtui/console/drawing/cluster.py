@@ -34,7 +34,7 @@ def place_cards(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
 
 
 def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequence[str] = ()) -> list[Line]:
-    """Draw the cards and one row below them, which shows each side's links or else its caption."""
+    """Draw the cards, and below each side of a partition its links, or its caption if it has no links."""
     card_width, columns = place_cards([len(side) for side in sides], width)
     pens = [Pen(width) for _ in range(CARD_ROWS + task_rows + 1)]
     first = 0

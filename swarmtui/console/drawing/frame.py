@@ -38,7 +38,6 @@ def framed(
 
 
 def padded(line: Line, width: int) -> Line:
-    """Pad or truncate the line to exactly `width` cells."""
     spare = width - line_width(line)
     if spare < 0:
         return Pen(width).write_spans(line).line()

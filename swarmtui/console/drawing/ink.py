@@ -34,12 +34,10 @@ def service_ink(colour_number: int) -> str:
 
 
 def line_width(spans: Iterable[Span]) -> int:
-    """Return the width of the spans in terminal cells."""
     return sum([len(text) if text.isascii() else cell_len(text) for text, _ in spans])
 
 
 def merge_spans(cells: Iterable[Span]) -> Line:
-    """Join adjacent spans that have the same style."""
     return tuple(("".join(text for text, _ in run), ink) for ink, run in groupby(cells, itemgetter(1)))
 
 
@@ -68,7 +66,6 @@ def one_line(text: str) -> str:
 
 
 def shorten(text: str, max_length: int) -> str:
-    """Truncate the text with an ellipsis to at most `max_length` characters."""
     return text if len(text) <= max_length else text[: max_length - 1] + "…"
 
 
@@ -122,7 +119,6 @@ class Pen:
         return self
 
     def write_padded(self, text: str, width: int, ink: str = PLAIN) -> Pen:
-        """Write the text, padded or truncated to exactly `width` cells."""
         return self.write(fit_to_width(text, width), ink)
 
     def write_number(self, text: str, width: int, ink: str = PLAIN) -> Pen:
@@ -170,7 +166,6 @@ ASCII_GLYPHS = str.maketrans(
 
 
 def to_ascii(text: str) -> str:
-    """Replace the glyphs for a terminal that supports only ASCII."""
     if text.isascii():
         return text
     return text.translate(ASCII_GLYPHS).encode("ascii", "replace").decode("ascii")

@@ -51,7 +51,7 @@ class BoxRow:
 
 
 def legend(rows: Sequence[BoxRow]) -> list[Span]:
-    """Return the legend, with the highest term shown as the example. `?` is explained only if it appears."""
+    """Return the legend, whose sample boxes use the highest term. `?` is explained only if it appears."""
     boxes = [box for row in rows for box in row.boxes]
     term = last_digits(max([1, *(box.term for box in boxes)]), TERM_DIGITS_MAX)
     texts = [f"[{term}] term {term}, committed", f"({term}) uncommitted"]

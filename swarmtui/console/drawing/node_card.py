@@ -18,7 +18,7 @@ CARD_ROWS = 4  # the height without task rows
 PADDED_WIDTH_MIN = 14
 ROOMY_TEXT_WIDTH = 20
 GAUGE_CELLS_MAX = 10
-NEW_ROW: Span = ("\n", "")  # forces a line break between words, unless they are on the last row
+NEW_ROW: Span = ("\n", "")  # a marker that makes `wrap_words` start a new row, if one is left
 
 
 class Standing(enum.Enum):
@@ -33,7 +33,7 @@ class Standing(enum.Enum):
 
 @attrs.frozen
 class Card:
-    """The contents of one node's card. Its second row shows the `note`, or else the `votes`, or else the `timer`.
+    """The contents of one node's card. Its second row shows the first that is set of `note`, `votes` and `timer`.
 
     `timer` is the remaining fraction of the election timeout. `votes` has one item per voter, true for a vote received.
     `follows` names the node to draw a link to: the leader, or the candidate that this node voted for. `link_label` is

@@ -10,7 +10,7 @@ import attrs
 from swarmtui.console.drawing.ink import Line, Span, merge_spans, term_ink
 
 BARS = " ▁▂▃▄▅▆▇█"
-SCALE_MIN = 3  # the smallest full-scale value, so that a single write does not fill the graph
+SCALE_MIN = 3  # a full bar stands for at least this many writes, so that one write does not fill the graph
 
 
 @attrs.frozen
@@ -42,7 +42,6 @@ def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
 
 
 def leader_row(seconds: Sequence[Second], width: int) -> Line:
-    """Draw the row that shows which node led at each time."""
     columns = _stretch_to_width(seconds, width)
     cells: list[Span] = []
     for (leader, term), run in groupby(columns, _leader_and_term):
@@ -58,7 +57,6 @@ def _leader_and_term(second: Second) -> tuple[str, int]:
 
 
 def seconds_shown(seconds: int, width: int) -> int:
-    """Return how many of the last `seconds` fit into a graph of this width."""
     return width // -(-width // seconds) if width > 0 else 0
 
 

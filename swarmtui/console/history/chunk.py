@@ -41,7 +41,6 @@ class Chunk:
             self.size += RECORD_BYTES * len(observation.change.records)
 
     def index_event(self, moment: float, event: Event) -> None:
-        """Add an event to the index used for stepping and searching."""
         self._moments.append(moment)
         self._texts.append(f"{event.node}\n{event.kind}\n{event.text}")
 
@@ -54,7 +53,6 @@ class Chunk:
         return self._items if self._sealed is None else self._sealed[0].unpack()
 
     def event_moments(self, words: str) -> list[float]:
-        """Return the moments of the events that match the filter `words`."""
         places = [place for place, moment in enumerate(self._moments) if moment >= self.start]
         if words:
             texts = self._texts if self._sealed is None else self._sealed[1].unpack()

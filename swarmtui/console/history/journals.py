@@ -43,7 +43,7 @@ def prepend_journals(
             earlier.drop_old_chunks()
             yield
     if latest:
-        # A journal older than KEPT_S may be truncated. Its node is unknown before its first item, so start there.
+        # Items older than KEPT_S may have been deleted, so begin only where each such journal has its first item.
         firsts = (next(iter(journal), (now, None))[0] for journal in journals.values())
         earlier.begins = max(earlier.begins, now - 2 * KEPT_S, *(first for first in firsts if first < now - KEPT_S))
         timeline.prepend(earlier)
@@ -63,7 +63,7 @@ def _observations(node: str, journal: Journal) -> Iterator[TimedObservation]:
             case LogLines():
                 yield moment, LogSeen(node, item)
             case HostReport():
-                # Yield it twice: one copy is moved back to the fault's time, and one marks a killed node as dead.
+                # Yield the report twice: the timeline backdates the first to the fault; the second marks nodes as dead.
                 yield from [(moment, HostSeen(item))] * 2
             case Manifest():
                 yield moment, NodesSeen(item.nodes)

@@ -17,7 +17,7 @@ from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
 from swarmtui.wire.node_calls import LogLine, LogLines, Mark, NodeReport, RecordsChanged
 
 OPENING_ROWS = 200  # how many earlier events, and earlier entries of each log, are included
-UNSETTLED_BANNER_S = 1.0  # an unfinished banner is shown only briefly, because a replay cannot update it
+UNSETTLED_BANNER_S = 1.0  # how long a replay shows a banner whose numbers were not final yet
 MARK_FIELDS = attrs.fields_dict(Mark).keys() & attrs.fields_dict(NodeReport).keys()
 
 Latest = Mapping[tuple[type, str], TimedObservation]

@@ -21,7 +21,7 @@ from swarmtui.wire.node_calls import LogLine, Mark
 T = TypeVar("T")
 
 POINTER_BYTES = 8
-SHARED = (Task, Service)  # stored by reference, because they are frozen, large and rarely change
+SHARED = (Task, Service)  # these classes are not copied, because they are frozen, large and rarely change
 # These classes are pickled as tuples, which is twice as fast.
 TUPLE_GETTERS = {cls: attrgetter(*attrs.fields_dict(cls)) for cls in (Event, Mark, LogLine, MarkSeen)}
 

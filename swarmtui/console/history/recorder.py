@@ -105,6 +105,5 @@ def log_tail_requests(model: Model, now: float) -> list[tuple[str, int, int]]:
 
 
 def read_observations(reader: RecordingReader) -> Iterator[TimedObservation]:
-    """Yield a recording's observations with their arrival times."""
     for moment, item in reader.items(RECORDED):
         yield moment, EventSeen(item) if isinstance(item, Event) else item

@@ -77,7 +77,6 @@ class Replay(Travel):
                 self.timeline.drop_old_chunks()
 
     def continue_reading(self, seconds: float) -> None:
-        """Continue reading the file for at most `seconds`."""
         until = time.monotonic() + seconds
         self.timeline.drop_old_chunks(keep_from=self.hold().moment)
         while not self.is_read and not self.timeline.is_full and time.monotonic() < until:

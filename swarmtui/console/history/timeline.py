@@ -22,7 +22,7 @@ from swarmtui.console.model.row_filter import row_filter
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest
 
-TIMELINE_BYTES_MAX = 12_000_000  # the process's memory grows by two to three times this amount
+TIMELINE_BYTES_MAX = 12_000_000  # a full timeline costs two to three times this much process memory
 CHUNK_WEIGHT = 2_000
 CHUNK_FOLD_S = 0.03  # a chunk is sealed once it takes this long to apply, so that a jump takes under 0.1 s
 COMPLETE_AFTER_S = 5.0  # the picture counts as complete after this long, even if some nodes have not responded
@@ -53,7 +53,7 @@ class _Cursor:
 
 
 class Timeline:
-    """The history from `begins` to `ends`. If `is_complete`, it begins when every source had first reported."""
+    """The history from `begins` to `ends`. `is_complete` means that the whole cluster is known from `begins` on."""
 
     def __init__(self, manifest: Manifest, chunk_weight: int | None = None) -> None:
         self.begins = self.ends = 0.0
@@ -144,7 +144,7 @@ class Timeline:
         return sum(chunk.size for chunk in self._chunks) > TIMELINE_BYTES_MAX
 
     def drop_old_chunks(self, *, before: float = 0.0, keep_from: float = math.inf) -> None:
-        """Drop the chunks older than `before`, and further ones while the timeline is full. Stop at `keep_from`."""
+        """Drop chunks older than `before`, and more while the timeline is full. Keep everything from `keep_from` on."""
         while len(self._chunks) > 1 and (start := self._chunks[1].start) <= keep_from:
             if start > before and not self.is_full:
                 return
@@ -154,11 +154,9 @@ class Timeline:
     # ------------------------------------------------------------------------------------------------------- looking
 
     def to_moment(self, now: float) -> float:
-        """Convert the current wall-clock time to a moment."""
         return now + self._shift
 
     def wall_time(self, moment: float) -> float:
-        """Convert a moment on the timeline to wall-clock time."""
         return moment - self._chunks[self._chunk_index(moment)].shift
 
     def state_at(self, moment: float) -> tuple[Model, Event | None]:

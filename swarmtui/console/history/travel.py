@@ -1,4 +1,4 @@
-"""Tracks which moment is shown and moves to another."""
+"""Tracks which moment of the cluster's history the console shows, and moves the view through time."""
 
 from __future__ import annotations
 
@@ -110,7 +110,6 @@ class Travel:
         return f"between {clock_text(view.begins, utc=self._utc)} and {clock_text(view.ends, utc=self._utc)}"
 
     def add_marker(self, title: str, moment: float) -> Event:
-        """Set a marker and return its event."""
         event = Event(self.timeline.wall_time(moment), "you", 0, MARKER, title[:MARKER_LETTERS_MAX] or "here")
         self.timeline.add_landmark(moment, event)
         return event

@@ -194,7 +194,6 @@ def confirmation_for(
 
 
 def _describe_last_replica_losses(effect: Effect) -> Iterator[str]:
-    """Describe the services that would lose their last replica, and whether they will restart."""
     endings = effect.endings
     for ending in endings[:LAST_REPLICAS_LISTED_MAX]:
         yield f"{ending.service}: {ending.running} of {ending.wanted} running becomes 0."

@@ -62,7 +62,6 @@ def shown_key(key: Key, custom_keys: Iterable[CustomKey]) -> str:
 
 
 def load_custom_keys() -> tuple[list[CustomKey], list[str]]:
-    """Load `keys.toml` and return its valid bindings and its error messages."""
     try:
         content = read_user_file(platformdirs.user_config_path("swarmtui") / FILE_NAME)
         return parse_custom_keys(content.decode("utf-8-sig"))

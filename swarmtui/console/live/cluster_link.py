@@ -279,7 +279,6 @@ class ClusterLink:
                 return
 
     def _recent_node_statuses(self) -> dict[str, Mark]:
-        """Return the latest status update of each node that sent one recently."""
         now = time.monotonic()
         return {node: mark for node, (mark, heard) in self._marks.items() if now - heard < SOURCE_SILENT_S}
 

@@ -11,7 +11,7 @@ from swarmtui.console.model.observations import LogSeen
 from swarmtui.wire.node_calls import LogLines, LogRange
 from swarmtui.wire.rpc import CallFailed
 
-REQUEST_INTERVAL_S = 0.1  # between two requests to the same node
+REQUEST_INTERVAL_S = 0.1  # the minimum time between two requests to the same node
 RESPONSE_TIMEOUT_S = 2.0
 
 
@@ -23,7 +23,7 @@ class LogRequests:
         self._sink = sink
         self._requests: dict[str, tuple[int, int]] = {}
         self._wakeups: dict[str, trio.Event] = {}
-        self._new = trio.Event()  # set when a node is requested for the first time
+        self._new = trio.Event()  # set on the first request for a node's log
         nursery.start_soon(self._run)
 
     def request(self, node: str, first: int, last: int) -> None:

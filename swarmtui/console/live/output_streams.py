@@ -20,8 +20,6 @@ RETRY_S = 1.0
 
 
 class OutputStreams:
-    """Runs one output stream for each followed (node name, task ID)."""
-
     def __init__(self, cluster: Cluster, sink: Sink, nursery: trio.Nursery) -> None:
         self._cluster = cluster
         self._sink = sink

@@ -49,7 +49,7 @@ class SwarmLink:
             self._output.follow({id for _, id in tasks}, self._last.snapshot, restart=restart)
 
     async def run(self, words: Sequence[str], agreed: str = "") -> Answer:
-        """Run a command. One that changes the swarm only returns a question; run it again with that as `agreed`."""
+        """Run a command. If it changes the swarm, return a confirmation question; pass that as `agreed` to proceed."""
         if self._last.state is not Link.LIVE and not {"help", "--help"}.intersection(words):
             return Answer(4, error=self._last.reason)  # fail at once; Docker would take 20 s
         try:
@@ -69,7 +69,6 @@ class SwarmLink:
         return docker_console_command_names()
 
     async def observe(self, sink: Sink) -> None:
-        """Poll the swarm and pass observations to `sink` until cancelled."""
         self._sink = sink
         async with trio.open_nursery() as nursery:
             self._output = SwarmOutput(self.swarm, sink, nursery)

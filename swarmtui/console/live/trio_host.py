@@ -89,7 +89,7 @@ class TrioHost:
     async def _run_call(function: Callable[[], Awaitable[Any]], future: asyncio.Future[Any]) -> None:
         try:
             value = await function()
-        except Exception as error:  # goes to the caller, and must not cancel the other tasks
+        except Exception as error:  # pass the error to the caller, so that it cancels no other task
             if not future.done():
                 future.set_exception(error)
         except BaseException:  # cancelled by `stop`

@@ -22,7 +22,7 @@ RELOAD_INTERVAL_S = 1.0  # how often a live page is refreshed
 class TextPage(Dialog[None]):
     """A scrollable page of text. If `lines` is a function, the page calls it periodically to refresh itself."""
 
-    AUTO_FOCUS: ClassVar[str | None] = ""  # `on_mount` sets the focus, which saves restyling the page
+    AUTO_FOCUS: ClassVar[str | None] = ""  # focusing in `on_mount` instead avoids restyling the page
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("escape,q,enter,space,question_mark", "leave", "close", show=False, priority=True),
         Binding("colon", "command", "the next command", show=False, priority=True),

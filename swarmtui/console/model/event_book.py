@@ -78,7 +78,7 @@ def merge_repeats(events: Reversible[Event], limit: int) -> tuple[list[Event], d
         if not _is_task_step(event):
             counts[id(newest)] += 1
         elif "state" in event.data and newest.data.get("recorded") == event.data["state"]:
-            kept[subject] = event  # the agent's report is better than the leader's event about it
+            kept[subject] = event  # show the agent's own event, not the leader's record of the same state
     return sorted(kept.values(), key=attrgetter("time"), reverse=True)[::-1], counts
 
 
@@ -87,7 +87,6 @@ def _is_task_step(event: Event) -> bool:
 
 
 def _merge_key(event: Event) -> tuple[object, ...]:
-    """Return the key by which events are merged into one row."""
     if _is_task_step(event):
         return (event.object,)
     if event.kind == "election" and "what" in event.data:  # ignore the text, which contains varying durations

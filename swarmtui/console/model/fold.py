@@ -39,7 +39,7 @@ from swarmtui.objects.versions import version_label
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Mark, RecordsChanged
 
-QUIET_S = 1.5  # a longer pause between status updates may have shown the node as silent
+QUIET_S = 1.5  # after a longer gap between status updates, check again whether the node was silent
 SETTLE_S = 0.1  # how often to record changes that come with time alone, such as a node going silent
 PATHS_MAX = 5000  # tasks whose sequence of states is remembered
 ROLLBACK_SHOWN_S = 300.0  # how long the banner stays after the rollback has completed
@@ -87,7 +87,6 @@ class Model:
     # ------------------------------------------------------------------------------------------------------- fold
 
     def apply_observation(self, observation: observations.Observation, now: float) -> None:
-        """Apply one observation that arrived at `now`."""
         self._dispatch_observation(observation, now)
         if abs(now - self._settled_at) >= SETTLE_S:
             self._record_state(now)
@@ -279,7 +278,6 @@ class Model:
         return noted or bool(self.down_by and (self.host is None or self.host.pid == self.down_by))
 
     def situation(self, now: float) -> Situation:
-        """Return the state of the nodes, the leader and the quorum at `now`."""
         if self.swarm is not None:
             return SwarmSituation(self.nodes, self.records.records_of(Node), self.swarm, now)
         links = self.host.links if self.host is not None else {}
@@ -287,7 +285,6 @@ class Model:
         return Situation(self.nodes, self.names, links, now, is_down=self.is_down, timers_run=timers_run)
 
     def state(self, now: float) -> ClusterState:
-        """Return the state of the nodes, the leader, the quorum and the tasks at `now`."""
         situation = self.situation(now)
         return ClusterState(situation, self._service_table(situation).tasks)
 
@@ -307,7 +304,6 @@ class Model:
     # ---------------------------------------------------------------------------------------------------- picture
 
     def picture(self, now: float) -> Picture:
-        """Return everything that the panes draw, as of `now`."""
         situation = self.situation(now)
         table = self._service_table(situation)
         connection, connection_since, connection_reason = situation.connection
@@ -352,7 +348,7 @@ class Model:
         )
 
     def _prefer_recorded_banner(self, banner: Banner | None, now: float) -> Banner | None:
-        """Return the banner that was shown when recording began, unless it is outdated. Then return `banner`."""
+        """Return the banner that was shown when recording began, or `banner` once the recorded one is outdated."""
         old = self._recorded_banner
         if old is None or now > old.until or self.incidents.current or (banner and banner.since > old.recorded_at):
             return banner
@@ -373,7 +369,7 @@ def prefer_rollback_banner(incident: Banner | None, services: Iterable[Service],
 
 
 def _rollback_banner(service: Service, now: float) -> Banner | None:
-    """Report a rollback, because the service looks healthy afterwards."""
+    """Return a banner for a recent rollback, which is easy to miss because the service looks healthy again."""
     status = service.update_status
     if status is None:
         return None

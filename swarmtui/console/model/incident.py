@@ -140,7 +140,6 @@ class Incident:
         return "writes continued"
 
     def _tasks_text(self, quorum: Quorum) -> str:
-        """Describe how many tasks were replaced and what the others wait for."""
         moved, left = len(self.moved), len(self.slots) - len(self.moved)
         took = f" in {format_duration(max(self.moved.values()))}" if moved else ""
         if left and quorum.held:

@@ -23,13 +23,11 @@ from swarmtui.console.model.situation import Situation
 from swarmtui.wire.host_calls import FaultReport, HostReport, Power
 
 REMEMBERED_MAX = 12  # how many past banners and past outages are kept
-SETTLES_AFTER_S = 30.0  # measuring ends once writes have worked for this long
+SETTLES_AFTER_S = 30.0  # an incident is closed once writes have worked for this long
 
 
 @attrs.frozen
 class ClusterState:
-    """The state of the nodes, the leader, the quorum and the tasks at one moment."""
-
     situation: Situation
     tasks: Sequence[TaskRow]
 
@@ -46,7 +44,7 @@ class Incidents:
         self._leaderships = leaderships
         self._known_faults: dict[int, FaultReport] = {}
         self._ended: set[str] = set()
-        self._without_writes = 0.0  # the last time without a quorum
+        self._without_writes = 0.0  # when the cluster last lacked a quorum
         self._outage: Incident | None = None  # the incident that stopped writes, until they resume
         self.outages: dict[float, float | None] = {}  # end time by start time; None while it lasts
         self._banners: dict[float, Banner] = {}  # the last banner of each recent incident, by start time
@@ -83,7 +81,6 @@ class Incidents:
                 self.open_incident(fault.since, verb, hit or fault.nodes, loses_tasks, state, subject, fault.order)
 
     def _open_recovery(self, ended: list[FaultReport], report: HostReport, state: ClusterState) -> None:
-        """Start a recovery for faults that were healed or have expired."""
         powered = [fault for fault in ended if fault.kind in ("kill", "pause", "stop")]
         nodes = tuple(dict.fromkeys(name for fault in powered for name in fault.nodes))
         began = min((power.since for power in report.nodes if power.name in nodes and power.since), default=state.now)

@@ -17,7 +17,7 @@ LANE_CHANGES_MAX = 500  # per node; the oldest changes are dropped first
 
 @attrs.frozen
 class LaneCell:
-    """One time bucket of a lane. `condition` is None if unknown; `begins` is true if the condition is new."""
+    """One cell of a node's role history. `condition` is None if unknown. `begins` is true if it starts here."""
 
     condition: NodeCondition | None
     term: int = 0
@@ -66,7 +66,7 @@ class Lane:
         self.changes = self.with_change(now, condition, term)
 
     def with_change(self, now: float, condition: NodeCondition, term: int) -> Changes:
-        """Return the changes with this condition appended, without storing them."""
+        """Return a copy of `changes` with this condition appended if it is new. The lane is not modified."""
         if self.changes:
             last = self.changes[-1]
             if last[1] is condition and last[2] == term:

@@ -34,7 +34,6 @@ class Leaderships:
         self._commit = 0
 
     def record_commit(self, commit: int) -> None:
-        """Record a commit index that any node reported."""
         self._commit = max(self._commit, commit)
 
     def record_leader(self, name: str, term: int, moment: float) -> LeadershipSpan:
@@ -61,7 +60,6 @@ class Leaderships:
         return span.votes if span is not None and span.name == name else ()
 
     def last_before(self, moment: float) -> LeadershipSpan | None:
-        """Return the last leadership that began before `moment`."""
         earlier = [span for span in self._leaderships.values() if span.led_at < moment]
         return max(earlier, key=lambda span: span.term, default=None)
 

@@ -24,7 +24,7 @@ TERM_STARTS_MAX = 20
 DELETED_MAX = 200  # overwritten entries that are remembered
 
 Commit = tuple[tuple[str, ...], int, int]
-"""Why a leader committed an entry: (the nodes that formed the majority, the index and term that they had reached)."""
+"""Why a leader committed an entry: (nodes in the majority, log index that they had reached, term at that index)."""
 NO_COMMIT: Commit = ((), 0, 0)
 
 
@@ -105,8 +105,6 @@ class LogRow:
 
 
 class LogBook:
-    """The known parts of all managers' logs."""
-
     def __init__(self) -> None:
         self.nodes: dict[str, NodeLog] = {}
         self.version = 0  # incremented on every change, so that an unchanged log is not redrawn
@@ -215,7 +213,7 @@ class LogBook:
         return [(node, *span) for node, span in ranges if span is not None]
 
     def ranges_to_fetch(self, nodes: Sequence[str], count: int, indexes: Sequence[int]) -> list[tuple[str, int, int]]:
-        """Return the requests of `tail_ranges`, except for a node whose older entries in `indexes` are unfetched."""
+        """Return one request per node: for a missing older entry in `indexes`, or else for its last `count` entries."""
         ranges = {node: (first, last) for node, first, last in self.tail_ranges(nodes, count)}
         for node in nodes:
             older = (index for index in indexes if node in self.nodes and index <= self.nodes[node].last - count)
@@ -224,7 +222,6 @@ class LogBook:
         return [(node, *span) for node, span in ranges.items()]
 
     def _missing_range(self, node: str, top: int, count: int) -> tuple[int, int] | None:
-        """Return the range that still has to be fetched from this node for `count` rows ending at index `top`."""
         log = self.nodes.get(node)
         if log is None:
             return None

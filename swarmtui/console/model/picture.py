@@ -66,8 +66,8 @@ class FaultRow:
     until: float | None
     nodes: tuple[str, ...]  # empty for a fault between services
     stops_timers: bool = False
-    held: int = 0  # the number of connections between tasks that it blocks
-    warnings: tuple[str, ...] = ()  # each names traffic that the fault does not affect, and a remedy
+    held: int = 0  # how many connections between tasks the fault blocks
+    warnings: tuple[str, ...] = ()  # each says which traffic escapes the fault and how to fix that
 
 
 @attrs.frozen

@@ -81,7 +81,6 @@ def _election_reasons(win: Event, facts: Facts) -> list[str]:
 
 
 def _why_not_replaced(incident: Incident | Drain, facts: Facts) -> str:
-    """Explain why the first task that has not been replaced is still waiting."""
     name = next((name for name in incident.slots if name not in incident.moved), "")
     old = facts.tasks.get(incident.slots[name]) if name else None
     why = why_not_replaced(old, facts) if old is not None else ""

@@ -92,7 +92,6 @@ class _Entry:
 
     @cached_property
     def _row_without_crash_loop(self) -> ServiceRow:
-        """The row to show while there is no crash loop."""
         return self._diagnosed_row(None, math.inf)
 
     def _diagnosed_row(self, host: HostReport | None, now: float) -> ServiceRow:
@@ -165,7 +164,6 @@ def _add_trouble_to_row(
 
 
 def job_row(row: ServiceRow, service: Service, run: Run) -> ServiceRow:
-    """Return the row with the state and text of the job's current run."""
     state, text = (row.state, row.text) if row.state is ServiceState.STOPPED else _job_state_and_text(row, service, run)
     return attrs.evolve(row, state=state, text=text)
 
@@ -175,7 +173,7 @@ def _job_state_and_text(row: ServiceRow, service: Service, run: Run) -> tuple[Se
     if run.is_over:
         return ServiceState.SCHEDULED if service.schedule else ServiceState.COMPLETE, words
     if not row.running and row.state in (ServiceState.STARTING, ServiceState.RESTARTING):
-        is_retry = any(task.restarts for task in run.active)  # otherwise the row's text is about an earlier run
+        is_retry = any(task.restarts for task in run.active)  # if none restarted, `row.text` is about an old run
         if is_retry or row.state is ServiceState.STARTING:
             return row.state, f"{words}, {row.text}"
     return ServiceState.RUNNING, words

@@ -121,7 +121,6 @@ class TaskRow:
 
     @property
     def state_reason(self) -> str:
-        """The reason for the task's state."""
         return self.error or self.waits or self.message
 
     @property
@@ -140,7 +139,6 @@ class TaskRow:
 
     @property
     def is_stopping(self) -> bool:
-        """Whether the task was told to stop and has not stopped yet."""
         is_gone = self.override in (Override.LOST, Override.STOPPED)
         return self.past and not is_gone and TaskState.ASSIGNED <= self.state <= TaskState.RUNNING
 

@@ -96,7 +96,6 @@ class Situation:
         return {name: self._displayed_condition(name, alone) for name, alone in self.direct_conditions.items()}
 
     def history_condition(self, name: str) -> NodeCondition:
-        """Return the condition to record in the node's role history."""
         return self.conditions[name]
 
     def _displayed_condition(self, name: str, direct: NodeCondition) -> NodeCondition:
@@ -106,7 +105,6 @@ class Situation:
 
     @cached_property
     def dead_nodes(self) -> frozenset[str]:
-        """The nodes that are known to be dead."""
         return frozenset(name for name, condition in self.direct_conditions.items() if condition.is_dead)
 
     @property
@@ -134,7 +132,6 @@ class Situation:
 
     @cached_property
     def dead_or_paused_nodes(self) -> frozenset[str]:
-        """The nodes that are dead or paused."""
         return self.dead_nodes | self.paused_nodes
 
     def voters_reached_by(self, node: NodeKnowledge) -> frozenset[str]:
@@ -167,7 +164,6 @@ class Situation:
 
     @cached_property
     def claimed_leaders(self) -> tuple[NodeKnowledge, ...]:
-        """The responding nodes that claim to lead."""
         answering = (node for name, node in self.nodes.items() if name in self.responding_nodes)
         return tuple(node for node in answering if node.mark is not None and node.mark.raft_role == "leader")
 
@@ -189,7 +185,7 @@ class Situation:
 
     @cached_property
     def minority_leader(self) -> MinorityLeader | None:
-        """The leader that has lost its majority while enough voters remain to elect another, or None."""
+        """The leader that has lost its majority, if the other voters can elect a new one. Otherwise None."""
         if self.leader is not None or self.quorum.up < self.quorum.needed:
             return None
         node = max(self.claimed_leaders, key=lambda node: node.term, default=None)
@@ -275,7 +271,6 @@ class Situation:
 
     @property
     def smaller_side(self) -> tuple[str, ...]:
-        """The smaller side of a partition."""
         return min((self._reachable_from(name) for name in self.nodes), key=len, default=())
 
     def _reachable_from(self, name: str) -> tuple[str, ...]:

@@ -46,7 +46,7 @@ def _rule_label(rule: TrafficRule) -> str:
 
 
 def _should_label_task(place: Place, rule: TrafficRule, *, is_partition: bool) -> bool:
-    """Whether to label the task. A partition affects all tasks, so only those that were split off get a label."""
+    """Whether the task gets the rule's label. In a partition, only the tasks that were split off get it."""
     side = rule.side_of(place)
     if side is None or not is_partition:
         return side is not None

@@ -8,7 +8,7 @@ from swarmtui.console.model.node_book import SILENT_AFTER_S
 from swarmtui.wire.node_calls import Mark
 
 GRAPH_SECONDS = 60
-ENTRIES_PER_MARK_MAX = 1_000_000  # only --force-new-cluster makes the commit index jump further
+ENTRIES_PER_MARK_MAX = 1_000_000  # a larger jump in the commit index comes from --force-new-cluster
 
 
 class WriteRate:

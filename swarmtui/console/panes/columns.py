@@ -25,7 +25,6 @@ class Column:
 
 
 def fitting_columns(columns: Sequence[Column], room: int, picture: Picture) -> list[Column]:
-    """Return the columns that fit into `room` cells, in their original order."""
     columns = [column for column in columns if picture.can.is_local or column.title not in LOCAL_ONLY]
     kept = []
     for column in sorted(columns, key=lambda column: column.rank):
@@ -54,7 +53,6 @@ def sum_usage(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, float]:
 
 
 def format_usage(tasks: Iterable[TaskRow], picture: Picture) -> dict[str, Span]:
-    """Format the tasks' total CPU and memory use for display."""
     if not (used := sum_usage(tasks, picture)):
         return {}
     percent, megabytes = round(used["cpu"]), used["memory"] / 2**20

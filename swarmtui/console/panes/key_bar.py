@@ -1,4 +1,4 @@
-"""Draws the key bar: one row of at most eight keys, for the selection."""
+"""Draws the key bar: one row of at most eight keys that apply to the selected node, service or task."""
 
 from __future__ import annotations
 
@@ -79,7 +79,6 @@ class KeyBar(LineWidget):
         return next((entry for entry in entries if key and entry[0] == shown_key(key, self.custom_keys)), None)
 
     def on_click(self, event: events.Click) -> None:
-        """Simulate the key whose name or label was clicked."""
         shown = clicked_key(self.spans_before_click(event.x, event.y))
         if shown and event.button == LEFT_BUTTON and event.chain == 1:  # a second click could undo the first
             names = {key.shown: key.key for key in KEYS if key.bar}

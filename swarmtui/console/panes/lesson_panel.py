@@ -23,8 +23,6 @@ KEY_OF_SHOWN = {"PgDn": "pagedown", "PgUp": "pageup", "esc": "escape", "any key"
 
 
 class _Lines(LineWidget):
-    """A widget that shows the given lines and takes their height."""
-
     def set_lines(self, lines: list[Line], view: View) -> None:
         self._given = lines
         self.styles.height = len(lines)

@@ -47,7 +47,6 @@ class LineWidget(Widget):
         return None
 
     def show(self, view: View) -> None:
-        """Draw this view, unless the widget is hidden or has no size yet."""
         self.view = view
         self.ascii = view.ascii
         width, height = self.size
@@ -56,7 +55,6 @@ class LineWidget(Widget):
         self.show_lines(self.draw(view, width, height)[:height])
 
     def show_lines(self, lines: list[Line]) -> None:
-        """Repaint the lines that differ from those on the screen."""
         old, old_cursor, was_current = self._lines, self._cursor, self._was_current
         self._store_lines(lines)
         changed = {y for y, (before, now) in enumerate(zip_longest(old, lines)) if before != now}

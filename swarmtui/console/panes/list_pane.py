@@ -165,7 +165,6 @@ class ListPane(FramedPane, can_focus=True):
         return self.HAS_HEADER
 
     def is_awaiting_data(self, view: View) -> bool:
-        """Whether the pane is still waiting for its data."""
         picture = view.picture
         return self.NEEDS_RECORDS and (picture.connection is Connection.CONNECTING or not picture.has_records)
 
@@ -175,7 +174,6 @@ class ListPane(FramedPane, can_focus=True):
         return f"nothing matches /{self.filter}   esc shows all" if self.filter else self.empty_text()
 
     def _clamp_position(self) -> None:
-        """Clamp the cursor and the scroll position to the current rows."""
         self.cursor = max(0, min(self.cursor, self.count - 1))
         self._track_selection()
         self._scroll_into_view(self.cursor)
@@ -187,7 +185,6 @@ class ListPane(FramedPane, can_focus=True):
         self.top = max(0, min(self.top, self.count - self.window))
 
     def _track_selection(self) -> None:
-        """Move the cursor to the selected object's current position."""
         if not self.chosen_id:
             self._choose(self.cursor)
             return
@@ -226,12 +223,10 @@ class ListPane(FramedPane, can_focus=True):
         self.action_move(pages * max(1, self.window - 1))
 
     def action_move_sideways(self, steps: int) -> None:
-        """Scroll long rows sideways."""
         self.shift = max(0, self.shift + steps * SHIFT_LETTERS)
         self.redraw()
 
     def scrolled_text(self, text: str) -> str:
-        """Apply the horizontal scroll offset to a row's last field."""
         return text[self.shift :]
 
     def action_home(self) -> None:
@@ -286,7 +281,6 @@ class ListPane(FramedPane, can_focus=True):
     # -------------------------------------------------------------------------------------------------- selecting
 
     def ensure_cursor(self) -> None:
-        """Load all rows and make sure that there is a cursor."""
         if self.view is not None:
             self.activate(self.view)
 
@@ -296,7 +290,6 @@ class ListPane(FramedPane, can_focus=True):
         self.action_move(position - self.cursor)
 
     def show_match(self, position: int) -> None:
-        """Jump to a row that matches the search."""
         self.jump_to(position)
 
     def toggle_selection(self) -> None:

@@ -28,13 +28,13 @@ WORDS_GAP = 2
 WORDS_DEPTH = 60  # how many of the newest entries are described
 NEWEST_MIN = 3  # columns reserved for the newest entries
 TERM_CHANGES_SHOWN = 2
-BEHIND_MIN = 3  # a smaller lag is not shown, because reports arrive at different times
+BEHIND_MIN = 3  # a node is marked as behind from this many entries on, as reports arrive at different times
 _NUMBER = re.compile(r"\d+")
 
 
 @attrs.frozen
 class LogFigure:
-    """The log diagram. `newest` describes the newest entry, for when no descriptions fit beside the boxes."""
+    """The log diagram. `newest` describes the newest entry; it is shown if no text fits beside the boxes."""
 
     indexes: Sequence[int]
     rows: Sequence[BoxRow]
@@ -143,7 +143,7 @@ def _node_box_row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: in
     is_usual = node.condition is NodeCondition.FOLLOWER
     name = shorten(one_line(node.name), NAME_WIDTH_MAX)
     label = (f"  {name}", "") if is_usual else (f"{look.glyph} {name}", look.ink)
-    if not answers:  # the node may have any entry after the first unknown one
+    if not answers:  # an unresponsive node may have received more entries, so show the missing ones as unknown
         known = next((at for at, box in enumerate(boxes) if box.entry is Entry.UNKNOWN), len(boxes))
         boxes = [*boxes[:known], *(Box(Entry.UNKNOWN) if box.entry is Entry.MISSING else box for box in boxes[known:])]
     note: Span = ("", "")

@@ -140,7 +140,6 @@ class LogGrid(StreamPane):
 
     @property
     def selected_index(self) -> int | None:
-        """The index of the entry under the cursor."""
         return None if self.chosen_row is None else self.row_key(self.chosen_row)[0]
 
     @property
@@ -242,7 +241,6 @@ def log_line(row: LogRow, fields: Fields, shift: int = 0, pointer: Span = (" ", 
 
 
 def is_committed_everywhere(row: LogRow) -> bool:
-    """Whether every manager has this entry and knows that it is committed."""
     return all(cell.state == "compacted" or (cell.committed and cell.term == row.term) for cell in row.cells)
 
 
@@ -256,7 +254,7 @@ def state_text(row: LogRow) -> str:
     if row.term is None and not row.committed:  # no node's entry has been fetched yet
         return "waiting"
     if row.committed and not row.note and row.holders < majority(row.voters):
-        return "committed"  # a majority has it, but not all of them have reported to the console yet
+        return "committed"  # omit the count: some nodes that have the entry have not reported it yet
     return row.note or f"{'committed' if row.committed else 'waiting'} {row.holders}/{row.voters}"
 
 

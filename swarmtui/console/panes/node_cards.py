@@ -169,7 +169,6 @@ def _task_groups(node: NodeRow, picture: Picture) -> list[tuple[Span, list[Span]
 
 
 def _task_heading_and_ink(task: TaskRow, node: NodeRow, picture: Picture) -> tuple[Span, str]:
-    """Return the heading to list the task under, and the style of its name."""
     if task.is_lost:
         return ("lost", "error"), "quiet"
     if task.is_unknown and node.condition is NodeCondition.PAUSED:

@@ -46,7 +46,6 @@ class NodeStrip(FramedPane, can_focus=True):
         self._cursor_line: int | None = None
 
     def height_range(self, picture: Picture, width: int, screen_height: int) -> range:
-        """Return the range of heights at which cards or a table can be drawn."""
         sides = _nodes_with_cards(picture, width)
         if not sides:
             most = max(TABLE_ROWS_MIN, screen_height // (4 if picture.can.shows_raft else 5))
@@ -147,7 +146,6 @@ class NodeStrip(FramedPane, can_focus=True):
             self.post_message(self.Chosen())
 
     def action_move(self, rows: int) -> None:
-        """Move the selection by `rows` nodes, stopping at the ends."""
         if self._names:
             at = self._names.index(self.chosen) if self.chosen in self._names else -1 if rows > 0 else 1
             self.choose(self._names[min(len(self._names) - 1, max(0, at + rows))])

@@ -56,14 +56,14 @@ def _column_values(node: NodeRow) -> dict[str, Span]:
         if record.spec.role is not record.role and node.condition.is_responding:
             values["role"] = "demoting" if node.is_manager else "promoting", "warn"
         elif not node.is_manager and node.condition in (NodeCondition.DOWN, NodeCondition.UNKNOWN):
-            values["role"] = "worker", "follower"  # the status column shows that it is down
+            values["role"] = "worker", "follower"  # the status column already says that the worker is down
     if node.cut_off:
         values["status"] = "cut off", "bad"
     return values
 
 
 def _lane_cell(cell: LaneCell) -> Span:
-    """Draw one cell of a node's role history. An outage has a symbol in its first cell; a dead node is then blank."""
+    """Draw one cell of a node's role history. A symbol marks an outage's start; a dead node's later cells are blank."""
     condition = cell.condition
     if condition is None or condition is NodeCondition.ASKING:
         return " ", ""

@@ -18,7 +18,7 @@ class Row:
     source: str
     target: str
     text: str
-    detail: str = ""  # follows the text, less prominently
+    detail: str = ""  # secondary text, drawn after the row's main text
     ink: str = PLAIN
     lost: bool = False  # the message never arrived
     in_flight: bool = False  # the message has not arrived yet
@@ -26,7 +26,6 @@ class Row:
 
 
 def sequence_diagram(names: Sequence[str], rows: Iterable[Row], width: int) -> list[Line]:
-    """Return a heading with the participants' names, then one line for each row."""
     lane = max(LANE_WIDTH_MIN, min(LANE_WIDTH_MAX, width // 3 // max(1, len(names))))
     columns: dict[str, int] = {}
     heading = Pen(width).skip()

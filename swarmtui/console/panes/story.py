@@ -44,7 +44,6 @@ class Story(FramedPane):
         return self.draw_framed(rows or [((" nothing yet", "quiet"),)], (width, height), "What happened")
 
     def rows(self, view: View, width: int, room: int) -> list[Line]:
-        """Draw the current banner, problems and faults in at most `room` lines."""
         picture = view.picture
         if picture.connection is not Connection.LIVE:
             glyph, ink, parts = _connection_notice(view)
@@ -119,7 +118,6 @@ def _active_faults(picture: Picture, banner: Banner | None) -> list[FaultRow]:
 
 
 def _fault_rows(faults: Sequence[FaultRow], view: View, width: int, room: int) -> list[Line]:
-    """Draw a row for each fault, followed by as many of its warnings as fit."""
     lines: list[Line] = []
     for position, fault in enumerate(faults[: max(0, room)], 1):
         spare = room - len(lines) - 1 - (len(faults) - position)

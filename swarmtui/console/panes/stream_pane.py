@@ -59,7 +59,6 @@ class StreamPane(ListPane):
             self._top_key, self._cursor_key = self.row_key(min(self.top, self.count - 1)), self.row_key(self.cursor)
 
     def follow(self, following: bool) -> None:
-        """Start or stop following the newest row."""
         self.following = following
         if self.view is not None:
             self.count = self.load(self.view)
@@ -86,7 +85,7 @@ class StreamPane(ListPane):
         self.action_move(-self.count)
 
     def select_row(self, position: int) -> None:
-        # A click on a pane that follows new rows and has no cursor only focuses it.
+        # If the pane is following new rows and has no cursor, a click focuses it but selects nothing.
         if self._has_cursor or not self.following or self.selection_start is not None:
             self._wants_cursor, self._cursor_key = True, self.row_key(position)
             self.follow(False)

@@ -161,7 +161,6 @@ class TaskList(ListPane):
         return max(6, min(self._longest["node"], width // 6))
 
     def scroll_to_service(self, service: str) -> None:
-        """Scroll to this service's tasks and select the first."""
         first = next((at for at, task in enumerate(self.tasks) if task.service == service), None)
         if first is not None:
             self.top = first
@@ -183,7 +182,6 @@ OVERRIDE_LOOKS = {
 
 
 def task_appearance(task: TaskRow) -> tuple[str, str, str]:
-    """Return the glyph, label and style of a task's state."""
     if task.override is not Override.NONE:
         return OVERRIDE_LOOKS[task.override]
     state = task.state

@@ -21,8 +21,6 @@ LANDMARKS: dict[str, Span] = {
 
 
 class TimeBar(LineWidget):
-    """Two lines: the history keys and the timeline."""
-
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         if view.time is None:
             return []
@@ -31,7 +29,6 @@ class TimeBar(LineWidget):
 
 
 def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
-    """Draw as many history keys as fit."""
     keys = [
         ("space", "live" if time.speed is None else "pause" if time.is_playing else "play"),
         ("[ ]", "event"),
@@ -51,7 +48,6 @@ def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
 
 
 def draw_timeline(time: TimeView, width: int, *, utc: bool) -> Line:
-    """Draw the timeline with its landmarks and the current position."""
     end = f" {clock_text(time.ends, utc=utc)}{'…' if time.has_more else ' '}"
     pen = Pen(width).write(f" {clock_text(time.begins, utc=utc)} ", "quiet")
     length = max(1, pen.room - len(end))
@@ -71,7 +67,6 @@ def draw_timeline(time: TimeView, width: int, *, utc: bool) -> Line:
 
 
 def history_label(view: View, time: TimeView) -> Span:
-    """Return the header label for a view of the past or a replay."""
     clock = clock_text(view.now, utc=view.utc)
     if time.speed is None:
         return f" PAST {clock} ", "held-fill"

@@ -43,7 +43,7 @@ class WritePane(FramedPane):
 
 
 def graph_seconds(picture: Picture) -> list[Second]:
-    """Return the graph's data for each complete second, oldest first. An outage since then is shown in the last."""
+    """Return the data for each complete second, oldest first. An outage that just began is shown in the last one."""
     last = int(picture.now) - 1
     seconds = []
     for at in range(last - GRAPH_SECONDS + 1, last + 1):
@@ -54,7 +54,6 @@ def graph_seconds(picture: Picture) -> list[Second]:
 
 
 def _last_outage_legend(picture: Picture) -> list[Span]:
-    """Return the legend for the most recent write outage."""
     began, ended = max(picture.outages, key=lambda outage: outage[0], default=(0.0, 0.0))
     if ended is None:
         return [(" ╳ stopped ", "bad")]

@@ -34,7 +34,6 @@ def encode_screen(columns: int, lines: Iterable[Iterable[Segment]]) -> Frame:
 
 
 def change_event(old: Frame, new: Frame) -> bytes:
-    """Return the event that updates a page from `old` to `new`."""
     rows = ",".join(f"[{y},{row}]" for y, row in enumerate(new.rows) if y >= len(old.rows) or row != old.rows[y])
     size = f'"columns":{new.columns},"height":{len(new.rows)}'
     return f'data: {{{size},"notice":{json.dumps(new.notice)},"rows":[{rows}]}}\n\n'.encode()

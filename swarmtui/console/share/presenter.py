@@ -15,8 +15,6 @@ FRAME_INTERVAL_S = 0.2
 
 @attrs.define
 class Share:
-    """The application's handle on a running server."""
-
     url: str
     _server: ShareServer
     _token: trio.lowlevel.TrioToken

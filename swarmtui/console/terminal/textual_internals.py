@@ -36,7 +36,6 @@ class SteadyModalScreen(ModalScreen[T]):
 
 
 def rebind(app: App[Any], key: str, action: str) -> None:
-    """Bind a key to an action, replacing its previous binding."""
     app._bindings.key_to_bindings[key] = [Binding(key, action, show=False, priority=True)]
 
 
