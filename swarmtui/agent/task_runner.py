@@ -31,7 +31,7 @@ from swarmtui.agent.health import HealthState, TaskHealth
 from swarmtui.agent.task.executor import Executor, Exit, TaskAction, TaskFailed, TaskRejected, Workload
 from swarmtui.agent.task.volume_claims import VolumeClaims, WritableVolume
 from swarmtui.agent.task_secrets import TaskSecrets
-from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, HealthTiming, health_timing
 from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
 from swarmtui.objects.specs import HealthConfig, PortConfig
@@ -256,7 +256,7 @@ class TaskRunner:
         )
 
     def _would_be_replaced(self) -> bool:
-        if follows_compose(self.task.spec):
+        if is_compose_container(self.task.spec):
             return False
         return self.task.spec.restart_policy.condition is not RestartCondition.NONE and self._has_leader()
 

@@ -78,10 +78,10 @@ def _open_console(
 
     rest = console.rest_of_up
 
-    def finish_up() -> int:
+    def finish_command() -> int:
         return DONE if rest is None else run(attrs.evolve(command, run=rest.finish), context, Arguments({}))
 
-    return open_console(console.directory, console.watch, rest, finish_up, share)
+    return open_console(console.directory, console.watch, rest, finish_command, share)
 
 
 def _record_or_replay(request: MakeRecording | OpenReplay, terminal: Terminal, share: Share | None) -> int:

@@ -44,7 +44,7 @@ GO = b"!"
 NOT_BEGUN = b"?"  # the fork did not get our descriptors, because of a limit or a security module
 
 
-def hand_over(argv: list[str]) -> int | None:
+def run_in_warm_process(argv: list[str]) -> int | None:
     """Run a command in a warm process and return its exit code, or None if this process must run it."""
     if not is_warm_process_enabled() or not (sys.stdin and sys.stdout and sys.stderr) or _is_being_debugged():
         return None

@@ -31,7 +31,7 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
     run = Run(script)
     run.play_all()
     if request.check:
-        context.out.show(_check_report(run))
+        context.out.show(_violations_document(run))
         return FAILED if run.violations else DONE
     if not context.place.can_show_console:
         raise CommandFailed("the lab needs a terminal; without one, use: swarmtui lab check SCENE")
@@ -59,7 +59,7 @@ def _scene_listing(request: ListLab) -> Listing:
     return Listing(tuple(Column(field.upper(), field) for field in rows[0].values), rows, quiet="name")
 
 
-def _check_report(run: Run) -> Document:
+def _violations_document(run: Run) -> Document:
     script = run.script
     violations = [{"name": one.name, "move": run.violating_move(one), "detail": one.detail} for one in run.violations]
     value = {"name": script.name, "without": script.without, "moves": run.position, "violations": violations}

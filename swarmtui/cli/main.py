@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED, USAGE
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
-from swarmtui.interpreter.streams import open_missing_streams, redirect_to_null, replace_unencodable
+from swarmtui.interpreter.streams import open_missing_streams, redirect_to_null, tolerate_encoding_errors
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -50,7 +50,7 @@ def run_parsed(parsed: Parsed, when_done: Callable[[], None] | None = None) -> i
 
 
 def _print_help(text: str) -> int:
-    replace_unencodable()
+    tolerate_encoding_errors()
     sys.stdout.write(text + "\n")
     return DONE
 

@@ -23,7 +23,7 @@ from swarmtui.commands.selection.scopes import command_scope
 from swarmtui.interpreter.execution import (
     internal_error_text,
     reads_project,
-    run_connected,
+    run_with_prompt,
     with_global_options,
     working_directory,
 )
@@ -154,9 +154,9 @@ async def _execute(
     try:
         directory = select(context, command_scope(command, arguments)).directory
     except ProjectNotStarted as error:
-        from swarmtui.interpreter.stopped_cluster import skip_teardown
+        from swarmtui.interpreter.stopped_cluster import accept_stop_or_rm
 
-        if skip_teardown(context, command, arguments, str(error)):
+        if accept_stop_or_rm(context, command, arguments, str(error)):
             return
         raise
     if not context.machine.is_running(directory):
@@ -168,7 +168,7 @@ async def _execute(
         context.place = attrs.evolve(context.place, selector=str(directory))
     async with context.machine.connect(directory) as cluster:
         context.found, context.interrupted = cluster, command.interrupted
-        await run_connected(command, context, arguments)
+        await run_with_prompt(command, context, arguments)
         if when_done is not None and context.follow_up is None:
             assert isinstance(context.out, Terminal)
             context.out.close()

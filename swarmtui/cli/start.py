@@ -25,9 +25,9 @@ def main() -> int:
         return 1
     argv = sys.argv[1:]
     if IS_LINUX and argv and argv[0] not in (*LONG_RUNNING, *DOCKER_OPTIONS):
-        from swarmtui.cli.handover import hand_over
+        from swarmtui.cli.handover import run_in_warm_process
 
-        status = hand_over(argv)
+        status = run_in_warm_process(argv)
         if status is not None:
             os._exit(status)  # skips the interpreter's cleanup
     gc.disable()  # enabled again after the imports

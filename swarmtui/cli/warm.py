@@ -38,14 +38,14 @@ LAZY_IMPORTS = (
 """Modules that commands import only when they run."""
 
 
-def prepare(directory: Path) -> None:
+def preload_for_forks(directory: Path) -> None:
     """Do the imports and the setup that every fork would otherwise repeat."""
     for name in LAZY_IMPORTS:
         import_module(name)
     for _ in REGISTRY.values():
         pass  # the registry imports each command's module on first access
     converter.get_structure_hook(Manifest)
-    codec.prepare()  # Repeat this, because the imports above registered more classes.
+    codec.build_deferred_hooks()  # Repeat this, because the imports above registered more classes.
     parse(["status"])
     layout = Layout(directory)
     with contextlib.suppress(OSError, NotCertified):  # each command will report the error itself
@@ -60,26 +60,26 @@ class Fork(NamedTuple):
 
 
 class Server:
-    """The warm process's main loop, which ends when the pipe `parent` closes. `imported` identifies the loaded code."""
+    """The warm process's main loop, which ends when the pipe `parent` closes. `code_id` identifies the loaded code."""
 
-    def __init__(self, listener: socket.socket, parent: int, imported: str) -> None:
+    def __init__(self, listener: socket.socket, parent: int, code_id: str) -> None:
         self._listener = listener
         self._parent = parent
-        self._imported = imported
+        self._code_id = code_id
         self._forks: dict[int, socket.socket] = {}  # the client connection of each busy fork, keyed by pid
         self._spare: Fork | None = None
         self._signals, self._signal_writer = nonblocking_pipe()
 
-    def serve(self, first: socket.socket | None, idle_s: float | None) -> None:
+    def serve(self, first_client: socket.socket | None, idle_s: float | None) -> None:
         """Serve commands until the parent exits or none arrives for `idle_s`. Then wait for the running commands."""
         signal.set_wakeup_fd(self._signal_writer, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda number, frame: None)
-        if first is not None:
-            self._dispatch(first)
+        if first_client is not None:
+            self._dispatch(first_client)
         while True:
             if self._spare is None and not self._forks:
                 with contextlib.suppress(OSError):  # out of processes
-                    self._spare = self._fork(early=True)
+                    self._spare = self._fork(is_spare=True)
             ready = self._wait_readable(self._listener.fileno(), self._parent, limit_s=None if self._forks else idle_s)
             if self._parent in ready or not ready:
                 break
@@ -112,7 +112,7 @@ class Server:
             connection.close()
             return
         try:
-            spare, self._spare = self._spare or self._fork(early=False), None
+            spare, self._spare = self._spare or self._fork(is_spare=False), None
             with spare.channel:
                 socket.send_fds(spare.channel, [GO], [connection.fileno()])
         except OSError:  # out of processes, or the spare fork was killed
@@ -120,13 +120,13 @@ class Server:
         else:
             self._forks[spare.pid] = connection
 
-    def _fork(self, *, early: bool) -> Fork:
-        """Fork a process for one command. `early` means that no client is waiting for it yet. Raises OSError."""
+    def _fork(self, *, is_spare: bool) -> Fork:
+        """Fork a process for one command. `is_spare` means that no client is waiting for it yet. Raises OSError."""
         ours, theirs = socket.socketpair()
         with theirs:
             pid = os.fork()
             if pid == 0:
-                run_command_and_exit(theirs, self._imported, early=early)
+                run_command_and_exit(theirs, self._code_id, is_spare=is_spare)
         return Fork(pid, ours)
 
     def _reap_forks(self) -> None:

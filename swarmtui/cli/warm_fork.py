@@ -43,18 +43,18 @@ class Declined(Exception):
     """The caller must run this command itself."""
 
 
-def run_command_and_exit(channel: socket.socket, imported: str, *, early: bool) -> NoReturn:
+def run_command_and_exit(channel: socket.socket, code_id: str, *, is_spare: bool) -> NoReturn:
     """Receive a caller's connection on `channel`, run its command and exit."""
     try:
         _reset_signals()
         close_files(channel.fileno())
-        if early:
+        if is_spare:
             _run_dummy_command()
         _, descriptors, _, _ = socket.recv_fds(channel, 1, 1)
         if not descriptors:
             raise Declined  # the warm process has exited
         connection = socket.socket(fileno=descriptors[0])
-        _exit_with(connection, _run(connection, imported))
+        _exit_with(connection, _run(connection, code_id))
     except (Declined, OSError):
         pass
     except BaseException:
@@ -98,7 +98,7 @@ def _reset_signals() -> None:
         signal.signal(number, signal.default_int_handler if number == signal.SIGINT else signal.SIG_DFL)
 
 
-def _run(connection: socket.socket, imported: str) -> int:
+def _run(connection: socket.socket, code_id: str) -> int:
     """Run the caller's command and return its exit code. Raises Declined or OSError before the command begins."""
     connection.settimeout(REQUEST_TIMEOUT_S)
     mask, encoding, errors, reads_terminal, count, *rest = _receive_request(connection)
@@ -108,7 +108,7 @@ def _run(connection: socket.socket, imported: str) -> int:
     _adopt_limits(connection)
     sys.argv = ["swarmtui", *argv]
     command = _prepare_command(argv, lambda: _exit_with(connection, DONE), reads_terminal=bool(reads_terminal))
-    connection.send(f"{os.getpid()} {imported}".encode())
+    connection.send(f"{os.getpid()} {code_id}".encode())
     go, files, _, _ = socket.recv_fds(connection, 1, 4)
     if go != GO:
         raise Declined

@@ -9,7 +9,7 @@ from pathlib import Path
 import trio
 
 from swarmtui.client.errors import ClientError, NoLeader, NoQuorum, NotReached, Refused
-from swarmtui.client.following import best_manager
+from swarmtui.client.following import most_current_manager
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.routing.hedged_requests import HedgedRequest
 from swarmtui.client.secrets import read_secrets_key
@@ -41,7 +41,7 @@ async def save_backup(
     elif stale:
         names = await _managers_by_progress(state)
     else:
-        best = await best_manager(state.connections)
+        best = await most_current_manager(state.connections)
         first = best.name if best is not None else ""
         names = sorted([manager.name for manager in state.connections.managers()], key=lambda name: name != first)
     failure: ClientError | None = None
@@ -61,7 +61,7 @@ async def _managers_by_progress(state: ReplicatedState) -> list[str]:
     async def ask(name: str) -> NodeReport | None:
         return await state.connections.report(name, REPORT_TIMEOUT_S)
 
-    answers = await HedgedRequest(state.connections, ask, lambda _: False).answers()
+    answers = await HedgedRequest(state.connections, ask, lambda _: False).get_responses()
     reports = [report for report in answers if report.raft_role]
     return [report.name for report in sorted(reports, key=lambda report: (-report.applied, -report.term, report.name))]
 

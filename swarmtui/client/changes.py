@@ -25,74 +25,74 @@ class ClusterCalls(Protocol):
 
 
 async def change_service(
-    cluster: ClusterCalls, found: Service, change: Callable[[Service], Service], *, require_same_spec: bool = False
+    cluster: ClusterCalls, current: Service, change: Callable[[Service], Service], *, require_same_spec: bool = False
 ) -> Service:
     """Apply `change` to a service's whole record and return the result, retrying on the new record after a conflict.
 
     With `require_same_spec`, raise Conflict instead if the spec was changed concurrently.
     """
     for _ in range(ATTEMPTS_MAX):
-        record = change(found)
-        if record == found:
-            return found
+        record = change(current)
+        if record == current:
+            return current
         try:
-            await cluster.transact(Transaction((Update(record, version=found.version),)))
+            await cluster.transact(Transaction((Update(record, version=current.version),)))
             return record
         except Conflict as error:
             conflict = error
-            records = (await read_consistent(cluster.records, found.TABLE)).records
-            now = next((one for one in records if isinstance(one, Service) and one.id == found.id), None)
-            if now is None or (require_same_spec and now.spec_version != found.spec_version):
+            records = (await read_consistent(cluster.records, current.TABLE)).records
+            now = next((one for one in records if isinstance(one, Service) and one.id == current.id), None)
+            if now is None or (require_same_spec and now.spec_version != current.spec_version):
                 raise
-            found = now
+            current = now
     raise conflict
 
 
-async def roll_back(cluster: ClusterCalls, found: Service) -> Service:
+async def roll_back(cluster: ClusterCalls, current: Service) -> Service:
     """Swap the service's current and previous specs. Raises ValueError if there is no previous one."""
     return await change_service(
-        cluster, found, lambda service: apply_rollback(service, time.time()), require_same_spec=True
+        cluster, current, lambda service: apply_rollback(service, time.time()), require_same_spec=True
     )
 
 
-async def resume(cluster: ClusterCalls, found: Service) -> None:
+async def resume_update(cluster: ClusterCalls, current: Service) -> None:
     """Resume the service's update if it is paused."""
-    if apply_resume(found) is not found:
-        now = await read_consistent(cluster.records, found.TABLE)
-        await change_service(cluster, found, lambda service: apply_resume(service, now.index))
+    if apply_resume(current) is not current:
+        now = await read_consistent(cluster.records, current.TABLE)
+        await change_service(cluster, current, lambda service: apply_resume(service, now.index))
 
 
-def spec_update(found: Record, record: Record) -> Update:
-    """Return the operation that replaces `found` with `record`.
+def update_operation(current: Record, record: Record) -> Update:
+    """Return the operation that replaces `current` with `record`.
 
     The operation normally checks only the spec's version, so that the leader's status writes cause no conflict. If it
     changes the update status too, it checks the version of the whole record.
     """
-    if isinstance(found, Service) and found.update_status != record.update_status:
-        return Update(record, version=found.version)
-    return Update(record, spec_version=found.spec_version)
+    if isinstance(current, Service) and current.update_status != record.update_status:
+        return Update(record, version=current.version)
+    return Update(record, spec_version=current.spec_version)
 
 
 async def change_spec(
-    cluster: ClusterCalls, found: Record, change: Callable[[Any], Any], with_spec: Callable[[Record, Any], Record]
+    cluster: ClusterCalls, current: Record, change: Callable[[Any], Any], with_spec: Callable[[Record, Any], Record]
 ) -> Record:
     """Apply `change` to a record's spec and return the new record. `with_spec` builds a record from the new spec.
 
     After a concurrent update the change is applied again to the new spec. Raises Conflict if both set the same field.
     """
     for _ in range(ATTEMPTS_MAX):
-        spec = change(found.spec)
-        if spec == found.spec:
-            return found
-        record = with_spec(found, spec)
+        spec = change(current.spec)
+        if spec == current.spec:
+            return current
+        record = with_spec(current, spec)
         try:
-            await cluster.transact(Transaction((spec_update(found, record),)))
+            await cluster.transact(Transaction((update_operation(current, record),)))
             return record
         except Conflict as error:
             conflict = error
-            records = (await read_consistent(cluster.records, found.TABLE)).records
-            now = next((one for one in records if isinstance(one, type(found)) and one.id == found.id), None)
-            if now is None or find_conflicts(found.spec, spec, now.spec):
+            records = (await read_consistent(cluster.records, current.TABLE)).records
+            now = next((one for one in records if isinstance(one, type(current)) and one.id == current.id), None)
+            if now is None or find_conflicts(current.spec, spec, now.spec):
                 raise
-            found = now
+            current = now
     raise conflict

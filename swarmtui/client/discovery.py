@@ -77,7 +77,7 @@ class UntrustedCluster(NoCluster):
         super().__init__(self.warning + (anyway if os.access(directory, os.R_OK | os.X_OK) else ""))
 
 
-def default_base() -> Path:
+def default_cluster_parent() -> Path:
     """Return the directory that holds the default cluster's `.swarmtui/`."""
     return state_directory() / DEFAULT_NAME
 
@@ -103,14 +103,14 @@ def find_cluster(
 
     With `stopped_default`, the default cluster is found even if it is not running.
     """
-    found = _find(selector, start, stopped_default)
+    found = _find_cluster_directory(selector, start, stopped_default)
     original = find_copy_source(found)
     if original is not None:
         raise CopiedCluster(found, original)
     return found
 
 
-def _find(selector: str | Path | None, start: Path | None, stopped_default: bool) -> Path:
+def _find_cluster_directory(selector: str | Path | None, start: Path | None, stopped_default: bool) -> Path:
     if chosen := selector or os.environ.get(CLUSTER_VARIABLE):
         return _find_selected(str(chosen), start or Path())
     try:
@@ -120,7 +120,7 @@ def _find(selector: str | Path | None, start: Path | None, stopped_default: bool
     if nearest := nearest_cluster(start):
         _refuse_nearer_cluster_file(start, nearest)
         return nearest
-    default = default_base() / DIRECTORY_NAME
+    default = default_cluster_parent() / DIRECTORY_NAME
     if holds_cluster(default) and (stopped_default or running_host(default) is not None):
         return default
     raise NoCluster(_no_cluster_message())
@@ -138,10 +138,10 @@ def _no_cluster_message() -> str:
     return f"no cluster here; {names} are running: select one with --cluster"
 
 
-def _selector_for(found: FoundCluster, running: list[FoundCluster]) -> str:
+def _selector_for(cluster: FoundCluster, running: list[FoundCluster]) -> str:
     """Return the `--cluster` value that selects this cluster: its name if that is unique, otherwise its directory."""
-    is_named_alone = [other.name for other in running].count(found.name) == 1
-    return found.name if is_named_alone else str(found.directory.parent)
+    is_named_alone = [other.name for other in running].count(cluster.name) == 1
+    return cluster.name if is_named_alone else str(cluster.directory.parent)
 
 
 def _find_selected(chosen: str, start: Path) -> Path:

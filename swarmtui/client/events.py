@@ -16,7 +16,7 @@ import trio
 from swarmtui.client.errors import ClientError
 from swarmtui.client.journals import fetch_journals
 from swarmtui.client.routing.connections import Connections
-from swarmtui.client.routing.hedged_requests import wait_until_silent
+from swarmtui.client.routing.hedged_requests import wait_until_unresponsive
 from swarmtui.objects.events import Event
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import GetStatus, NodeReport, Observe
@@ -52,7 +52,7 @@ async def merged_events(
     seen = {(event.node, event.seq, event.time) for event in journalled}
     send, receive = trio.open_memory_channel[Event](BUFFER_EVENTS)
     scope = trio.CancelScope()
-    cluster.nursery.start_soon(_follow_all, cluster, last, since or began, send, scope)
+    cluster.nursery.start_soon(_follow_all_sources, cluster, last, since or began, send, scope)
     deadline = max(end, time.time()) + LATE_S  # fetching the past events may have lasted beyond `end`
     try:
         while (live := await _next_event_before(receive, deadline)) is not None:
@@ -71,7 +71,7 @@ async def _next_event_before(receive: trio.MemoryReceiveChannel[Event], end: flo
     return None
 
 
-async def _follow_all(
+async def _follow_all_sources(
     cluster: Connections,
     last: dict[str, int],
     since: float,
@@ -83,20 +83,20 @@ async def _follow_all(
     with scope, send:
         async with open_unwrapping_nursery() as nursery:
             while not cluster.is_deleted:
-                sources = _sources(cluster)
+                sources = _event_source_names(cluster)
                 for source in [source for source in followed if source not in sources]:
                     followed.pop(source).cancel()
                 for source in sources:
                     if source not in followed:
                         followed[source] = trio.CancelScope()
                         nursery.start_soon(
-                            _follow, cluster, source, last.pop(source, None), since, send, followed[source]
+                            _follow_source, cluster, source, last.pop(source, None), since, send, followed[source]
                         )
                 await trio.sleep(SOURCES_POLL_INTERVAL_S)
             nursery.cancel_scope.cancel()
 
 
-def _sources(cluster: Connections) -> list[str]:
+def _event_source_names(cluster: Connections) -> list[str]:
     return [HOST, *(node.name for node in cluster.manifest.nodes)]
 
 
@@ -110,7 +110,7 @@ async def _buffered_events(cluster: Connections) -> list[Event]:
 
     async def collect(source: str) -> None:
         try:
-            async for answer in _observe(cluster, source, -1, follow=False):
+            async for answer in _observe_source(cluster, source, -1, follow=False):
                 if isinstance(answer, Event):
                     buffered.append(answer)  # noqa: PERF401 - what came counts, also of one who falls silent
         except (ClientError, CallFailed):
@@ -123,7 +123,7 @@ async def _buffered_events(cluster: Connections) -> list[Event]:
                 if source == HOST:
                     await trio.sleep(HOST_TIMEOUT_S)
                 else:
-                    await wait_until_silent(cluster, source)
+                    await wait_until_unresponsive(cluster, source)
                 nursery.cancel_scope.cancel()
 
             nursery.start_soon(give_up)
@@ -131,7 +131,7 @@ async def _buffered_events(cluster: Connections) -> list[Event]:
             nursery.cancel_scope.cancel()
 
     async with open_unwrapping_nursery() as nursery:
-        for source in _sources(cluster):
+        for source in _event_source_names(cluster):
             nursery.start_soon(collect_until_silent, source)
     return buffered
 
@@ -148,12 +148,12 @@ async def _journalled_events(cluster: Connections, buffered: list[Event]) -> lis
     return journalled
 
 
-def _observe(cluster: Connections, source: str, after_seq: int, *, follow: bool = True) -> AsyncIterator[object]:
+def _observe_source(cluster: Connections, source: str, after_seq: int, *, follow: bool = True) -> AsyncIterator[object]:
     call = Observe(after_seq, marks=False, follow=follow)
     return cluster.host.observe(call) if source == HOST else cluster.stream(source, call)
 
 
-async def _follow(
+async def _follow_source(
     cluster: Connections,
     source: str,
     seq: int | None,
@@ -175,12 +175,12 @@ async def _follow(
                     seq = 0
                 process = now
                 if seq is None:
-                    async for answer in _observe(cluster, source, -1, follow=False):
+                    async for answer in _observe_source(cluster, source, -1, follow=False):
                         if isinstance(answer, Event):
                             seq = answer.seq
                             if answer.time >= since:
                                 await send.send(answer)
-                async for answer in _observe(cluster, source, seq or -1):
+                async for answer in _observe_source(cluster, source, seq or -1):
                     if isinstance(answer, Event):
                         seq = answer.seq
                         await send.send(answer)

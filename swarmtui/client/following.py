@@ -41,7 +41,7 @@ async def follow_records(cluster: Connections, call: WatchRecords) -> AsyncItera
 
     Raises NoHost or NoCluster if the cluster is stopped or deleted.
     """
-    source = await best_manager(cluster)
+    source = await most_current_manager(cluster)
     if source is None:
         cluster.check_runs()
         return
@@ -50,7 +50,7 @@ async def follow_records(cluster: Connections, call: WatchRecords) -> AsyncItera
         report = await cluster.report(source.name, SILENT_S)
         if report is not None and reaches_quorum(report):
             return
-        better = await best_manager(cluster)
+        better = await most_current_manager(cluster)
         if better is not None and better.name != source.name and reaches_quorum(better):
             cluster.suspect(source.name)
             raise NotReached(source.name, "it is unresponsive or cut off from the other managers")
@@ -66,8 +66,8 @@ async def follow_records(cluster: Connections, call: WatchRecords) -> AsyncItera
             raise
 
 
-async def best_manager(cluster: Connections) -> NodeReport | None:
+async def most_current_manager(cluster: Connections) -> NodeReport | None:
     """Return a manager that is in contact with the quorum, otherwise the most up-to-date one that responds."""
-    responses = await HedgedRequest(cluster, cluster.report, reaches_quorum).answers()
+    responses = await HedgedRequest(cluster, cluster.report, reaches_quorum).get_responses()
     reports = [report for report in responses if report.raft_role]
     return max(reports, key=lambda report: (reaches_quorum(report), report.applied), default=None)

@@ -18,7 +18,7 @@ from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S, accepts, silent_tasks
 from swarmtui.client.tasks import Tasks
 from swarmtui.client.waiting import POLL_INTERVAL_S
-from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
+from swarmtui.objects.counting import completed_slot_count, down_nodes, replica_counts
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec
@@ -51,7 +51,7 @@ def why_unhealthy(service: Service, snapshot: Snapshot) -> str:
         run = run_progress(service, own)
         return "" if run.is_complete else f"{service.name}: {run}" + (f": {run.error}" if run.error else "")
     current = [task for task in own if matches_spec(task, service, snapshot.nodes.get(task.node_id))]
-    completed = completed_count(current)
+    completed = completed_slot_count(current)
     healthy = completed + sum(_is_healthy(task, snapshot) for task in current)
     wanted = replicas_of(service.mode)
     if wanted is None:  # a global service has no tasks at first

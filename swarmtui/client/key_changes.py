@@ -67,14 +67,14 @@ class _ReaderState:
     def _listed_changes(parts: Sequence[RecordsChanged]) -> list[KeyChange]:
         changes = []
         for part in parts:
-            changes += [KeyChange(key.id, key, key.version) for key in _keys(part)]
+            changes += [KeyChange(key.id, key, key.version) for key in _key_records(part)]
             versions = part.removed_at or (part.index,) * len(part.removed)
             changes += [KeyChange(id, None, at) for (_, id), at in zip(part.removed, versions, strict=False)]
         return changes
 
     def _diff_with_reset(self, parts: Sequence[RecordsChanged]) -> list[KeyChange]:
         """Return the differences between a full list of the current keys and the keys that the reader knows."""
-        found = {key.id: key for part in parts for key in _keys(part)}
+        found = {key.id: key for part in parts for key in _key_records(part)}
         if not self.version:
             self._keys = {id: key.version for id, key in found.items()}
             return []  # the watch starts here
@@ -84,5 +84,5 @@ class _ReaderState:
         return changes + [KeyChange(id, None, parts[-1].index, missed=True) for id in self._keys.keys() - found.keys()]
 
 
-def _keys(part: RecordsChanged) -> list[KeyValue]:
+def _key_records(part: RecordsChanged) -> list[KeyValue]:
     return [record for record in part.records if isinstance(record, KeyValue)]

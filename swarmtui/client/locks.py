@@ -162,17 +162,17 @@ class _Contender:
         deadline = math.inf if timeout_s is None else trio.current_time() + timeout_s
         held, waiting = await self._read_lock()
         if held is None and not waiting and (version := await self._create_lease(self._key)):
-            return self._fence(version)
+            return self._make_fence(version)
         if timeout_s != 0:
             queue_version = await self._create_lease(self._queue_key)
             with trio.move_on_at(deadline):
-                return self._fence(await self._wait_in_queue(queue_version))
+                return self._make_fence(await self._wait_in_queue(queue_version))
         held, _ = await self._read_lock()
         raise LockHeld(
             self._name, f"is held by {held.value.decode()}" if held is not None else "has other clients waiting for it"
         )
 
-    def _fence(self, version: int) -> Fence:
+    def _make_fence(self, version: int) -> Fence:
         clock = trio.lowlevel.current_clock()  # unlike `trio.current_time`, this works in other threads
         return Fence(self._name, version, lambda: self._valid_until - clock.current_time())
 

@@ -97,7 +97,7 @@ class Lookups:
             return answer if isinstance(answer, KeyRows) else None
 
         first = "" if manager in self._cluster.suspects else manager
-        responses = await HedgedRequest(self._cluster, request, _is_usable, first=first).answers()
+        responses = await HedgedRequest(self._cluster, request, _is_usable, first=first).get_responses()
         return next(filter(_is_usable, responses), None)
 
 

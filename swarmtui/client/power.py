@@ -60,4 +60,4 @@ async def _refill_empty_slots(state: ReplicatedState, service: Service) -> None:
     tasks = [one for one in records if isinstance(one, Task)]
     filled = {task.name for task in tasks if task.desired_state <= TaskState.RUNNING}
     if not service.is_job and any(task.name not in filled for task in tasks):
-        await change_service(state, service, partial(with_slots_revived, own=tasks))
+        await change_service(state, service, partial(with_slots_revived, service_tasks=tasks))

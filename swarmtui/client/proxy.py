@@ -82,7 +82,7 @@ def _bridge_method(method: Callable[..., Any], bridge: Bridge) -> Callable[..., 
     is_call = inspect.iscoroutinefunction(method) or returns.startswith(("Coroutine", "Awaitable"))
 
     @wraps(method)
-    def bridged(*args: Any, **kwargs: Any) -> Any:
+    def call_through_bridge(*args: Any, **kwargs: Any) -> Any:
         work = partial(method, *args, **kwargs)
         if is_call:
             return bridge.call(work)
@@ -91,9 +91,9 @@ def _bridge_method(method: Callable[..., Any], bridge: Bridge) -> Callable[..., 
         if returns.startswith("AbstractAsyncContextManager"):
             return bridge.lock(work())
 
-        async def plain() -> Any:
+        async def call_sync_method() -> Any:
             return work()
 
-        return bridge.thread.start(plain).done.result()
+        return bridge.thread.start(call_sync_method).done.result()
 
-    return bridged
+    return call_through_bridge

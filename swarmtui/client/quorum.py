@@ -85,7 +85,7 @@ def assess_quorum(
 def _find_leader_report(by_id: Mapping[str, NodeReport], off: Collection[str]) -> NodeReport | None:
     """Return the report that identifies the leader: its own, or a follower's if the leader did not answer."""
 
-    def names_leader(one: NodeReport) -> bool:
+    def reports_a_leader(one: NodeReport) -> bool:
         return one.holds_quorum or bool(one.leader_id and one.leader_id not in by_id and one.leader_id not in off)
 
-    return max(filter(names_leader, by_id.values()), key=lambda one: (one.term, one.holds_quorum), default=None)
+    return max(filter(reports_a_leader, by_id.values()), key=lambda one: (one.term, one.holds_quorum), default=None)

@@ -61,14 +61,14 @@ class ReplicatedState:
     async def read(self, call: ListRecords | GetKey) -> Records:
         """Return the first fresh response from any manager, otherwise the most recent stale one."""
 
-        def answers() -> Awaitable[list[Records]]:
-            return HedgedRequest(self.connections, lambda name: self.read_one(name, call), _is_fresh).answers()
+        def ask_managers() -> Awaitable[list[Records]]:
+            return HedgedRequest(self.connections, lambda name: self.read_one(name, call), _is_fresh).get_responses()
 
         # The first attempt may reveal that the cluster is in slow motion. If so, retry with a longer timeout.
         pace = self.connections.clock.factor
-        found = await answers()
+        found = await ask_managers()
         if not found and (self.connections.clock.factor > pace or await self.connections.reach_any(FIRST_CONNECTION_S)):
-            found = await answers()
+            found = await ask_managers()
         if fresh := next(filter(_is_fresh, found), None):
             return fresh
         shown = [records for records in found if not records.refused]

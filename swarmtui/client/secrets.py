@@ -19,7 +19,7 @@ from swarmtui.objects.secret_references import (
     BYTES_MAX,
     KINDS,
     check_value_name,
-    newest,
+    newest_by_name,
     service_references,
     with_references,
 )
@@ -53,7 +53,7 @@ class Values(Generic[V]):
     async def list(self) -> Sequence[V]:
         """Return all secrets or configs, sorted by name. A secret's `data` is empty."""
         records = (await self._state.records(self._kind)).records
-        found = newest(one for one in records if isinstance(one, self._cls))
+        found = newest_by_name(one for one in records if isinstance(one, self._cls))
         return [found[key] for key in sorted(found)]
 
     async def inspect(self, name: str) -> V:
@@ -199,9 +199,9 @@ def find_value(kind: str, argument: str, values: Sequence[V]) -> V:
 async def reference_binder(cluster: ClusterCalls) -> Callable[[ServiceSpec], ServiceSpec]:
     """Return a function that binds a spec's unbound references to the newest values, or raises Refused."""
     records = (await cluster.records(*KINDS)).records
-    values = newest(one for one in records if isinstance(one, Secret | Config))
+    values = newest_by_name(one for one in records if isinstance(one, Secret | Config))
 
-    def bound(kind: str, reference: FileReference) -> FileReference:
+    def bind_to_newest(kind: str, reference: FileReference) -> FileReference:
         if reference.id:
             return reference
         found = values.get((kind, reference.name.lower()))
@@ -210,7 +210,7 @@ async def reference_binder(cluster: ClusterCalls) -> Callable[[ServiceSpec], Ser
             raise Refused(Verdict.ABSENT, f"no such {kind}: {reference.name}; {create}")
         return attrs.evolve(reference, id=found.id)
 
-    return lambda spec: with_references(spec, bound)
+    return lambda spec: with_references(spec, bind_to_newest)
 
 
 def _not_found_error(kind: str, name: str) -> Refused:
@@ -228,9 +228,9 @@ def _next_generation(generations: Sequence[V], record: V) -> V:
 
 
 def _with_value(service: Service, value: Secret | Config) -> Service:
-    def follow(kind: str, reference: FileReference) -> FileReference:
+    def bind_to_value(kind: str, reference: FileReference) -> FileReference:
         is_meant = (kind, reference.name.lower()) == (value.TABLE, value.name.lower())
         return attrs.evolve(reference, id=value.id) if is_meant else reference
 
-    spec = with_references(service.spec, follow)
+    spec = with_references(service.spec, bind_to_value)
     return service if spec is service.spec else apply_resume(with_spec(service, spec))

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 import attrs
 
 from swarmtui.client.arguments import as_names, as_text
-from swarmtui.client.changes import change_service, change_spec, resume, roll_back, spec_update
+from swarmtui.client.changes import change_service, change_spec, resume_update, roll_back, update_operation
 from swarmtui.client.errors import Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.secrets import reference_binder
@@ -100,31 +100,31 @@ class Services:
         the same field. With `against`, a service read earlier, any concurrent change to the spec raises Conflict."""
         found = against or await self.inspect(service)
         bind = await reference_binder(self._state)
-        await self._change_spec(found, lambda spec: bind(change(spec)), exactly=against is not None)
-        await resume(self._state, found)
+        await self._change_spec(found, lambda spec: bind(change(spec)), require_same_spec=against is not None)
+        await resume_update(self._state, found)
 
     async def _change_spec(
-        self, found: Service, change: Callable[[ServiceSpec], ServiceSpec], *, exactly: bool = False
+        self, service: Service, change: Callable[[ServiceSpec], ServiceSpec], *, require_same_spec: bool = False
     ) -> None:
-        def changed(spec: ServiceSpec) -> ServiceSpec:
+        def apply_change(spec: ServiceSpec) -> ServiceSpec:
             new = change(spec)
             return attrs.evolve(new, task_template=with_image_label(new.task_template, before=spec.task_template))
 
-        if not exactly:
-            await change_spec(self._state, found, changed, with_spec)
+        if not require_same_spec:
+            await change_spec(self._state, service, apply_change, with_spec)
             return
-        wanted = with_spec(found, changed(found.spec))
-        await self._state.transact(Transaction((spec_update(found, wanted),)))
+        wanted = with_spec(service, apply_change(service.spec))
+        await self._state.transact(Transaction((update_operation(service, wanted),)))
 
     async def scale(self, service: str, replicas: int) -> None:
         """Set the number of replicas. Raises Refused for a global service."""
 
-        def scaled(spec: ServiceSpec) -> ServiceSpec:
+        def with_replicas(spec: ServiceSpec) -> ServiceSpec:
             if not isinstance(spec.mode, ReplicatedMode | ReplicatedJobMode):
                 raise Refused("invalid", f"{spec.name} is global: it runs one task per node and cannot be scaled")
             return attrs.evolve(spec, mode=attrs.evolve(spec.mode, replicas=replicas))
 
-        await self._change_spec(await self.inspect(service), scaled)
+        await self._change_spec(await self.inspect(service), with_replicas)
 
     async def rollback(self, service: str) -> None:
         """Restore the previous spec, replacing tasks according to `rollback_config`. A second rollback undoes the

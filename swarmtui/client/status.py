@@ -17,7 +17,7 @@ import trio
 from swarmtui.client.errors import ClientError, NoQuorum, NotReached
 from swarmtui.client.quorum import Quorum as Quorum  # re-exported for compatibility
 from swarmtui.client.quorum import QuorumAssessment, assess_quorum
-from swarmtui.objects.counting import completed_count, down_nodes, replica_counts, task_counts
+from swarmtui.objects.counting import completed_slot_count, down_nodes, replica_counts, task_counts
 from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node, Service, Task
@@ -115,13 +115,13 @@ class _Responses:
     host: HostReport | None = None
 
     @property
-    def powers(self) -> dict[str, NodePower]:
+    def power_by_node(self) -> dict[str, NodePower]:
         return {power.node_id: power for power in self.host.nodes} if self.host is not None else {}
 
     @property
     def assessment(self) -> QuorumAssessment:
         """The leader and quorum. The host's report of stopped nodes takes precedence over refused connections."""
-        off = {id for id, power in self.powers.items() if power.power is not Power.RUNNING}
+        off = {id for id, power in self.power_by_node.items() if power.power is not Power.RUNNING}
         managers = [node.id for node in self.manifest.managers]
         return assess_quorum(self.reports.values(), managers, off if self.host else self.refused, self.refused)
 
@@ -186,14 +186,14 @@ async def _read_records(cluster: Connections, manager: NodeReport, assessment: Q
 
 
 def _build_status(responses: _Responses, objects: Records | None, assessment: QuorumAssessment) -> ClusterStatus:
-    manifest, host, powers = responses.manifest, responses.host, responses.powers
+    manifest, host, powers = responses.manifest, responses.host, responses.power_by_node
     records = objects.records if objects is not None else ()
     stored = {record.id: record for record in records if isinstance(record, Node)}
     tasks = [record for record in records if isinstance(record, Task)]
     services = [record for record in records if isinstance(record, Service)]
     down = down_nodes(stored.values())
 
-    def row(node: NodeEntry) -> NodeStatus:
+    def status_of_node(node: NodeEntry) -> NodeStatus:
         report, power = responses.reports.get(node.name), powers.get(node.id)
         return _node_status(
             node, report, _node_state(node.id, report, power, responses, assessment), power, stored.get(node.id)
@@ -206,7 +206,7 @@ def _build_status(responses: _Responses, objects: Records | None, assessment: Qu
         leader=next((node.name for node in manifest.nodes if node.id == assessment.leader), None),
         quorum=assessment.quorum,
         stale=objects is None or objects.stale,
-        nodes=tuple(row(node) for node in manifest.nodes),
+        nodes=tuple(status_of_node(node) for node in manifest.nodes),
         services=tuple(service_status(service, tasks, down) for service in sorted(services, key=lambda one: one.name)),
         tasks=task_counts(tasks, down),
         faults=tuple(fault.text for fault in host.faults) if host is not None else (),
@@ -266,4 +266,4 @@ def service_status(service: Service, tasks: Collection[Task], down: Collection[s
     if service.is_job:
         run, counts = run_progress(service, own), replica_counts(service, own, down)
         return ServiceStatus(service.name, *counts, service.stopped, run.completed, describe_job(service, run))
-    return ServiceStatus(service.name, *replica_counts(service, own, down), service.stopped, completed_count(own))
+    return ServiceStatus(service.name, *replica_counts(service, own, down), service.stopped, completed_slot_count(own))

@@ -127,7 +127,7 @@ def resolve(argument: str, view: Names, kinds: Collection[Kind] = EVERY_KIND) ->
     kind, slash, name = argument.partition(KIND_SEPARATOR)
     if slash and kind in kinds:
         return resolve(name, view, (Kind(kind),))
-    candidates = [target for target in _candidates(view) if target.kind in kinds]
+    candidates = [target for target in _all_targets(view) if target.kind in kinds]
     matches = _keep_current_task([target for target in candidates if argument in (target.name, target.id)])
     if not matches and argument in NODE_ROLES and Kind.NODE in kinds:
         if (role := _node_with_role(argument, view)) is None:
@@ -158,7 +158,7 @@ def refuse_shared_host_name(argument: str, nodes: Sequence[Node]) -> None:
 
 def resolve_end(argument: str, view: Names) -> End:
     """Resolve one end of a network fault. For compatibility, a node's name, ID or role wins over a service's name."""
-    if means_node(argument, view):
+    if refers_to_node(argument, view):
         return End(EndKind.NODE, resolve(argument, view, (Kind.NODE,)).name)
     match target := resolve(argument, view):
         case NodeTarget():
@@ -178,10 +178,10 @@ def ends_named_by(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
 
 def resolve_heal_target(argument: str, view: Names, named: Mapping[str, End]) -> End:
     """Resolve an argument of `heal`. Targets in `named` (from current faults) resolve without a lookup."""
-    return named[argument] if argument in named and not means_node(argument, view) else resolve_end(argument, view)
+    return named[argument] if argument in named and not refers_to_node(argument, view) else resolve_end(argument, view)
 
 
-def means_node(argument: str, view: Names) -> bool:
+def refers_to_node(argument: str, view: Names) -> bool:
     """Whether this argument of a network fault refers to a node, even if a service has the same name."""
     nodes = node_names(view)
     if argument in (*NODE_ROLES, *nodes.values()) or argument.startswith(f"{Kind.NODE}{KIND_SEPARATOR}"):
@@ -246,7 +246,7 @@ def live_task(view: Names, target: TaskTarget) -> Task:
     return target.task if has_process(target.task) else next(iter(live_tasks(view, target)), target.task)
 
 
-def _candidates(view: Names) -> list[Target]:
+def _all_targets(view: Names) -> list[Target]:
     names = node_names(view)
     return [
         *(NodeTarget(id, name) for id, name in names.items()),

@@ -152,7 +152,7 @@ class Hold:
         self._thread, self._context, self._on_lost, self._releases = thread, context, on_lost, releases
         self._released = trio.Event()
         self.job = thread.start(self._run)
-        self.job.done.add_done_callback(self._fail_entry)
+        self.job.done.add_done_callback(self._fail_if_not_entered)
 
     def release(self) -> None:
         """Exit the context, or stop waiting to enter it."""
@@ -160,7 +160,7 @@ class Hold:
             self.job.cancel()
         self._thread.run_soon(self._released.set)
 
-    def _fail_entry(self, done: Future[Any]) -> None:
+    def _fail_if_not_entered(self, done: Future[Any]) -> None:
         if not self.entered.done():
             self.entered.set_exception(done.exception() or _closed_error())
 

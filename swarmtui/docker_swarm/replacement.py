@@ -11,7 +11,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.constraints import satisfies
+from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import Placement
 
@@ -49,4 +49,6 @@ def _needs_replacement(task: CurrentTask, spec: Mapping[str, Any]) -> bool:
     if {**task.template, "Placement": None} != {**template, "Placement": None} or task.node is None:
         return True
     # If the node still fits, Docker keeps the task without looking at its ports.
-    return not satisfies(task.node, Placement(constraints=tuple(template.get("Placement", {}).get("Constraints", ()))))
+    return not meets_placement(
+        task.node, Placement(constraints=tuple(template.get("Placement", {}).get("Constraints", ())))
+    )

@@ -9,12 +9,12 @@ from collections.abc import Mapping, Sequence
 from swarmtui.explain import rules
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
-from swarmtui.objects.constraints import node_attribute, parse_constraint, satisfies
+from swarmtui.objects.constraints import meets_placement, node_attribute, parse_constraint
 from swarmtui.objects.counting import down_nodes, replica_counts
 from swarmtui.objects.crashing import crash_loop, list_exits, shorten_error
 from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.spec_merging import differences
+from swarmtui.objects.spec_merging import differing_keys
 from swarmtui.objects.specs import GlobalMode, Placement, ServiceSpec
 from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.placement.choice import best_node, spread_keys
@@ -166,7 +166,7 @@ def _why_refused(usage: NodeUsage, task: Task) -> str:
             needs, left, has = (f"{max(one.memory_bytes, 0) / MIB:.0f}" for one in (wanted, free, total))
             return f"a task reserves {needs} MiB, and {left} of {has} MiB are free"
         case "constraints":
-            unmet = [text for text in task.spec.placement.constraints if not satisfies(node, Placement((text,)))]
+            unmet = [text for text in task.spec.placement.constraints if not meets_placement(node, Placement((text,)))]
             return "; ".join(f"needs {text}, {_describe_node_attribute(node, text)}" for text in unmet)
         case "max replicas":
             return f"at most {task.spec.placement.max_replicas} per node"
@@ -198,7 +198,7 @@ def describe_failing_update(service: Service, tasks: Sequence[Task], lacks_tasks
     has_new_tasks = before.task_template != service.spec.task_template
     if not is_paused and not (lacks_tasks and has_new_tasks and any(end.failed for end in list_exits(service, tasks))):
         return []
-    changes = [_describe_change(key, before, service.spec) for key in differences(before, service.spec)]
+    changes = [_describe_change(key, before, service.spec) for key in differing_keys(before, service.spec)]
     if not changes and service.previous_image_id not in ("", service.image_id):
         changes = ["image (a newer one of the same name)"]
     if not changes:

@@ -13,7 +13,7 @@ from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import AnyRecord
-from swarmtui.objects.timed_lines import is_line_of
+from swarmtui.objects.timed_lines import line_has_class
 from swarmtui.storage.journal import Journal, Timed, read_journal
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.host_calls import RECORDS_NOT_KEPT, JournalPiece
@@ -93,5 +93,5 @@ class HostJournal:
 
 async def stream_journal(directory: Path, *, events_only: bool) -> AsyncIterator[JournalPiece]:
     for lines in read_journal(directory):
-        yield JournalPiece(b"".join(line for line in lines if not events_only or is_line_of(line, Event)))
+        yield JournalPiece(b"".join(line for line in lines if not events_only or line_has_class(line, Event)))
         await trio.lowlevel.checkpoint()

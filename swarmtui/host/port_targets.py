@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 import attrs
 
-from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.health import fails_health_check, is_unhealthy
 from swarmtui.objects.records import Task
@@ -44,7 +44,7 @@ def select_targets(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
         target = Target(task, port)
         if task.status.state is TaskState.RUNNING and not is_unhealthy(task):
             healthy.append(target)
-        elif follows_compose(task.spec) and (target.is_starting or fails_health_check(task)):
+        elif is_compose_container(task.spec) and (target.is_starting or fails_health_check(task)):
             others.append(target)
     return healthy or others
 

@@ -24,7 +24,7 @@ from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.interpreter.answer import Answer
-from swarmtui.interpreter.execution import internal_error_text, run_connected, with_global_options, working_directory
+from swarmtui.interpreter.execution import internal_error_text, run_with_prompt, with_global_options, working_directory
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
 from swarmtui.interpreter.terminal import Terminal
 from swarmtui.util.errors import ExpectedError
@@ -85,15 +85,15 @@ async def run_captured(
         context = Context(out=out, place=place, machine=ThisMachine(), found=cluster, stays_connected=stays_connected)
         if request_log is not None:
             context.request_log = request_log
-        await run_connected(command, context, arguments)
+        await run_with_prompt(command, context, arguments)
 
     return await _capture(words, run, lambda: cluster.clock.move_on_after(COMMAND_TIMEOUT_S))
 
 
-async def run_captured_on_docker(swarm: DockerSwarm, words: Sequence[str], agreed: str = "") -> Answer:
+async def run_captured_on_docker(swarm: DockerSwarm, words: Sequence[str], confirmed: str = "") -> Answer:
     """Run a command line on a Docker swarm and capture its output.
 
-    A command that needs confirmation only returns its question, unless the user has already `agreed` to that question.
+    A command that needs confirmation only returns its question, unless that is the one already `confirmed`.
     """
     from swarmtui.commands.docker_swarm.dispatch import run_on_docker
 
@@ -101,9 +101,9 @@ async def run_captured_on_docker(swarm: DockerSwarm, words: Sequence[str], agree
 
     def confirm(prompt: str) -> bool:
         question = prompt.rpartition("\n")[0]  # the dialog has its own "Continue?"
-        if question != agreed:
+        if question != confirmed:
             unanswered.append(question)
-        return question == agreed
+        return question == confirmed
 
     async def run(command: Command, arguments: Arguments, out: Output) -> None:
         place = Place(None, Path(), os.environ, docker=DockerTarget(swarm.context, swarm.write))

@@ -53,35 +53,35 @@ def completions(words: Sequence[str], names: NameLookup) -> list[Completion]:
     if not words:
         return []
     *before, typed = words
-    return [found for found in _candidates(before, typed, names) if found.word.startswith(typed) or found == FILE]
+    return [found for found in _complete_word(before, typed, names) if found.word.startswith(typed) or found == FILE]
 
 
-def _candidates(before: list[str], typed: str, names: NameLookup) -> Iterator[Completion]:
+def _complete_word(earlier_words: list[str], typed: str, names: NameLookup) -> Iterator[Completion]:
     cluster = ""
-    while before and before[0].startswith("-"):  # the global options
-        flag, equals, value = before.pop(0).partition("=")
+    while earlier_words and earlier_words[0].startswith("-"):  # the global options
+        flag, equals, value = earlier_words.pop(0).partition("=")
         option = _find_option(flag, GLOBAL_OPTIONS)
         if option is not None and not option.is_flag:
-            if not before and not equals:
+            if not earlier_words and not equals:
                 yield from _complete_value(option, typed, names, "")
                 return
-            value = value if equals else before.pop(0)
-            names = _no_names if option.name == "docker" else names
+            value = value if equals else earlier_words.pop(0)
+            names = _empty_name_lookup if option.name == "docker" else names
             cluster = value if option.name == "cluster" else cluster
-    if before[:1] == ["help"]:
-        del before[0]
+    if earlier_words[:1] == ["help"]:
+        del earlier_words[0]
     prefix: tuple[str, ...] = ()
-    while before and (*prefix, before[0]) in _PREFIXES:
-        prefix = (*prefix, before.pop(0))
-    if not before:
+    while earlier_words and (*prefix, earlier_words[0]) in _PREFIXES:
+        prefix = (*prefix, earlier_words.pop(0))
+    if not earlier_words:
         yield from _complete_subcommand(prefix)
         if not prefix and typed.startswith("-"):
             yield from _complete_flag((*COMMON, *DOCKER_OPTIONS), ())
     if prefix in INDEX:
-        yield from _complete_argument(INDEX[prefix], before, typed, names, cluster)
+        yield from _complete_argument(INDEX[prefix], earlier_words, typed, names, cluster)
 
 
-def _no_names(cluster: str, kind: str, typed: str) -> Iterable[Completion]:
+def _empty_name_lookup(cluster: str, kind: str, typed: str) -> Iterable[Completion]:
     """Offer no names for a Docker swarm, because pressing Tab must not log in to another machine."""
     return ()
 

@@ -42,7 +42,7 @@ def with_global_options(parsed: Parsed, place: Place) -> tuple[Place, Arguments]
     return attrs.evolve(place, selector=parsed.cluster or place.selector, project=project), arguments
 
 
-async def run_connected(command: Command, context: Context, arguments: Arguments) -> None:
+async def run_with_prompt(command: Command, context: Context, arguments: Arguments) -> None:
     """Run a command, confirming a risky one first if the user can be prompted. Add advice to no-quorum errors."""
     try:
         if command.effect is None:

@@ -121,13 +121,13 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
     if help_asked:
         return Parsed(command.name, help=command_help(command))
     if "docker" in options:
-        command = _attached_by_default(command)
+        command = _with_detach_off(command)
     parsed = _parse_arguments(command, rest, cluster, form)
     is_plain = options.get("ansi") == "never" or options.get("progress") == "plain"
     return parsed._replace(project=project, is_plain=is_plain or bool(parsed.values.get("no_color")))
 
 
-def _attached_by_default(command: IndexedCommand) -> IndexedCommand:
+def _with_detach_off(command: IndexedCommand) -> IndexedCommand:
     """Turn `--detach` off by default: on a Docker swarm every command waits for its result, even `stack deploy`."""
     parameters = (one._replace(default=False) if one.name == "detach" else one for one in command.parameters)
     return command._replace(parameters=tuple(parameters))

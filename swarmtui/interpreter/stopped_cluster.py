@@ -36,10 +36,10 @@ async def run_without_cluster(context: Context, command: Command, arguments: Arg
     if not manifest.compose_project or may_have_containers:
         return False
     in_project = attrs.evolve(context, place=attrs.evolve(context.place, selector=str(directory)))
-    return skip_teardown(in_project, command, arguments, f"{manifest.name} is not running")
+    return accept_stop_or_rm(in_project, command, arguments, f"{manifest.name} is not running")
 
 
-def skip_teardown(context: Context, command: Command, arguments: Arguments, why: str) -> bool:
+def accept_stop_or_rm(context: Context, command: Command, arguments: Arguments, why: str) -> bool:
     """Let `stop` and `rm` succeed in a project that is down, as in Compose. Return False for any other command."""
     if command.words not in _TEARDOWN:
         return False

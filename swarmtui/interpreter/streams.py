@@ -25,7 +25,7 @@ def redirect_to_null(stream: IO[str]) -> None:
     os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
 
 
-def replace_unencodable() -> None:
+def tolerate_encoding_errors() -> None:
     """Make the standard streams replace characters that they cannot encode, instead of raising."""
     for stream in (sys.stdout, sys.stderr):
         reconfigure = getattr(stream, "reconfigure", None)

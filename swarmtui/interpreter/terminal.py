@@ -30,7 +30,7 @@ from swarmtui.commands.framework.output import (
 )
 from swarmtui.interpreter.formats import Format, Style, escape_non_ascii, listing_lines, render_template, to_json
 from swarmtui.interpreter.progress import LiveProgress, PlainProgress
-from swarmtui.interpreter.streams import replace_unencodable
+from swarmtui.interpreter.streams import tolerate_encoding_errors
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.screen_text import one_line, sanitize_for_terminal
 
@@ -213,7 +213,7 @@ def _write_raw(stream: IO[str], data: bytes) -> None:
 
 def shell_terminal(form: Format, *, quiet: bool, environment: Mapping[str, str]) -> Terminal:
     """Create the `Terminal` for this process's standard streams."""
-    replace_unencodable()
+    tolerate_encoding_errors()
     is_utf8 = codecs.lookup(sys.stdout.encoding or "ascii").name == "utf-8"
     is_smart = environment.get("TERM", "").lower() not in DUMB_TERMINALS
     draws = sys.stderr.isatty() and is_smart

@@ -20,7 +20,7 @@ from swarmtui.parsing.tables import (
     as_pairs,
     as_scalar_text,
     as_text,
-    suggest,
+    typo_hint,
 )
 from swarmtui.parsing.toml import line_of, read_toml
 from swarmtui.project.cluster_file import ERRORS_MAX, ClusterFile, parse_cluster_file
@@ -148,7 +148,7 @@ class _Reader:
         if name not in self._names and not name.startswith(KEYS):
             kin = [known for known in self._names if known.rpartition(".")[0] == name.rpartition(".")[0]]
             raise ValueError(
-                f"unknown figure {name!r}; {suggest(name, kin) if kin else 'the lesson has no such node or service'}"
+                f"unknown figure {name!r}; {typo_hint(name, kin) if kin else 'the lesson has no such node or service'}"
             )
         return name
 
@@ -189,7 +189,7 @@ class _Reader:
         nodes = [node.name for node in self._read_cluster.nodes]
         for word in words:
             if re.fullmatch(r"n\d+", word) and word not in (*nodes, *self._read_cluster.services):
-                raise ValueError(f"the lesson has no node {word}; {suggest(word, nodes)}")
+                raise ValueError(f"the lesson has no node {word}; {typo_hint(word, nodes)}")
 
 
 def _require_keys(table: Table, *keys: str) -> None:
@@ -211,5 +211,5 @@ def _parse_timeout_s(value: Any) -> float:
 
 def _parse_pane(value: Any) -> str:
     if (name := as_text(value).lower()) not in PANES:
-        raise ValueError(f"unknown pane {value!r}; {suggest(name, PANES)}")
+        raise ValueError(f"unknown pane {value!r}; {typo_hint(name, PANES)}")
     return name

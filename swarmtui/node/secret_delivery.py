@@ -6,7 +6,7 @@ from pathlib import Path
 
 from swarmtui.objects.dispatch import ValueGiven, ValueWanted
 from swarmtui.objects.records import Config, Secret, Task
-from swarmtui.objects.secret_references import SECRET, references
+from swarmtui.objects.secret_references import SECRET, references_of
 from swarmtui.storage.secrets_key import KEY_FILE, SecretsKey
 from swarmtui.store import Store
 
@@ -24,7 +24,7 @@ def provide_value(store: Store, directory: Path, node_id: str, wanted: ValueWant
     task = store.get(Task, wanted.task_id)
     if task is None or task.node_id != node_id or task.status.state.is_terminal:
         return None
-    for kind, reference in references(task.spec.container_spec):
+    for kind, reference in references_of(task.spec.container_spec):
         if reference.id == wanted.id:
             record = store.get(Secret, wanted.id) if kind == SECRET else store.get(Config, wanted.id)
             try:

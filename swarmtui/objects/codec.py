@@ -169,23 +169,23 @@ _unpack = msgspec.msgpack.Decoder().decode
 
 
 @cache
-def _spec_hook() -> Callable[[Any, Any], Any]:
+def _task_spec_decoder() -> Callable[[Any, Any], Any]:
     return cast(Callable[[Any, Any], Any], converter.gen_structure_attrs_fromdict(TaskSpec))
 
 
 @lru_cache(SHARED_SPECS_MAX)
 def _decode_spec(packed: bytes) -> Any:
-    return _spec_hook()(_unpack(packed), TaskSpec)
+    return _task_spec_decoder()(_unpack(packed), TaskSpec)
 
 
 def _decode_spec_cached(fields: Any, _: Any) -> Any:
     """Decode a TaskSpec through a cache: the spec is half of a task's decoding time and most of its memory."""
     packed = _pack(fields)
-    return _decode_spec(packed) if len(packed) <= SHARED_SPEC_BYTES_MAX else _spec_hook()(fields, TaskSpec)
+    return _decode_spec(packed) if len(packed) <= SHARED_SPEC_BYTES_MAX else _task_spec_decoder()(fields, TaskSpec)
 
 
 converter.register_structure_hook(TaskSpec, _decode_spec_cached)
-_hook_builders.append(_spec_hook)
+_hook_builders.append(_task_spec_decoder)
 
 
 def register_union(union: Any) -> None:
@@ -218,14 +218,14 @@ def _make_tagging_hook(target: cattrs.Converter, member: type) -> Callable[[Any]
     name = member.__name__
 
     @cache  # Build the hook at first use, when all unions are registered.
-    def fields() -> Callable[[Any], dict[str, Any]]:
+    def fields_encoder() -> Callable[[Any], dict[str, Any]]:
         return _key_to_fields if member is KeyValue else target.gen_unstructure_attrs_fromdict(member)
 
     def unstructure(value: Any) -> dict[str, Any]:
-        return {TAG: name, **fields()(value)}
+        return {TAG: name, **fields_encoder()(value)}
 
     if target is converter:
-        _hook_builders.append(fields)
+        _hook_builders.append(fields_encoder)
     return unstructure
 
 
@@ -245,7 +245,7 @@ def _make_union_encoder(target: cattrs.Converter) -> Callable[[Any], Any]:
 def _make_union_decoder(target: cattrs.Converter, members: dict[str, type]) -> Callable[[Any, Any], Any]:
     hooks: dict[str, tuple[Callable[[Any, Any], Any], type]] = {}
 
-    def make(name: str) -> tuple[Callable[[Any, Any], Any], type]:
+    def make_member_hook(name: str) -> tuple[Callable[[Any, Any], Any], type]:
         if name not in members:
             raise ValueError(f"{name!r} is not one of {', '.join(sorted(members))}")
         result = hooks[name] = (target.get_structure_hook(members[name]), members[name])
@@ -253,11 +253,11 @@ def _make_union_decoder(target: cattrs.Converter, members: dict[str, type]) -> C
 
     def structure(value: Any, _: Any) -> Any:
         name = value[TAG]
-        hook, cls = hooks.get(name) or make(name)
+        hook, cls = hooks.get(name) or make_member_hook(name)
         return hook(value, cls)
 
     if target is converter:  # Only the fast converter's hooks are built ahead of time.
-        _hook_builders.extend(partial(make, name) for name in members)
+        _hook_builders.extend(partial(make_member_hook, name) for name in members)
     return structure
 
 
@@ -265,7 +265,7 @@ for _union in (AnyRecord, Operation, ServiceMode, DispatchMessage):
     register_union(_union)
 
 
-def prepare() -> None:
+def build_deferred_hooks() -> None:
     """Build all deferred hooks now. Otherwise each delays the first object of its class by milliseconds."""
     for make in _hook_builders:  # Building a hook can append more builders to the list.
         make()
@@ -359,7 +359,7 @@ def _type_name(cls: Any) -> str:
     return getattr(cls, "__name__", None) or " | ".join(member.__name__ for member in get_args(cls))
 
 
-def _describe_decode_error(data: Any, cls: Any, fast: Exception) -> str:
+def _describe_decode_error(data: Any, cls: Any, fast_error: Exception) -> str:
     """Describe the first error with its path, as in `float expected, not str (at $.status.timestamp)`."""
     try:
         _detailed_converter().structure(data, cls)
@@ -367,7 +367,7 @@ def _describe_decode_error(data: Any, cls: Any, fast: Exception) -> str:
         return cattrs.transform_error(group, format_exception=_format_error)[0].replace(" @ ", " (at ") + ")"
     except Exception as error:
         return _format_error(error, None)
-    return _format_error(fast, None)
+    return _format_error(fast_error, None)
 
 
 def _format_error(error: BaseException, _: type | None) -> str:

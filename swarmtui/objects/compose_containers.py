@@ -12,10 +12,10 @@ COMPOSE_LABEL = "swarmtui.compose"
 NAME_LABEL = "swarmtui.container-name"
 
 
-def follows_compose(spec: TaskSpec) -> bool:
+def is_compose_container(spec: TaskSpec) -> bool:
     return spec.is_container and spec.container_spec.labels.get(COMPOSE_LABEL) == "true"
 
 
 def may_reuse_container(task: Task) -> bool:
     """Whether the slot's next task may reuse this task's container. Each run of a job gets a new one."""
-    return follows_compose(task.spec) and not task.job_iteration
+    return is_compose_container(task.spec) and not task.job_iteration

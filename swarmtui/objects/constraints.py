@@ -38,7 +38,7 @@ def parse_constraint(text: str) -> Constraint | None:
     return Constraint(key=key, wanted=wanted, equal=operator == "==")
 
 
-def satisfies(node: Node, placement: Placement) -> bool:
+def meets_placement(node: Node, placement: Placement) -> bool:
     return all(_meets_constraint(node, parse_constraint(text)) for text in placement.constraints)
 
 

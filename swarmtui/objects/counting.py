@@ -22,44 +22,44 @@ def down_nodes(nodes: Iterable[Node]) -> frozenset[str]:
     return frozenset(node.id for node in nodes if node.status.state is NodeState.DOWN)
 
 
-def replica_counts(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> tuple[int, int]:
-    """Return the numbers of running and desired tasks. `own` are the service's tasks."""
-    own = list(own)
-    wanted_tasks = [task for task in own if task.desired_state <= TaskState.RUNNING and task.node_id not in down]
+def replica_counts(service: Service, tasks: Iterable[Task], down_ids: Collection[str] = ()) -> tuple[int, int]:
+    """Return the numbers of running and desired tasks. `tasks` are the service's tasks."""
+    tasks = list(tasks)
+    wanted_tasks = [task for task in tasks if task.desired_state <= TaskState.RUNNING and task.node_id not in down_ids]
     running = sum(
         task.status.state is TaskState.RUNNING and task.desired_state is TaskState.RUNNING for task in wanted_tasks
     )
     if service.stopped:
         return running, 0
     if service.is_job:
-        return running, desired_task_count(service, run_progress(service, own))
+        return running, desired_task_count(service, run_progress(service, tasks))
     if isinstance(service.mode, ReplicatedMode):
         return running, service.mode.replicas
     return running, sum(not task.status.state.is_terminal for task in wanted_tasks)
 
 
-def docker_replica_counts(service: Service, own: Iterable[Task], down: Collection[str] = ()) -> tuple[int, int]:
+def docker_replica_counts(service: Service, tasks: Iterable[Task], down_ids: Collection[str] = ()) -> tuple[int, int]:
     """Like `replica_counts`, but as in Docker a replicated job's desired count is its concurrency, even when done."""
-    running, wanted = replica_counts(service, own, down)
+    running, wanted = replica_counts(service, tasks, down_ids)
     if isinstance(service.mode, ReplicatedJobMode) and not service.schedule and not service.stopped:
         return running, service.mode.max_concurrent or service.mode.replicas
     return running, wanted
 
 
-def without_removed_slots(service: Service, own: Iterable[Task]) -> list[Task]:
+def without_removed_slots(service: Service, tasks: Iterable[Task]) -> list[Task]:
     """Return the tasks, leaving out finished ones in slots that a scale-down removed.
 
     A slot without a live task is kept only if it is needed to reach the number of replicas.
     """
-    own = list(own)
+    tasks = list(tasks)
     if not isinstance(service.mode, ReplicatedMode) or service.stopped:
-        return own
-    slots = {task.slot for task in own if task.desired_state <= TaskState.RUNNING}
-    newest = {task.slot: task for task in sorted(own, key=lambda task: task.spec_version) if task.slot not in slots}
+        return tasks
+    slots = {task.slot for task in tasks if task.desired_state <= TaskState.RUNNING}
+    newest = {task.slot: task for task in sorted(tasks, key=lambda task: task.spec_version) if task.slot not in slots}
     ended = [task for task in newest.values() if task.desired_state is TaskState.SHUTDOWN]
     ended.sort(key=lambda task: (may_stay_unreplaced(task, service), task.spec_version), reverse=True)
     slots.update(task.slot for task in ended[: max(0, service.mode.replicas - len(slots))])
-    return [task for task in own if task.slot in slots or not task.status.state.is_terminal]
+    return [task for task in tasks if task.slot in slots or not task.status.state.is_terminal]
 
 
 def may_stay_unreplaced(task: Task, service: Service) -> bool:
@@ -70,10 +70,10 @@ def may_stay_unreplaced(task: Task, service: Service) -> bool:
     return policy.condition is RestartCondition.ON_FAILURE and task.status.state is TaskState.COMPLETE
 
 
-def completed_count(own: Iterable[Task]) -> int:
+def completed_slot_count(tasks: Iterable[Task]) -> int:
     """Count the slots whose last task completed successfully and will not be replaced."""
     newest: dict[tuple[int, str], Task] = {}
-    for task in own:
+    for task in tasks:
         slot = (task.slot, "" if task.slot else task.node_id)
         if slot not in newest or newest[slot].spec_version <= task.spec_version:
             newest[slot] = task
@@ -82,14 +82,14 @@ def completed_count(own: Iterable[Task]) -> int:
     )
 
 
-def task_counts(tasks: Iterable[Task], down: Collection[str] = ()) -> dict[str, int]:
+def task_counts(tasks: Iterable[Task], down_ids: Collection[str] = ()) -> dict[str, int]:
     """Count tasks by lowercase state name, with the additional states `lost` and `stopping`."""
-    return dict(sorted(Counter(_state_name(task, down) for task in tasks).items()))
+    return dict(sorted(Counter(_state_name(task, down_ids) for task in tasks).items()))
 
 
-def _state_name(task: Task, down: Collection[str]) -> str:
+def _state_name(task: Task, down_ids: Collection[str]) -> str:
     state = task.status.state
-    if not state.is_terminal and task.node_id in down:
+    if not state.is_terminal and task.node_id in down_ids:
         return LOST
     if state is TaskState.RUNNING and task.desired_state > TaskState.RUNNING:
         return STOPPING

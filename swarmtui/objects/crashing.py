@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.objects.counting import without_removed_slots
 from swarmtui.objects.jobs import run_progress
-from swarmtui.objects.matching import is_revived, matches_spec
+from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NOT_STARTED, Service, Task, TaskStatus
 from swarmtui.objects.states import RestartCondition, TaskState
 
@@ -105,7 +105,7 @@ def list_exits(service: Service, tasks: Iterable[Task]) -> list[TaskExit]:
         tasks = [task for task in tasks if task.name in looping]
     tasks = without_removed_slots(service, (task for task in tasks if task.service_id == service.id))
     own = (task for task in tasks if matches_spec(task, service))
-    own = (task for task in own if not is_revived(task, service) and not _predates_update(task, service))
+    own = (task for task in own if not predates_start(task, service) and not _predates_update(task, service))
     return [end for end in map(unrequested_exit, own) if end is not None]
 
 
@@ -115,9 +115,9 @@ def _predates_update(task: Task, service: Service) -> bool:
     return update is not None and task.service_spec_version != service.spec_version and task.version < update.since
 
 
-def crash_loop(ends: Iterable[TaskExit], now: float) -> CrashLoop | None:
+def crash_loop(exits: Iterable[TaskExit], now: float) -> CrashLoop | None:
     """Return the crash loop that these exits form, or None. Exits in the future, after a clock change, are ignored."""
-    recent = sorted((end for end in ends if end.restarted and end.at - now <= WINDOW_S), key=lambda end: end.at)
+    recent = sorted((end for end in exits if end.restarted and end.at - now <= WINDOW_S), key=lambda end: end.at)
     if len(recent) < EXITS_MIN or now - recent[-1].at > QUIET_S:
         return None
     first = len(recent)

@@ -17,7 +17,7 @@ import attrs
 
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.jobs import run_progress
-from swarmtui.objects.matching import is_revived, matches_spec
+from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, Service, Task
 from swarmtui.objects.specs import Dependency, ReplicatedMode, ServiceSpec
 from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
@@ -41,25 +41,25 @@ class RecordLookup:
     wall: float
 
 
-def seconds_until_met(dependency: Dependency, known: RecordLookup) -> float:
+def seconds_until_met(dependency: Dependency, lookup: RecordLookup) -> float:
     """Return the seconds until the dependency is met: 0 if it is met now, infinity if time alone will not meet it."""
-    service = known.service(dependency.service)
+    service = lookup.service(dependency.service)
     if service is None or service.wants_no_tasks or service.schedule:
         return 0.0
-    own = [task for task in known.tasks(service.id) if matches_spec(task, service, known.node(task.node_id))]
-    own = [task for task in own if not is_revived(task, service)]
+    own = [task for task in lookup.tasks(service.id) if matches_spec(task, service, lookup.node(task.node_id))]
+    own = [task for task in own if not predates_start(task, service)]
     if not dependency.required and any(_has_failed(task) for task in own):
         return 0.0
     match dependency.condition:
         case Condition.STARTED:
-            return 0.0 if any(_has_started(task, known) for task in own) else math.inf
+            return 0.0 if any(_has_started(task, lookup) for task in own) else math.inf
         case Condition.HEALTHY:
-            return min((_seconds_until_healthy(task, known) for task in own), default=math.inf)
+            return min((_seconds_until_healthy(task, lookup) for task in own), default=math.inf)
         case Condition.COMPLETED:
             return 0.0 if _is_complete(service, own) else math.inf
 
 
-def unmet_dependencies(depends_on: Iterable[Dependency], known: RecordLookup) -> tuple[Dependency, ...]:
+def unmet_dependencies(depends_on: Iterable[Dependency], lookup: RecordLookup) -> tuple[Dependency, ...]:
     """Return the dependencies that are not met yet.
 
     If a dependency has completed, its own dependencies are checked too. For example, the database must still be up even
@@ -67,10 +67,10 @@ def unmet_dependencies(depends_on: Iterable[Dependency], known: RecordLookup) ->
     """
     needed, missing = list(depends_on), []
     for dependency in needed:  # The list grows during the loop.
-        if seconds_until_met(dependency, known) > 0:
+        if seconds_until_met(dependency, lookup) > 0:
             missing.append(dependency)
         elif dependency.condition is Condition.COMPLETED and dependency.required:
-            service = known.service(dependency.service)
+            service = lookup.service(dependency.service)
             if service is not None and not service.wants_no_tasks and not service.schedule:
                 named = {one.service for one in needed}
                 needed += [one for one in service.spec.depends_on if one.service not in named]
@@ -99,11 +99,11 @@ def make_lookup(
     return RecordLookup(by_name.get, tasks_of_service, by_id.get, wall)
 
 
-def why_not_running(task: Task, known: RecordLookup) -> str:
+def why_not_running(task: Task, lookup: RecordLookup) -> str:
     """Return what a task is waiting for, such as `waits for db to be healthy`, or "" if there is nothing to report."""
     if task.desired_state is TaskState.READY and task.status.state <= TaskState.READY:
-        service = known.service(task.service_name)
-        missing = unmet_dependencies(service.spec.depends_on, known) if service is not None else ()
+        service = lookup.service(task.service_name)
+        missing = unmet_dependencies(service.spec.depends_on, lookup) if service is not None else ()
         return describe_waiting(missing) if missing else ""
     if waits_for_volume(task):
         return task.status.error
@@ -121,32 +121,32 @@ def _has_failed(task: Task) -> bool:
     return task.status.state in (TaskState.FAILED, TaskState.REJECTED) and task.status.error != NODE_WAS_RESTARTED
 
 
-def _is_alive(task: Task, known: RecordLookup) -> bool:
-    node = known.node(task.node_id)
+def _is_alive(task: Task, lookup: RecordLookup) -> bool:
+    node = lookup.node(task.node_id)
     is_there = node is not None and node.status.state is not NodeState.DOWN
     return is_there and task.desired_state is TaskState.RUNNING and not task.status.state.is_terminal
 
 
-def _has_started(task: Task, known: RecordLookup) -> bool:
+def _has_started(task: Task, lookup: RecordLookup) -> bool:
     if task.status.state in (TaskState.STARTING, TaskState.RUNNING):
-        return _is_alive(task, known)
+        return _is_alive(task, lookup)
     return task.status.state is TaskState.COMPLETE or (task.status.state is TaskState.FAILED and _has_failed(task))
 
 
-def _seconds_until_healthy(task: Task, known: RecordLookup) -> float:
-    if task.status.state is not TaskState.RUNNING or is_unhealthy(task) or not _is_alive(task, known):
+def _seconds_until_healthy(task: Task, lookup: RecordLookup) -> float:
+    if task.status.state is not TaskState.RUNNING or is_unhealthy(task) or not _is_alive(task, lookup):
         return math.inf
     if enabled_health_check(task.spec.container_spec) is not None:
         return 0.0  # A task with a health check becomes RUNNING only once it is healthy.
-    age_s = known.wall - task.status.timestamp
+    age_s = lookup.wall - task.status.timestamp
     return max(0.0, HEALTHY_AFTER_S - age_s) if age_s >= 0 else 0.0  # A negative age means that the clock was set back.
 
 
-def _is_complete(service: Service, own: Iterable[Task]) -> bool:
+def _is_complete(service: Service, tasks: Iterable[Task]) -> bool:
     if service.is_job:
-        return run_progress(service, own).is_complete
-    slots = {(task.slot, "" if task.slot else task.node_id) for task in own}
-    done = {(task.slot, "" if task.slot else task.node_id) for task in own if task.status.state is TaskState.COMPLETE}
+        return run_progress(service, tasks).is_complete
+    slots = {(task.slot, "" if task.slot else task.node_id) for task in tasks}
+    done = {(task.slot, "" if task.slot else task.node_id) for task in tasks if task.status.state is TaskState.COMPLETE}
     wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else max(1, len(slots))
     return len(done) >= wanted
 

@@ -29,7 +29,7 @@ def fixed_target_port(port: PortConfig) -> int:
 
 def has_one_task(spec: ServiceSpec) -> bool:
     if isinstance(spec.mode, ReplicatedJobMode):
-        return spec.mode.at_once <= 1
+        return spec.mode.concurrency <= 1
     return isinstance(spec.mode, ReplicatedMode) and spec.mode.replicas <= 1
 
 
@@ -46,7 +46,7 @@ def fixed_address(spec: ServiceSpec) -> str:
     return next((address for one in spec.task_template.container_spec.networks for address in one.addresses), "")
 
 
-def why_stop_first(spec: ServiceSpec) -> str:
+def why_tasks_cannot_overlap(spec: ServiceSpec) -> str:
     """Return why an old and a new task cannot overlap, such as "listen on port 80", or "" if they can."""
     if port := fixed_port(spec):
         return f"listen on port {port}"

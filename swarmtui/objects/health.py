@@ -60,13 +60,13 @@ def enabled_health_check(container: ContainerSpec) -> HealthConfig | None:
     return health if health is not None and health.test and health.test[0] != Kind.NONE else None
 
 
-def merge_health_checks(own: HealthConfig | None, of_image: HealthConfig | None) -> HealthConfig | None:
+def merge_health_checks(of_service: HealthConfig | None, of_image: HealthConfig | None) -> HealthConfig | None:
     """Merge a service's health check with its image's. Timings without a `test` apply to the image's check."""
-    if own is not None and own.test:
-        return own
-    if own is None or of_image is None:
+    if of_service is not None and of_service.test:
+        return of_service
+    if of_service is None or of_image is None:
         return of_image
-    return attrs.evolve(of_image, **attrs.asdict(own, filter=lambda _, value: bool(value)))
+    return attrs.evolve(of_image, **attrs.asdict(of_service, filter=lambda _, value: bool(value)))
 
 
 def is_unhealthy(task: Task) -> bool:
@@ -79,7 +79,7 @@ def fails_health_check(task: Task) -> bool:
     return is_unhealthy(task) and task.status.message == CHECK_FAILED
 
 
-def needs_own_port(health: HealthConfig | None) -> bool:
+def checks_task_port(health: HealthConfig | None) -> bool:
     """Whether the health check connects to the task's own port."""
     match health.test if health is not None else ():
         case (Kind.TCP,):
@@ -89,6 +89,6 @@ def needs_own_port(health: HealthConfig | None) -> bool:
     return False
 
 
-def has_own_port(ports: Sequence[PortConfig], container: ContainerSpec) -> bool:
+def needs_task_port(ports: Sequence[PortConfig], container: ContainerSpec) -> bool:
     """Whether a task needs a port of its own, because it publishes one or uses `Task.Port`."""
     return bool(ports) or any("Task.Port" in text for text in (*container.args, *container.env, container.dir))

@@ -24,7 +24,7 @@ def job_status_of(service: Service) -> JobStatus:
     return service.job_status or NEVER_RUN
 
 
-def work_digest(spec: ServiceSpec) -> str:
+def job_spec_digest(spec: ServiceSpec) -> str:
     """Return a digest of the task spec and replica count. A change starts a new run of an unscheduled job."""
     return f"{tasks_digest(spec)}/{replicas_of(spec.mode) or 0}"
 
@@ -36,7 +36,7 @@ def is_run_requested(service: Service) -> bool:
         return service.spec.task_template.force_update > status.force_update
     if not status.iteration:
         return True
-    return status.spec_version != service.spec_version and status.work != work_digest(service.spec)
+    return status.spec_version != service.spec_version and status.work != job_spec_digest(service.spec)
 
 
 def is_of_current_run(task: Task, service: Service) -> bool:
@@ -62,7 +62,7 @@ class Run:
         return self.is_over and self.completed == self.total > 0
 
     @property
-    def stuck(self) -> tuple[str, ...]:
+    def scheduling_errors(self) -> tuple[str, ...]:
         """The scheduling errors of the pending tasks. Empty if a scheduled task will free its place when it ends."""
         if any(task.slot and task.status.state > TaskState.PENDING for task in self.active):
             return ()
@@ -104,7 +104,7 @@ def desired_task_count(service: Service, run: Run) -> int:
     if run.is_over or service.stopped:
         return 0
     left = max(0, run.total - run.completed - run.failed)
-    return min(left, service.mode.at_once) if isinstance(service.mode, ReplicatedJobMode) else left
+    return min(left, service.mode.concurrency) if isinstance(service.mode, ReplicatedJobMode) else left
 
 
 def describe_job(service: Service, run: Run) -> str:

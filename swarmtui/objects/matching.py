@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.objects.constraints import satisfies
+from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.jobs import is_of_current_run
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
@@ -30,19 +30,19 @@ def matches_spec(task: Task, service: Service, node: Node | None = None) -> bool
     if node is None:
         return False
     same_constraints = attrs.evolve(task.spec.placement, constraints=wanted.placement.constraints)
-    return attrs.evolve(task.spec, placement=same_constraints) == wanted and satisfies(node, wanted.placement)
+    return attrs.evolve(task.spec, placement=same_constraints) == wanted and meets_placement(node, wanted.placement)
 
 
-def with_slots_revived(service: Service, own: Sequence[Task]) -> Service:
+def with_slots_revived(service: Service, service_tasks: Sequence[Task]) -> Service:
     """Return the service, marked so that its ended tasks are replaced even if the restart policy has given up.
 
     A paused update is resumed if no task of the old version is still running.
     """
-    if all(matches_spec(task, service) for task in own if task.desired_state <= TaskState.RUNNING):
+    if all(matches_spec(task, service) for task in service_tasks if task.desired_state <= TaskState.RUNNING):
         service = apply_resume(service)
-    return attrs.evolve(service, revived=max([service.revived, *(task.version for task in own)]))
+    return attrs.evolve(service, revived=max([service.revived, *(task.version for task in service_tasks)]))
 
 
-def is_revived(task: Task, service: Service) -> bool:
+def predates_start(task: Task, service: Service) -> bool:
     """Whether the task ended before its service was last started. It is then replaced under any restart policy."""
     return task.desired_state > TaskState.RUNNING and 0 < task.version <= service.revived

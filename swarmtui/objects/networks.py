@@ -59,6 +59,6 @@ class NetworkAttachment:
         return [address for address in (self.ipv4_address, self.ipv6_address) if address]
 
 
-def shared_service(network_mode: str) -> str:
+def network_owner(network_mode: str) -> str:
     """Return `db` for `service:db`, and "" for any other mode."""
     return network_mode.removeprefix(SERVICE_MODE) if network_mode.startswith(SERVICE_MODE) else ""

@@ -8,7 +8,7 @@ import signal
 from collections.abc import Iterable
 
 from swarmtui.objects.specs import NAME_LENGTH_MAX, PORT_MAX, REPLICAS_MAX, SERVICE_NAME
-from swarmtui.parsing.tables import as_integer, suggest
+from swarmtui.parsing.tables import as_integer, typo_hint
 
 _NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9])?")
 
@@ -67,7 +67,7 @@ def check_signal(text: str | int) -> str:
             raise ValueError(f"unknown signal {text!r}: expected a name such as SIGTERM") from None
     name = word if word.startswith("SIG") else f"SIG{word}"
     if name not in signal.Signals.__members__:
-        raise ValueError(f"unknown signal {text!r}; {suggest(name, sorted(signal.Signals.__members__))}")
+        raise ValueError(f"unknown signal {text!r}; {typo_hint(name, sorted(signal.Signals.__members__))}")
     return name
 
 

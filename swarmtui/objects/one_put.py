@@ -45,5 +45,5 @@ def as_one_put(transaction: Transaction) -> OnePut | None:
     )
 
 
-def as_transaction(one: OnePut) -> Transaction:
-    return Transaction((Put(one.key, one.value, one.expected),), one.session, one.serial, one.lowest, one.since)
+def as_transaction(put: OnePut) -> Transaction:
+    return Transaction((Put(put.key, put.value, put.expected),), put.session, put.serial, put.lowest, put.since)

@@ -19,7 +19,7 @@ from swarmtui.objects.states import MountType
 Rewrite = Callable[[str], str]
 
 
-def bound_device(driver: str, options: Mapping[str, str]) -> str:
+def volume_bind_source(driver: str, options: Mapping[str, str]) -> str:
     """Return the directory that these driver options bind a volume to, or ""."""
     is_bind = driver in ("", "local") and {"bind", "rbind"} & set(options.get("o", "").split(","))
     return options.get("device", "") if is_bind else ""
@@ -28,7 +28,7 @@ def bound_device(driver: str, options: Mapping[str, str]) -> str:
 def rewrite_mount(mount: Mount, rewrite: Rewrite) -> Mount:
     if mount.type is MountType.BIND:
         return attrs.evolve(mount, source=rewrite(mount.source))
-    if device := bound_device(mount.driver, mount.driver_opts):
+    if device := volume_bind_source(mount.driver, mount.driver_opts):
         return attrs.evolve(mount, driver_opts={**mount.driver_opts, "device": rewrite(device)})
     return mount
 
@@ -65,9 +65,9 @@ def rebase_paths(spec: ServiceSpec, directory: Path, project: Path) -> ServiceSp
     return rewrite_service(spec, rewrite)
 
 
-def relocate_path(path: Path, project: Path, former: Iterable[Path]) -> Path:
+def relocate_path(path: Path, project: Path, former_projects: Iterable[Path]) -> Path:
     """Map a path in a former project directory to the current one, unless the file exists only at the old path."""
-    roots = [root for root in (project, *former) if path.is_relative_to(root)]
+    roots = [root for root in (project, *former_projects) if path.is_relative_to(root)]
     if not roots:
         return path
     moved = project / path.relative_to(max(roots, key=lambda root: len(root.parts)))

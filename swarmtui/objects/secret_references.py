@@ -51,14 +51,14 @@ def parse_mode(value: Any) -> int:
     raise ValueError(f"must be a file mode such as 0440, not {text!r}")
 
 
-def references(spec: ContainerSpec) -> Iterator[tuple[str, FileReference]]:
+def references_of(spec: ContainerSpec) -> Iterator[tuple[str, FileReference]]:
     """Yield (kind, reference) for the spec's secrets and then its configs."""
     yield from ((SECRET, reference) for reference in spec.secrets)
     yield from ((CONFIG, reference) for reference in spec.configs)
 
 
 def service_references(spec: ServiceSpec | None) -> Iterator[tuple[str, FileReference]]:
-    return references(spec.task_template.container_spec) if spec is not None else iter(())
+    return references_of(spec.task_template.container_spec) if spec is not None else iter(())
 
 
 def with_references(spec: ServiceSpec, change: Callable[[str, FileReference], FileReference]) -> ServiceSpec:
@@ -83,7 +83,7 @@ def without_values(spec: ContainerSpec) -> ContainerSpec:
     return attrs.evolve(spec, secrets=secrets, configs=configs)
 
 
-def newest(values: Iterable[V]) -> dict[tuple[str, str], V]:
+def newest_by_name(values: Iterable[V]) -> dict[tuple[str, str], V]:
     """Return the newest generation of each value, keyed by kind and lowercase name."""
     return {(one.TABLE, one.name.lower()): one for one in sorted(values, key=lambda one: one.generation)}
 
@@ -119,7 +119,7 @@ def task_files(spec: ContainerSpec) -> list[TaskFile]:
     taken.
     """
     inside = f"{SECRETS_DIRECTORY}/"
-    targets = [(kind, reference, target_path(kind, reference)) for kind, reference in references(spec)]
+    targets = [(kind, reference, target_path(kind, reference)) for kind, reference in references_of(spec)]
     taken = {target.removeprefix(inside).partition("/")[0] for _, _, target in targets if target.startswith(inside)}
     files = []
     for kind, reference, target in targets:
@@ -139,7 +139,7 @@ def reference_errors(spec: ContainerSpec) -> Iterator[str]:
         yield f"a service can have at most {REFERENCES_MAX} secrets and configs"
         return
     seen: dict[str, str] = {}
-    for kind, reference in references(spec):
+    for kind, reference in references_of(spec):
         what, target = f"{kind} {reference.name}", target_path(kind, reference)
         if not NAME.fullmatch(name := reference.key or reference.name):
             yield f"invalid {kind} name {name!r}"

@@ -27,7 +27,7 @@ _WORD_OR_PATH = re.compile(r"[\w.+/-]+")
 _WORD = re.compile(r"[\w.+-]+")
 
 
-def save_shell(directory: Path, environment: Mapping[str, str]) -> None:
+def save_shell_variables(directory: Path, environment: Mapping[str, str]) -> None:
     """Save the variables in the cluster's `directory`. Raises OSError."""
     text = json.dumps({name: environment.get(name) for name in NAMES})  # ASCII, even if a path is not UTF-8
     temporary = directory / f".{FILE_NAME}.{os.getpid()}"
@@ -53,7 +53,7 @@ def with_saved_shell(directory: Path, environment: Mapping[str, str]) -> dict[st
     return found
 
 
-def withhold(directory: Path, names: Iterable[str]) -> None:
+def record_withheld_names(directory: Path, names: Iterable[str]) -> None:
     """Keep future tasks from inheriting these variables from the shell or `.env`. Raises OSError."""
     for name in filter(_WORD.fullmatch, set(names) - withheld_names(directory)):
         (directory / WITHHELD_NAME).mkdir(mode=0o700, exist_ok=True)
@@ -68,7 +68,7 @@ def withheld_names(directory: Path) -> set[str]:
         return set()
 
 
-def is_own_program(args: Sequence[str]) -> bool:
+def runs_swarmtui_module(args: Sequence[str]) -> bool:
     """Whether the command is `python -m swarmtui...`, which always runs under the node's own interpreter.
 
     The `python` in PATH may lack swarmtui, or have another module of that name.
@@ -77,30 +77,30 @@ def is_own_program(args: Sequence[str]) -> bool:
     return is_python and len(args) > 2 and (args[2] == "swarmtui" or args[2].startswith("swarmtui."))
 
 
-def find_changed_programs(services: Mapping[str, ServiceSpec], before: str, now: str) -> dict[str, str]:
-    """Map each service to its new program, if changing PATH from `before` to `now` changes what it runs."""
+def find_changed_programs(services: Mapping[str, ServiceSpec], old_path: str, new_path: str) -> dict[str, str]:
+    """Map each service to its new program, if changing PATH from `old_path` to `new_path` changes what it runs."""
     found = {}
     for name, spec in services.items():
         container = spec.task_template.container_spec
         if spec.task_template.is_container or any(entry.startswith("PATH=") for entry in container.env):
             continue
-        if program := changed_program(container.args, before, now):
+        if program := changed_program(container.args, old_path, new_path):
             found[name] = program
     return found
 
 
-def changed_program(args: Sequence[str], before: str, now: str) -> str:
-    """Return the program that the command runs with the PATH `now`, or "" if it is the same as with `before`.
+def changed_program(args: Sequence[str], old_path: str, new_path: str) -> str:
+    """Return the program that the command runs with the PATH `new_path`, or "" if it is the same as with `old_path`.
 
     For `sh -c`, every word of the script that names a program is checked.
     """
-    if not args or is_own_program(args):
+    if not args or runs_swarmtui_module(args):
         return ""
     words = [args[0]]
     if os.path.basename(args[0]) in SHELLS and "-c" in args[1:-1]:
         words += _WORD_OR_PATH.findall(args[args.index("-c") + 1])
     for word in words:
-        found = shutil.which(word, path=now) if os.sep not in word else None
-        if found is not None and found != shutil.which(word, path=before):
+        found = shutil.which(word, path=new_path) if os.sep not in word else None
+        if found is not None and found != shutil.which(word, path=old_path):
             return found
     return ""

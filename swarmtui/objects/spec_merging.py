@@ -23,9 +23,9 @@ def merge_specs(base: ServiceSpec, file: ServiceSpec, by_hand: ServiceSpec) -> t
     return attrs.evolve(spec, task_template=with_image_label(spec.task_template)), tuple(overridden)
 
 
-def differences(file: ServiceSpec, now: ServiceSpec) -> tuple[str, ...]:
+def differing_keys(file: ServiceSpec, current: ServiceSpec) -> tuple[str, ...]:
     """Return the cluster file keys in which two specs differ, such as `replicas` or `environment COLOR`."""
-    return tuple(dict.fromkeys(_differences("", _without_label(file), _without_label(now))))
+    return tuple(dict.fromkeys(_differing_keys("", _without_label(file), _without_label(current))))
 
 
 def _without_label(spec: ServiceSpec) -> ServiceSpec:
@@ -76,16 +76,16 @@ def _merge_entries(name: str, parts: _Sides, overridden: list[str]) -> Any:
     return tuple(left.values()) if name in KEYED_FIELDS else left
 
 
-def _differences(name: str, file: Any, now: Any) -> Iterator[str]:
-    if file == now or name == "force_update":
+def _differing_keys(name: str, file: Any, current: Any) -> Iterator[str]:
+    if file == current or name == "force_update":
         return
-    if type(file) is type(now) and attrs.has(type(file)):
+    if type(file) is type(current) and attrs.has(type(file)):
         for field in attrs.fields(type(file)):
-            yield from _differences(
-                _qualified_name(name, field.name), getattr(file, field.name), getattr(now, field.name)
+            yield from _differing_keys(
+                _qualified_name(name, field.name), getattr(file, field.name), getattr(current, field.name)
             )
     elif name in KEYED_FIELDS or isinstance(file, Mapping):
-        parts, others = entries_by_key(name, file), entries_by_key(name, now)
+        parts, others = entries_by_key(name, file), entries_by_key(name, current)
         keys = (key for key in (*parts, *others) if parts.get(key, _MISSING) != others.get(key, _MISSING))
         yield from (f"{_file_key(name)} {key}" for key in keys)
     else:

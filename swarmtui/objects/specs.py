@@ -232,7 +232,7 @@ class ReplicatedJobMode(JobMode):
     max_concurrent: int = 0
 
     @property
-    def at_once(self) -> int:
+    def concurrency(self) -> int:
         return min(self.max_concurrent or self.replicas, self.replicas)
 
 

@@ -35,7 +35,7 @@ def service_aliases(stack: str, service: str) -> list[str]:
     return list(dict.fromkeys((service, service.removeprefix(prefix_of(stack)))))
 
 
-def in_stack(spec: ServiceSpec, stack: str) -> ServiceSpec:
+def as_stack_member(spec: ServiceSpec, stack: str) -> ServiceSpec:
     """Return the spec as a member of `stack`, with prefixed names. Raises ValueError if its name gets too long.
 
     The volumes of a process get their prefix later, from the agent.

@@ -97,7 +97,7 @@ def as_template(text: str) -> str:
     return text
 
 
-def escape_unknown(text: str) -> str:
+def escape_unknown_templates(text: str) -> str:
     """Keep the templates that swarmtui knows, and escape all other braces, which are meant for the program."""
     return _INNERMOST.sub(lambda match: as_template(match[0]), text)
 

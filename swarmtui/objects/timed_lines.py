@@ -34,6 +34,6 @@ def decode_line(line: bytes, classes: Mapping[str, type]) -> tuple[float, Any] |
     return (moment, from_plain(fields, classes[name])) if name in classes else None
 
 
-def is_line_of(line: bytes, cls: type) -> bool:
+def line_has_class(line: bytes, cls: type) -> bool:
     """Whether the line holds an object of this class, without decoding it."""
     return line.startswith(f',"{cls.__name__}",'.encode(), line.find(b","))

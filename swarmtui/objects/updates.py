@@ -25,7 +25,7 @@ import json
 
 import attrs
 
-from swarmtui.objects.fixed_ports import why_stop_first
+from swarmtui.objects.fixed_ports import why_tasks_cannot_overlap
 from swarmtui.objects.image_pins import uses_same_image
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.spec_merging import merge_specs
@@ -84,7 +84,7 @@ def active_update_config(service: Service) -> UpdateConfig:
     status = current_update(service)
     is_rollback = status is not None and status.state.is_rollback
     config = service.spec.rollback_config if is_rollback else service.spec.update_config
-    return attrs.evolve(config, order=UpdateOrder.STOP_FIRST) if why_stop_first(service.spec) else config
+    return attrs.evolve(config, order=UpdateOrder.STOP_FIRST) if why_tasks_cannot_overlap(service.spec) else config
 
 
 def has_open_update(service: Service) -> bool:
@@ -111,7 +111,7 @@ def is_automatic_rollback(status: UpdateStatus) -> bool:
     return status.state.is_rollback and status.message not in (MANUAL_ROLLBACK, ROLLBACK_COMPLETED)
 
 
-def is_only_restarted(service: Service) -> bool:
+def is_plain_restart(service: Service) -> bool:
     """Whether outdated tasks are being replaced by a restart, which has no status and cannot fail."""
     return service.restarted and not has_open_update(service)
 
@@ -186,7 +186,7 @@ def apply_rollback(service: Service, wall: float, why: str = "") -> Service:
 def apply_force(service: Service, spec: ServiceSpec) -> Service:
     """Apply `force`, along with any other changes in `spec`. New tasks resolve the image's name again."""
     changed = attrs.evolve(with_spec(service, spec), image_id="")
-    needs_status = is_only_restarted(changed) and not changed.wants_no_tasks
+    needs_status = is_plain_restart(changed) and not changed.wants_no_tasks
     return _with_update_status(changed) if needs_status else apply_resume(changed)
 
 

@@ -52,9 +52,9 @@ def without_overridden(base: Located, later: Located) -> Located:
     return base.with_value(kept) if base.table() else base
 
 
-def without_tags(one: Located) -> Located:
+def without_tags(located: Located) -> Located:
     """Drop all merge tags and the values tagged `!reset`. Tags under `x-swarmtui` stay for its later merge."""
-    value = one.value
+    value = located.value
     if isinstance(value, dict):
         value = {
             key: Located(item.value, item.source, item.line) if key == OWN_KEY else without_tags(item)
@@ -63,30 +63,30 @@ def without_tags(one: Located) -> Located:
         }
     elif isinstance(value, list):
         value = [without_tags(item) for item in value if item.merge is not Merge.REMOVE]
-    return Located(value, one.source, one.line)
+    return Located(value, located.source, located.line)
 
 
-def without_duplicates(one: Located, path: KeyPath = ()) -> Located:
+def without_duplicates(located: Located, path: KeyPath = ()) -> Located:
     """Keep only the last of equivalent list entries, as a merge does."""
-    if isinstance(one.value, dict):
-        return one.with_value({key: without_duplicates(item, (*path, key)) for key, item in one.value.items()})
-    if isinstance(one.value, list) and (identity := _find_by_path(_IDENTITIES, path)):
-        return one.with_value(list({identity(item): item for item in one.value}.values()))
-    return one
+    if isinstance(located.value, dict):
+        return located.with_value({key: without_duplicates(item, (*path, key)) for key, item in located.value.items()})
+    if isinstance(located.value, list) and (identity := _find_by_path(_IDENTITIES, path)):
+        return located.with_value(list({identity(item): item for item in located.value}.values()))
+    return located
 
 
-def as_table(one: Located, key: str) -> Located:
+def as_table(located: Located, key: str) -> Located:
     """Convert a list of `KEY=value`, or of names under `depends_on` or `networks`, to the equivalent table."""
-    if not isinstance(one.value, list) or not all(isinstance(item.value, str) for item in one.value):
-        return one
+    if not isinstance(located.value, list) or not all(isinstance(item.value, str) for item in located.value):
+        return located
     table: dict[str, Located] = {}
-    for item in one.value:
+    for item in located.value:
         if key in _DEFAULTS_BY_NAME:
             table[item.value] = locate(_DEFAULTS_BY_NAME[key], item.source, item.line)
         else:
             name, equals, text = item.value.partition("=")
             table[name] = item.with_value(text if equals else None)
-    return one.with_value(table)
+    return located.with_value(table)
 
 
 def _merge(base: Located, later: Located, path: KeyPath) -> Located:
@@ -137,16 +137,16 @@ def _long_syntax_rule(convert: Callable[[Located], Located]) -> Rule:
     return lambda base, later, path: _merge_by_type(convert(base), convert(later), path)
 
 
-def _as_list(one: Located) -> Located:
-    return one if isinstance(one.value, list) else one.with_value([one])
+def _as_list(located: Located) -> Located:
+    return located if isinstance(located.value, list) else located.with_value([located])
 
 
-def _as_build(one: Located) -> Located:
-    return one if isinstance(one.value, dict) else one.with_value({"context": one})
+def _as_build(located: Located) -> Located:
+    return located if isinstance(located.value, dict) else located.with_value({"context": located})
 
 
-def _as_gpu_list(one: Located) -> Located:
-    return locate([{"count": "all"}], one.source, one.line) if one.value == "all" else one
+def _as_gpu_list(located: Located) -> Located:
+    return locate([{"count": "all"}], located.source, located.line) if located.value == "all" else located
 
 
 def _as_host_list(hosts: Located) -> Located:
@@ -182,8 +182,8 @@ def _exclusive_keys_rule(*keys: str) -> Rule:
     return rule
 
 
-def _plain_value_at(one: Located, key: str) -> object:
-    return item.plain() if (item := one.get(key)) else None
+def _plain_value_at(located: Located, key: str) -> object:
+    return item.plain() if (item := located.get(key)) else None
 
 
 def _rules_for_service_keys(rule: T, *keys: str) -> dict[str, T]:

@@ -123,7 +123,7 @@ class Table:
             elif rejected and key in rejected:
                 self.refuse(written, "is not supported here", rejected[key])
             else:
-                self.refuse(written, "unknown key", suggest(written, names))
+                self.refuse(written, "unknown key", typo_hint(written, names))
 
     def refuse(self, key: str, message: str, valid: str = "") -> None:
         """Record an error at `key` without raising it."""
@@ -180,7 +180,7 @@ class Table:
         return Table(value, self.at(key), known, self.problems, skipped=skipped)
 
 
-def suggest(word: str, valid: Iterable[str]) -> str:
+def typo_hint(word: str, valid: Iterable[str]) -> str:
     """Return a hint such as `did you mean replicas? valid: mode, replicas`."""
     names = list(valid)
     return f"{did_you_mean(word, names)} valid: {', '.join(names)}".lstrip()

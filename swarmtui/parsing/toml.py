@@ -66,16 +66,16 @@ def read_located_toml(text: str, source: Source) -> Located:
     """Parse TOML into values with their lines. The items of an inline table get the table's line."""
     lines = key_lines(text)
 
-    def place(value: Any, path: tuple[str, ...], line: int) -> Located:
+    def attach_lines(value: Any, path: tuple[str, ...], line: int) -> Located:
         line = lines.get(path, line)
         if isinstance(value, dict):
-            value = {key: place(item, (*path, *key.lower().split(".")), line) for key, item in value.items()}
+            value = {key: attach_lines(item, (*path, *key.lower().split(".")), line) for key, item in value.items()}
         elif isinstance(value, list):
             value = [locate(item, source, line) for item in value]
         return Located(value, source, line)
 
     try:
-        return place(read_toml(text), (), 0)
+        return attach_lines(read_toml(text), (), 0)
     except InvalidClusterFile as error:
         error.file = source.name
         raise

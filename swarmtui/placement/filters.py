@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 
 import attrs
 
-from swarmtui.objects.constraints import satisfies
+from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import Availability, NodeState
 from swarmtui.placement.node_usage import NodeUsage
@@ -39,7 +39,7 @@ def _has_resources(usage: NodeUsage, task: Task) -> bool:
 
 
 def _meets_constraints(usage: NodeUsage, task: Task) -> bool:
-    return satisfies(usage.node, task.spec.placement)
+    return meets_placement(usage.node, task.spec.placement)
 
 
 def _is_below_max_replicas(usage: NodeUsage, task: Task) -> bool:

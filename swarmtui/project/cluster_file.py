@@ -26,11 +26,11 @@ from swarmtui.objects.quantities import format_duration_ns, parse_duration_s, pa
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import NodeRole
 from swarmtui.parsing.located import Located, Source
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_text, describe_value, join_names, suggest
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_text, describe_value, join_names, typo_hint
 from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.depends_on import check_dependencies, convert_awaited_to_jobs
-from swarmtui.project.compose.ignored import ignored_notes
+from swarmtui.project.compose.ignored import ignored_key_warnings
 from swarmtui.project.compose.networks import with_networks
 from swarmtui.project.compose.ports import shared_port_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
@@ -151,7 +151,7 @@ def parse_project(
     if read is None or problems.found:
         raise combine_errors(problems.first_per_key(), root, len(reader.names) > 1)
     notes = [*reader.notes, *surroundings.notes, *shared_port_notes(read.services), *start_first_notes(read.services)]
-    notes += ignored_notes(problems.skipped, read.services)
+    notes += ignored_key_warnings(problems.skipped, read.services)
     return attrs.evolve(
         read,
         sources=tuple(_with_variable_value(source, root) for source in read.sources),
@@ -182,10 +182,10 @@ def _default_manager_count(root: Located) -> int:
     return MANAGERS_DEFAULT if is_cluster_file(root.source.name) else 1
 
 
-def combine_errors(found: list[InvalidClusterFile], root: Located, several: bool) -> InvalidClusterFile:
-    """Combine errors into one, sorted by file and line. File names are shown only if there are `several` files."""
-    every = [one for error in found for one in (error, *error.others)]
-    located = (_with_location(error, root, several) for error in every)
+def combine_errors(errors: list[InvalidClusterFile], root: Located, show_files: bool) -> InvalidClusterFile:
+    """Combine errors into one, sorted by file and line. File names are shown only if there are `show_files` files."""
+    every = [one for error in errors for one in (error, *error.others)]
+    located = (_with_location(error, root, show_files) for error in every)
     placed = sorted(located, key=lambda error: (error.file, error.line))
     first, *others = placed[:ERRORS_MAX]
     if len(placed) > ERRORS_MAX:
@@ -196,12 +196,12 @@ def combine_errors(found: list[InvalidClusterFile], root: Located, several: bool
     )
 
 
-def _with_location(error: InvalidClusterFile, root: Located, several: bool) -> InvalidClusterFile:
+def _with_location(error: InvalidClusterFile, root: Located, show_files: bool) -> InvalidClusterFile:
     line, file = error.line, error.file
     if not file and error.key and not error.key.startswith("--"):
         place = root.lookup(error.key)
         line, file = line or place.line, place.source.name
-    return InvalidClusterFile(error.key, error.message, error.valid, line=line, file=file if several else "")
+    return InvalidClusterFile(error.key, error.message, error.valid, line=line, file=file if show_files else "")
 
 
 def _read_cluster(
@@ -266,7 +266,7 @@ def bare_cluster_file(name: str, managers: int | None, workers: int | None) -> C
 def _parse_profile_name(value: Any) -> str:
     name = as_text(value).strip().lower()
     if name not in PROFILES:
-        raise ValueError(f"unknown timing profile {value!r}; {suggest(name, list(PROFILES))}")
+        raise ValueError(f"unknown timing profile {value!r}; {typo_hint(name, list(PROFILES))}")
     return name
 
 

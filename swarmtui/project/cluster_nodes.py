@@ -44,10 +44,10 @@ def named_tables(top: Table, key: str) -> list[tuple[str, Any]]:
 
 
 def read_nodes(
-    cluster: Table, top: Table, managers: int | None, workers: int | None, counted: bool, managers_default: int
+    cluster: Table, top: Table, managers: int | None, workers: int | None, has_counts: bool, managers_default: int
 ) -> tuple[NodeDefinition, ...]:
     tables = {key: Table(value, f"nodes.{key}", NODE_KEYS, top.problems) for key, value in named_tables(top, "nodes")}
-    if tables and not counted:
+    if tables and not has_counts:
         nodes = [_read_node(key, table, NodeRole.WORKER, {}) for key, table in tables.items()]
     else:
         nodes = _generate_nodes(cluster, tables, managers, workers, managers_default)

@@ -8,7 +8,7 @@ import attrs
 
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import SERVICE, merged, without_overridden
-from swarmtui.parsing.tables import error_at, suggest
+from swarmtui.parsing.tables import error_at, typo_hint
 
 EXTENDS_MAX = 100  # longest chain of services
 CHAIN_TOO_LONG = f"forms a chain of more than {EXTENDS_MAX} services"
@@ -44,7 +44,7 @@ def resolve_extends(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[
     base_scope = open_scope(reference.table()["file"], key) if fields.get("file") else scope
     base = base_scope.services.get(base_name)
     if base is None:
-        raise error_at(reference, key, f"no such service: {base_name}", suggest(base_name, base_scope.services))
+        raise error_at(reference, key, f"no such service: {base_name}", typo_hint(base_name, base_scope.services))
     if not isinstance(base.value, dict | None):
         raise error_at(reference, key, f"{base_name} must be a table")
     base = resolve_extends(base_name, base_scope, open_scope, (*seen, place))

@@ -20,7 +20,7 @@ from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
 from swarmtui.parsing.located import Located, Merge, Source, locate
 from swarmtui.parsing.merging import OWN_KEY, merged, without_duplicates, without_overridden, without_tags
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, describe_value, error_at, suggest
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, describe_value, error_at, typo_hint
 from swarmtui.parsing.text_files import invalid_utf8_message
 from swarmtui.parsing.toml import read_located_toml
 from swarmtui.parsing.yaml import read_yaml
@@ -126,7 +126,7 @@ class ProjectReader:
             raise error_at(root, "", f"must be a table with keys such as services, not {describe_value(root.plain())}")
         for key, item in root.table().items():
             if key not in _COMPOSE_KEYS and not key.startswith("x-"):
-                self.refuse(item, key, "unknown key", suggest(key, sorted(_COMPOSE_KEYS)))
+                self.refuse(item, key, "unknown key", typo_hint(key, sorted(_COMPOSE_KEYS)))
         own = root.get(OWN_KEY) or locate({}, root.source)
         if not isinstance(own.value, dict):
             self.refuse(own, OWN_KEY, f"must be a table such as {{managers: 3}}, not {describe_value(own.plain())}")
@@ -139,29 +139,31 @@ class ProjectReader:
 
     # ---- variables ----
 
-    def _interpolate_tree(self, one: Located, path: tuple[str, ...]) -> Located:
-        if one.merge is Merge.REMOVE or (path[:1] == ("services",) and ".".join(path[2:]) in _COMMAND_PATHS):
-            return one
-        if isinstance(one.value, dict):
-            return one.with_value({key: self._interpolate_tree(item, (*path, key)) for key, item in one.value.items()})
-        if isinstance(one.value, list):
-            return one.with_value([self._interpolate_tree(item, path) for item in one.value])
-        return self.interpolate_value(one, ".".join(path), one.source.environment)
+    def _interpolate_tree(self, entry: Located, path: tuple[str, ...]) -> Located:
+        if entry.merge is Merge.REMOVE or (path[:1] == ("services",) and ".".join(path[2:]) in _COMMAND_PATHS):
+            return entry
+        if isinstance(entry.value, dict):
+            return entry.with_value(
+                {key: self._interpolate_tree(item, (*path, key)) for key, item in entry.value.items()}
+            )
+        if isinstance(entry.value, list):
+            return entry.with_value([self._interpolate_tree(item, path) for item in entry.value])
+        return self.interpolate_value(entry, ".".join(path), entry.source.environment)
 
-    def interpolate_value(self, one: Located, key: str, environment: Mapping[str, str]) -> Located:
+    def interpolate_value(self, entry: Located, key: str, environment: Mapping[str, str]) -> Located:
         """Interpolate a string value. Any other value is returned unchanged."""
-        if not isinstance(one.value, str):
-            return one
-        if foreign := invalid_utf8_message(one.value):
-            self.refuse(one, key, f"contains invalid UTF-8 {foreign[foreign.rindex('(') :]}")
-            return one
+        if not isinstance(entry.value, str):
+            return entry
+        if foreign := invalid_utf8_message(entry.value):
+            self.refuse(entry, key, f"contains invalid UTF-8 {foreign[foreign.rindex('(') :]}")
+            return entry
         try:
-            return one.with_value(interpolate(one.value, environment, self.missing))
+            return entry.with_value(interpolate(entry.value, environment, self.missing))
         except InvalidInterpolation as error:
-            self.refuse(one, key, str(error))
-            return one
+            self.refuse(entry, key, str(error))
+            return entry
 
-    def skip(self, name: str) -> None:
+    def record_ignored_key(self, name: str) -> None:
         """Record a key as ignored, so that the user gets a warning."""
         self._problems.skipped.add(name)
 
@@ -169,8 +171,8 @@ class ProjectReader:
         """Return a context that records an InvalidClusterFile and continues after the block."""
         return self._problems.collecting()
 
-    def refuse(self, one: Located, key: str, message: str, valid: str = "") -> None:
-        self._problems.found.append(error_at(one, key, message, valid))
+    def refuse(self, entry: Located, key: str, message: str, valid: str = "") -> None:
+        self._problems.found.append(error_at(entry, key, message, valid))
 
     # ---- extends and include ----
 
@@ -219,7 +221,9 @@ class ProjectReader:
         source = reference.source
         fields = {"path": reference.value} if isinstance(reference.value, str) else reference.plain()
         paths = (
-            [_project_path(source, path) for path in _strings(fields.get("path"))] if isinstance(fields, dict) else []
+            [_project_path(source, path) for path in _as_strings(fields.get("path"))]
+            if isinstance(fields, dict)
+            else []
         )
         if not paths or set(fields) - {"path", "project_directory", "env_file"}:
             raise error_at(reference, "include", "must be a file, or {path: FILE, project_directory: …, env_file: …}")
@@ -229,7 +233,7 @@ class ProjectReader:
             raise error_at(reference, "include", f"is nested more than {INCLUDE_DEPTH_MAX} deep")
         given = fields.get("project_directory")
         directory = _project_path(source, str(given)) if given else posixpath.dirname(paths[0])
-        variables = self._include_variables(reference, list(_strings(fields.get("env_file"))), directory)
+        variables = self._include_variables(reference, list(_as_strings(fields.get("env_file"))), directory)
         files = [self._load_file(path, reference, "include") for path in paths]
         return self._merge_files(files, directory, {**variables, **source.environment}, including)
 
@@ -287,7 +291,7 @@ def _mark_profiles_as_override(root: Located) -> Located:
     return root.with_keys(services=root.table()["services"].with_value(_section(root, "services") | services))
 
 
-def _strings(value: Any) -> Iterator[str]:
+def _as_strings(value: Any) -> Iterator[str]:
     """Yield the non-empty strings of a value that is a string or a list."""
     for item in value if isinstance(value, list) else [value]:
         if isinstance(item, str) and item:

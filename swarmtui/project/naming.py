@@ -35,16 +35,16 @@ class Naming:
         return {NAME_VARIABLE: self.compose_project} if self.compose_project else {}
 
 
-def name_project(
-    files: Sequence[FileText], environment: Mapping[str, str], option: str, directory: str, existing: Manifest | None
+def choose_project_name(
+    files: Sequence[FileText], environment: Mapping[str, str], requested: str, directory: str, existing: Manifest | None
 ) -> Naming:
-    """Choose the project's name. `option` is the value of -p.
+    """Choose the project's name. `requested` is the value of -p.
 
     Raises ValueError if the requested name is invalid or differs from the existing cluster's.
     """
     is_compose = is_yaml(files[0].name)
-    asked = option or (environment.get(NAME_VARIABLE, "") if is_compose else "")
-    source = "--project-name" if option else NAME_VARIABLE
+    asked = requested or (environment.get(NAME_VARIABLE, "") if is_compose else "")
+    source = "--project-name" if requested else NAME_VARIABLE
     written = _name_in_files(files, environment) if is_compose else None
     wanted = asked or ("" if written is None else _valid_name(written, directory))
     if existing is None:
@@ -57,7 +57,7 @@ def name_project(
     if wanted in ("", existing.name, existing.compose_project):
         return Naming(wanted and existing.name, existing.compose_project)
     # Accept COMPOSE_PROJECT_NAME for a cluster from swarmtui 0.5.0, which ignored it, so that the cluster still starts.
-    if option or (asked and existing.compose_project):
+    if requested or (asked and existing.compose_project):
         problem = f"{source} is {asked}, but this directory's cluster is named {existing.name}"
         raise ValueError(f"{problem}; a second project needs its own directory")
     note = f"the cluster keeps its name {existing.name}; the project name {wanted} applies only to a new cluster"

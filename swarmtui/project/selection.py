@@ -11,10 +11,10 @@ from swarmtui.objects.specs import ServiceSpec
 
 
 def select_services(
-    services: Mapping[str, ServiceSpec], names: Collection[str], alone: bool = False
+    services: Mapping[str, ServiceSpec], names: Collection[str], no_deps: bool = False
 ) -> dict[str, ServiceSpec]:
-    """Return the named services and their dependencies. With `alone`, dependencies are neither added nor awaited."""
-    if alone:
+    """Return the named services and their dependencies. With `no_deps`, dependencies are neither added nor awaited."""
+    if no_deps:
         return {name: attrs.evolve(services[name], depends_on=()) for name in services if name in names}
     depends_on = dependency_graph(services.values())
     wanted: set[str] = set()

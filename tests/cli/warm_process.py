@@ -68,7 +68,7 @@ def main(role: str, words: list[str]) -> int:
         from swarmtui.util.local_sockets import installed_code_hash, listen_at, warm_socket_path
 
         warm_fork.run_parsed = run_fake_command
-        warm.prepare(Path(os.devnull))
+        warm.preload_for_forks(Path(os.devnull))
         listener = warm.socket.socket(fileno=listen_at(warm_socket_path("c", 1)))
         warm.Server(listener, 0, installed_code_hash()).serve(None, float(words[0]) if words else None)
         return 0
@@ -76,7 +76,7 @@ def main(role: str, words: list[str]) -> int:
         print(json.dumps(probe()))
         return 7
     handover.RESPONSE_TIMEOUT_S = float(os.environ.get("RESPONSE_TIMEOUT_S", DEFAULT_TIMEOUT_S))
-    code = handover.hand_over(words)
+    code = handover.run_in_warm_process(words)
     if code is not None:
         os._exit(code)  # as `cli.start` does
     assert signal.getsignal(signal.SIGINT) is signal.default_int_handler, "the command would not be interrupted"

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.client.discovery import default_base
+from swarmtui.client.discovery import default_cluster_parent
 from swarmtui.commands.index import INDEX
 from swarmtui.commands.verbs.completion import SCRIPTS
 from swarmtui.interpreter.completion import FILE, Completion, completions, split_line
@@ -138,7 +138,7 @@ def test_a_cluster_is_asked_only_where_one_seems_to_run(tmp_path: Path, monkeypa
     below.mkdir(parents=True)
     monkeypatch.chdir(below)
     assert not cluster_seems_running()
-    for base in (default_base(), below.parent):
+    for base in (default_cluster_parent(), below.parent):
         host = base / ".swarmtui" / "host.json"
         host.parent.mkdir(parents=True)
         host.touch()

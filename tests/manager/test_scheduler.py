@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects.constraints import satisfies
+from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.operations import Advance, Create, Require
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, NodeDescription, NodeStatus, Task
@@ -48,8 +48,8 @@ NODE = Node(
     ],
 )
 def test_constraints_match_node_attributes_and_labels(constraint: str, fits: bool) -> None:
-    assert satisfies(NODE, Placement(constraints=(constraint,))) is fits
-    assert satisfies(NODE, Placement(constraints=("node.id == abc", constraint))) is fits
+    assert meets_placement(NODE, Placement(constraints=(constraint,))) is fits
+    assert meets_placement(NODE, Placement(constraints=("node.id == abc", constraint))) is fits
 
 
 def errors(cluster: MiniCluster, name: str = "web") -> set[str]:

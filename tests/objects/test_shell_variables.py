@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.objects.shell_variables import FILE_NAME, changed_program, save_shell, with_saved_shell
+from swarmtui.objects.shell_variables import FILE_NAME, changed_program, save_shell_variables, with_saved_shell
 
 
 def program(directory: Path, name: str) -> str:
@@ -20,7 +20,7 @@ def program(directory: Path, name: str) -> str:
 def test_only_path_and_virtual_env_come_from_the_last_up(tmp_path: Path) -> None:
     first = {"PATH": "/bin", "VIRTUAL_ENV": "/old", "TOKEN": "1"}
     assert with_saved_shell(tmp_path, first) == first
-    save_shell(tmp_path, {"PATH": "/venv/b\udcffn:/bin", "TOKEN": "2"})
+    save_shell_variables(tmp_path, {"PATH": "/venv/b\udcffn:/bin", "TOKEN": "2"})
     assert with_saved_shell(tmp_path, first) == {"PATH": "/venv/b\udcffn:/bin", "TOKEN": "1"}
     assert (tmp_path / FILE_NAME).stat().st_mode & 0o077 == 0
     for text in ("", "[]", '{"PATH": 1}', "{"):

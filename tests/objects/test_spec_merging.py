@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.objects.image_label import with_image_label
-from swarmtui.objects.spec_merging import differences, merge_specs
+from swarmtui.objects.spec_merging import differing_keys, merge_specs
 from swarmtui.objects.specs import (
     ContainerSpec,
     EndpointSpec,
@@ -77,13 +77,13 @@ def test_merging_loses_nothing_that_only_one_side_changed(
     assert merge_specs(base, file, base) == (file, ())
     assert merge_specs(base, by_hand, by_hand) == (by_hand, ())
     both, overridden = merge_specs(base, file, by_hand)
-    assert set(differences(file, both)) <= set(differences(base, by_hand))
-    assert set(overridden) <= set(differences(base, by_hand))
+    assert set(differing_keys(file, both)) <= set(differing_keys(base, by_hand))
+    assert set(overridden) <= set(differing_keys(base, by_hand))
 
 
 def test_differences_are_named_as_in_the_file() -> None:
     now = web(replicas=2, env=("COLOR=red",), ports=(80,), force=3, delay=5, args=("b",))
-    assert differences(web(), now) == (
+    assert differing_keys(web(), now) == (
         "command",
         "environment A",
         "environment COLOR",
@@ -92,4 +92,4 @@ def test_differences_are_named_as_in_the_file() -> None:
         "ports 80/tcp",
     )
     forced = attrs.evolve(web().task_template, force_update=1)
-    assert differences(web(), attrs.evolve(web(), task_template=forced)) == ()
+    assert differing_keys(web(), attrs.evolve(web(), task_template=forced)) == ()

@@ -13,7 +13,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.objects.templates import check_template, escape_unknown, fill_template
+from swarmtui.objects.templates import check_template, escape_unknown_templates, fill_template
 from tests.objects.project_files import args, env, project, refusal
 
 
@@ -24,7 +24,7 @@ def expanded(text: str) -> str:
 
 @given(st.lists(st.sampled_from(["{", "}", "{{", "}}", " ", ".Name", "\n"])).map("".join))
 def test_unknown_templates_expand_to_themselves(text: str) -> None:
-    assert expanded(escape_unknown(f"{text} {{{{.Task.Slot}}}}{text}")) == f"{text} <Task.Slot>{text}"
+    assert expanded(escape_unknown_templates(f"{text} {{{{.Task.Slot}}}}{text}")) == f"{text} <Task.Slot>{text}"
 
 
 @pytest.mark.parametrize("runtime", [{}, {"image": "box"}])

@@ -7,7 +7,7 @@ import pytest
 from swarmtui.commands.up.prepare import hosts_hint
 from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.records import Service
-from swarmtui.objects.stacks import in_stack
+from swarmtui.objects.stacks import as_stack_member
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.cluster_toml import as_toml
 from swarmtui.project.export.stack_file import build_swarm_file
@@ -19,7 +19,7 @@ from tests.objects.project_files import project, refusal
 @pytest.mark.parametrize("name", ["laravel.test", "php8.3", "_base", ".base", "web_"])
 def test_compose_service_names_are_parsed_stored_and_exported(name: str) -> None:
     file = project(f"services: {{{name}: {{command: app}}}}")
-    for spec in (file.services[name], in_stack(file.services[name], "shop")):
+    for spec in (file.services[name], as_stack_member(file.services[name], "shop")):
         assert check(Transaction((Create(Service(id="a", spec=spec)),))) is None
     assert project(as_toml(file), names=("cluster.toml",)).services == file.services
 

@@ -19,7 +19,7 @@ import attrs
 
 from swarmtui.engine.api import Engine
 from swarmtui.engine.responses import Json
-from swarmtui.objects.project_paths import bound_device
+from swarmtui.objects.project_paths import volume_bind_source
 from swarmtui.platforms import IS_LINUX
 from swarmtui.util.threads import run_in_thread
 
@@ -73,10 +73,10 @@ async def _resolve_bind_mount(engine: Engine, mount: Json) -> _Bind | None:
 async def _bound_directory(engine: Engine, mount: Json) -> str:
     options = mount.get("VolumeOptions", {})
     if volume := await engine.volume(mount["Source"]):
-        device = bound_device(volume.get("Driver", ""), volume.get("Options") or {})
+        device = volume_bind_source(volume.get("Driver", ""), volume.get("Options") or {})
     else:
         driver = options.get("DriverConfig", {})
-        device = bound_device(driver.get("Name", ""), driver.get("Options", {}))
+        device = volume_bind_source(driver.get("Name", ""), driver.get("Options", {}))
     return device and os.path.join(device, options.get("Subpath", ""))
 
 

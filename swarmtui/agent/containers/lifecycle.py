@@ -37,7 +37,7 @@ from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import HealthConfig, Hook, PortConfig
-from swarmtui.objects.synced_files import files_outside_binds, pack, read_synced
+from swarmtui.objects.synced_files import files_outside_binds, load_sync_list, pack_tar
 from swarmtui.util.threads import run_in_thread
 
 T = TypeVar("T")
@@ -222,11 +222,11 @@ class ContainerWorkload:
 
     async def _copy_synced_files(self) -> None:
         task = self._plan.task
-        listed = read_synced(self._env.state_directory, task.service_name, self._plan.image_id)
+        listed = load_sync_list(self._env.state_directory, task.service_name, self._plan.image_id)
         if places := files_outside_binds(listed, task.spec.container_spec.mounts):
             try:
                 with tempfile.TemporaryFile(dir=self._plan.directory) as archive:
-                    await run_in_thread(pack, places, archive)
+                    await run_in_thread(pack_tar, places, archive)
                     await self._engine.extract_archive(self._id, archive)
             except (OSError, EngineRefused) as error:
                 raise OSError(f"cannot copy the files synced by watch (`down` discards them): {error}") from None

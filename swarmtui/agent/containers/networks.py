@@ -24,7 +24,7 @@ from swarmtui.engine.hosts_file import (
 )
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, compose_container_name
 from swarmtui.engine.networks import ensure_network, find_network, without_empty_values
-from swarmtui.objects.networks import CONTAINER_MODE, DEFAULT_NETWORK, NetworkAttachment, shared_service
+from swarmtui.objects.networks import CONTAINER_MODE, DEFAULT_NETWORK, NetworkAttachment, network_owner
 from swarmtui.objects.specs import ALIASES_LABEL
 from swarmtui.objects.stacks import prefix_of, service_aliases
 from swarmtui.storage.files import replace_file
@@ -92,7 +92,7 @@ async def prepare_networking(
     With `as_service`, the container gets its service's aliases and fixed addresses.
     """
     spec = plan.task.spec.container_spec
-    if service := shared_service(spec.network_mode):
+    if service := network_owner(spec.network_mode):
         peer = await _wait_for_peer(engine, prefix_of(plan.stack) + service, env.manifest.id)
         return Networking(CONTAINER_MODE + peer.id, peer=peer)
     if spec.network_mode:

@@ -18,7 +18,7 @@ from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, container_mounts
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, compose_container_name, name_with_id
-from swarmtui.objects.compose_containers import NAME_LABEL, follows_compose
+from swarmtui.objects.compose_containers import NAME_LABEL, is_compose_container
 from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
@@ -96,7 +96,7 @@ def make_config(
             "Mounts": [engine_mount(mount, env) for mount in mounts],
             "Tmpfs": {mount.target: _tmpfs_options(mount) for mount in spec.mounts if mount.type is MountType.TMPFS},
             # The task's output is stored by the launcher. The engine's log driver is only needed for `docker logs`.
-            "LogConfig": {} if follows_compose(task.spec) else {"Type": "none"},
+            "LogConfig": {} if is_compose_container(task.spec) else {"Type": "none"},
             "NanoCpus": limits.nano_cpus,
             "Memory": limits.memory_bytes,
             "PidsLimit": limits.pids or None,
@@ -112,7 +112,7 @@ def make_config(
 
 def _default_name_label(task: Task, env: TaskEnvironment) -> dict[str, str]:
     """Return the label that gives the container Compose's default name. A `container_name` overrides it."""
-    if env.manifest.uses_compose_names and follows_compose(task.spec):
+    if env.manifest.uses_compose_names and is_compose_container(task.spec):
         return {NAME_LABEL: compose_container_name(task.service_name, task.slot, env.manifest)}
     return {}
 

@@ -30,7 +30,7 @@ from swarmtui.engine.responses import Json
 from swarmtui.engine.volume_engines import record_volume_engine
 from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.project_paths import bound_device, rewrite_mount
+from swarmtui.objects.project_paths import rewrite_mount, volume_bind_source
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, Mount
 from swarmtui.objects.states import MountType
@@ -160,7 +160,7 @@ def _driver_name(volume: Json) -> str:
 def can_recreate(volume: Json, cluster_id: str) -> bool:
     """Whether removing the volume loses no files: it belongs to this cluster and only points to a directory."""
     is_own = (volume.get("Labels") or {}).get(CLUSTER) == cluster_id
-    return is_own and bool(bound_device(_driver_name(volume), volume.get("Options") or {}))
+    return is_own and bool(volume_bind_source(_driver_name(volume), volume.get("Options") or {}))
 
 
 async def ensure_volumes(engine: Engine, task: Task, config: Mapping[str, Any], env: TaskEnvironment) -> None:

@@ -22,7 +22,7 @@ from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFaile
 from swarmtui.agent.task.ports import Ports
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.agent.task.volume_claims import WritableVolume
-from swarmtui.objects.health import enabled_health_check, has_own_port
+from swarmtui.objects.health import enabled_health_check, needs_task_port
 from swarmtui.objects.notations import check_signal
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
@@ -79,7 +79,7 @@ class ProcessExecutor:
         """Return $PORT: the first target port if all are explicit, as in `8080:3000`. Otherwise a free port, or 0."""
         if task.ports and all(published.target_port for published in task.ports):
             return task.ports[0].target_port
-        if not has_own_port(task.ports, task.spec.container_spec):
+        if not needs_task_port(task.ports, task.spec.container_spec):
             return 0
         return self._ports.allocate(task.id, task.port_hint)
 

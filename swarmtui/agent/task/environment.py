@@ -27,7 +27,7 @@ from swarmtui.objects.health import Kind, enabled_health_check
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_VARIABLE
-from swarmtui.objects.shell_variables import is_own_program, with_saved_shell, withheld_names
+from swarmtui.objects.shell_variables import runs_swarmtui_module, with_saved_shell, withheld_names
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.objects.stacks import service_aliases, stack_of
 from swarmtui.objects.templates import check_template, fill_template
@@ -126,7 +126,7 @@ def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, add
     if not os.path.isdir(cwd):
         raise TaskRejected(f"working directory {cwd} does not exist")
     argv = [expand(argument) for argument in container.args]
-    if is_own_program(argv):
+    if runs_swarmtui_module(argv):
         argv = program_command(*argv[2:])  # Avoid PYTHONPATH, which the user's programs would inherit.
     else:
         argv[0] = _find_executable(argv[0], cwd, environ["PATH"])

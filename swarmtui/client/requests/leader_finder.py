@@ -134,7 +134,7 @@ class LeaderFinder:
             return None
         now = trio.current_time()
         is_fresh = now - link.heard_at < LEADER_SILENCE_MAX_S and now - self._checked_at < LEADER_RECHECK_S
-        return link.live if is_fresh else None
+        return link.open_caller if is_fresh else None
 
     async def _rank_managers(self, deadline: float, *, refused: bool) -> tuple[list[NodeEntry], dict[str, int]]:
         """Return the managers in the order to try them, and the number of voters that each queried manager reaches.

@@ -182,7 +182,7 @@ async def _collect_attestations(requests: list[_AttestationRequest]) -> list[Att
 
 async def _call(link: Link, call: Call, timeout_s: float) -> Answer | None:
     """Make a call on the link's current connection. Return None if there is none or the call fails."""
-    if (caller := link.live) is not None:
+    if (caller := link.open_caller) is not None:
         with suppress(CallFailed):
             return await caller.call(call, timeout_s)
     return None

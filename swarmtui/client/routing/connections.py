@@ -206,20 +206,20 @@ class Connections:
         return self._roster.is_deleted
 
     @property
-    def _may_run(self) -> bool:
+    def _cluster_may_be_running(self) -> bool:
         """Whether the cluster may be running. Always true inside a task, which cannot check the host."""
         return self._role is PeerRole.TASK or running_host(self.directory) is not None
 
     def check_runs(self) -> None:
         """Raise NoHost or NoCluster if the cluster is stopped or deleted."""
-        if not self._may_run:
+        if not self._cluster_may_be_running:
             raise self.unreachable_error(0)
 
     def unreachable_error(self, asked: int) -> ClientError:
         """Return the error to raise when none of `asked` managers responded."""
         if self.is_deleted:
             return NoCluster(f"the cluster {self.manifest.name} was deleted: {self.directory} is gone")
-        if not self._may_run:
+        if not self._cluster_may_be_running:
             return NoHost(f"the cluster {self.manifest.name} is not running; start it with swarmtui up")
         links = [self._roster.link(manager.id) for manager in self.manifest.managers]
         for link in links:

@@ -23,7 +23,7 @@ SILENT_S = 0.3  # a manager that does not answer a status request in this time i
 T = TypeVar("T")
 
 
-async def wait_until_silent(cluster: Connections, node: str) -> None:
+async def wait_until_unresponsive(cluster: Connections, node: str) -> None:
     """Wait until the node has sent nothing for a moment and then also fails to answer a status request."""
     while True:
         await _wait_until_quiet(cluster, node)
@@ -60,7 +60,7 @@ class HedgedRequest(Generic[T]):
     _scope: trio.CancelScope = attrs.field(factory=trio.CancelScope, init=False)
     _is_hedged: bool = attrs.field(default=False, init=False)
 
-    async def answers(self) -> list[T]:
+    async def get_responses(self) -> list[T]:
         """Send the request and return all responses received up to the first acceptable one. Raises Refused."""
         names = [manager.name for manager in self.cluster.managers()]
         self._names = sorted(names, key=lambda name: name != self.first) if self.first else names
@@ -112,7 +112,7 @@ class HedgedRequest(Generic[T]):
 
     async def _watch_for_silence(self, name: str) -> None:
         """Mark the manager as silent if it stops responding before it has answered."""
-        await wait_until_silent(self.cluster, name)
+        await wait_until_unresponsive(self.cluster, name)
         if name not in self._answers:
             self._silent.add(name)
             self._finish_if_done()

@@ -64,7 +64,7 @@ class Link:
         return self._dialling is not None
 
     @property
-    def live(self) -> Caller | None:
+    def open_caller(self) -> Caller | None:
         """The open connection's caller, or None if there is no connection."""
         caller = self._caller
         return caller if caller is not None and caller.connection.ended is None else None
@@ -79,7 +79,7 @@ class Link:
         """Return the connection's caller, dialling first if necessary. Raises NotReached."""
         timeout_s = max(0.0, timeout_s)
         with trio.move_on_after(timeout_s):
-            while (caller := self.live) is None:
+            while (caller := self.open_caller) is None:
                 await self._wait_for_dial()
             return caller
         raise NotReached(self.name, f"connection timed out after {round(timeout_s, 2):g} s")

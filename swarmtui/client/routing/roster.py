@@ -61,9 +61,9 @@ class Roster:
             link = self._links[node_id] = Link(entry.name, node_id, address, self._credentials, self._nursery)
         return link
 
-    def _address(self, node_id: str, first: str) -> str:
+    def _address(self, node_id: str, fallback: str) -> str:
         entry = self._manifest.node(node_id)
-        return entry.address if entry is not None else first
+        return entry.address if entry is not None else fallback
 
     def _build_index(self) -> None:
         nodes = self._manifest.nodes

@@ -30,7 +30,7 @@ from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.operations import Create, Transaction, Update
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.secret_references import without_record_ids
-from swarmtui.objects.spec_merging import differences, merge_specs
+from swarmtui.objects.spec_merging import differing_keys, merge_specs
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec, fields_for_digest, with_forced_update
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import Availability, NodeRole, TaskState
@@ -150,8 +150,8 @@ def plan_change(
     if reset:
         count = current.task_template.force_update
         spec = attrs.evolve(file, task_template=attrs.evolve(file.task_template, force_update=count))
-        changed = differences(current, _last_applied_spec(service, file))
-        reverted_keys = tuple(key for key in differences(current, file) if key in changed)
+        changed = differing_keys(current, _last_applied_spec(service, file))
+        reverted_keys = tuple(key for key in differing_keys(current, file) if key in changed)
     else:
         spec, reverted_keys = merge_specs(_last_applied_spec(service, file), file, current)
     reviving = tuple(ended_tasks) if ended_tasks and _can_start_without_update(service, ended_tasks) else ()
@@ -180,7 +180,7 @@ def describe_service_differences(wanted: Mapping[str, ServiceSpec], services: It
     lines = []
     for service in services:
         file, now = wanted.get(service.name), _without_file_labels(service.spec)
-        if file is None or not (keys := differences(file, now)):
+        if file is None or not (keys := differing_keys(file, now)):
             continue
         if isinstance(file.mode, ReplicatedMode) and isinstance(now.mode, ReplicatedMode):
             counts = f"replicas {now.mode.replicas} (the file says {file.mode.replicas})"

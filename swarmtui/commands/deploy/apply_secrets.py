@@ -17,7 +17,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.secret_references import BYTES_MAX, SECRET, TaskFile, service_references, task_files
-from swarmtui.objects.shell_variables import withhold
+from swarmtui.objects.shell_variables import record_withheld_names
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.compose.secrets import ValueSource, secret_variables, sources_used_by
@@ -129,7 +129,7 @@ def read_task_files(
 def withhold_secret_variables(directory: Path, sources: Sequence[ValueSource]) -> None:
     """Keep the environment variables that hold secrets from being inherited by the cluster's processes."""
     try:
-        withhold(directory, secret_variables(sources))
+        record_withheld_names(directory, secret_variables(sources))
     except OSError as error:
         raise CommandFailed(f"cannot write to {directory}: {error.strerror or error}") from None
 

@@ -11,20 +11,20 @@ import attrs
 
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.selection.variables import EnvFiles, read_dot_env
-from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import relative_if_inside
-from swarmtui.objects.secret_references import CONFIG, SECRET, references, target_path, with_references
+from swarmtui.objects.secret_references import CONFIG, SECRET, references_of, target_path, with_references
 from swarmtui.objects.specs import FileReference, Mount, ServiceSpec
 from swarmtui.objects.states import MountType
-from swarmtui.parsing.tables import suggest
+from swarmtui.parsing.tables import typo_hint
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.cluster_file import PROFILES, ClusterFile, InvalidClusterFile, parse_project
 from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.loader import FileText, is_yaml
-from swarmtui.project.naming import name_project
+from swarmtui.project.naming import choose_project_name
 from swarmtui.project.normalize.services import ALL_PROFILES
 from swarmtui.project.selection import select_services
 
@@ -98,7 +98,7 @@ def read_project_files(
     directory, texts = paths[0].parent, read_project_texts(paths, choice, start, shell)
     environment = texts.surroundings.environment
     try:
-        naming = name_project(texts.files, environment, choice.project_name, directory.name, existing)
+        naming = choose_project_name(texts.files, environment, choice.project_name, directory.name, existing)
     except ValueError as error:
         raise CommandFailed(str(error)) from None
     try:
@@ -138,7 +138,7 @@ def _select_services(file: ClusterFile, choice: Choice) -> ClusterFile:
         return file
     for name in choice.services:
         if name not in file.services:
-            raise CommandFailed(f"no such service: {name}; {suggest(name, [*file.services, *file.others])}")
+            raise CommandFailed(f"no such service: {name}; {typo_hint(name, [*file.services, *file.others])}")
     services = select_services(file.services, choice.services, choice.alone)
     left = [name for name in file.services if name not in services]
     return attrs.evolve(file, services=services, others=(*file.others, *left))
@@ -166,7 +166,7 @@ def _with_default_file_modes(file: ClusterFile) -> ClusterFile:
         return attrs.evolve(reference, mode=modes.get((kind, reference.name)))
 
     services = {
-        name: with_references(spec, with_mode) if follows_compose(spec.task_template) else spec
+        name: with_references(spec, with_mode) if is_compose_container(spec.task_template) else spec
         for name, spec in file.services.items()
     }
     return attrs.evolve(file, services=services)
@@ -202,7 +202,7 @@ def _with_mounts(spec: ServiceSpec, directories: Mapping[tuple[str, str], str]) 
     taken = {mount.target.rstrip("/") for mount in container.mounts}  # in Compose, a volume at the same target wins
     mounts = [
         Mount(MountType.BIND, directories[kind, one.name], target_path(kind, one), read_only=True, create_source=False)
-        for kind, one in references(container)
+        for kind, one in references_of(container)
         if (kind, one.name) in directories and target_path(kind, one) not in taken
     ]
     container = attrs.evolve(

@@ -18,7 +18,7 @@ from swarmtui.commands.selection.project import Selection, select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.datadir.kept_files import read_kept_files
 from swarmtui.objects.manifest import Manifest
-from swarmtui.project.naming import name_project
+from swarmtui.project.naming import choose_project_name
 
 OTHER_PROJECT = "was created with another file or project name"
 
@@ -79,4 +79,4 @@ def _has_other_project_name(context: Context, options: UpOptions, selection: Sel
     choice = Choice(env_files=wanted.env_files, piped=selection.piped)
     texts = read_project_texts(selection.files, choice, place.start, place.environment)
     variables = texts.surroundings.environment
-    return bool(name_project(texts.files, variables, wanted.name, selection.base.name, manifest).notes)
+    return bool(choose_project_name(texts.files, variables, wanted.name, selection.base.name, manifest).notes)

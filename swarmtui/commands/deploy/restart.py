@@ -12,7 +12,7 @@ from swarmtui.commands.query.convergence import compute_convergence, paused_upda
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
-from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import service_references
@@ -32,7 +32,7 @@ async def restart_service(context: Context, name: str, *, has_new_image: bool) -
 
 async def spec_for_restart(context: Context, service: Service) -> ServiceSpec:
     """Return the spec for a start or restart. For a Compose container, reread its secret and config files."""
-    if not follows_compose(service.spec.task_template) or not any(service_references(service.spec)):
+    if not is_compose_container(service.spec.task_template) or not any(service_references(service.spec)):
         return service.spec
     from swarmtui.commands.deploy.current_files import upload_changed_files  # loads the project's parsers
 

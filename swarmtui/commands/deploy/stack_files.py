@@ -31,7 +31,7 @@ from swarmtui.datadir.kept_files import read_kept_files
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.file_labels import DEPLOYED_LABEL
 from swarmtui.objects.project_paths import rebase_paths
-from swarmtui.objects.stacks import STACK_LABEL, in_stack, prefix_of
+from swarmtui.objects.stacks import STACK_LABEL, as_stack_member, prefix_of
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile
 from swarmtui.project.compose.secrets import with_stack_prefix
 from swarmtui.project.export.conversions import Conversion, Reason
@@ -106,7 +106,7 @@ def _with_stack_names(file: ClusterFile, stack: str) -> ClusterFile:
     prefix = prefix_of(stack)
     services, sources = with_stack_prefix(file.services, file.sources, prefix, {STACK_LABEL: stack})
     try:
-        services = {prefix + name: in_stack(spec, stack) for name, spec in services.items()}
+        services = {prefix + name: as_stack_member(spec, stack) for name, spec in services.items()}
     except ValueError as error:
         raise CommandFailed(f"{error}; choose a shorter name for the stack") from None
     return attrs.evolve(file, services=services, sources=sources, others=tuple(prefix + name for name in file.others))

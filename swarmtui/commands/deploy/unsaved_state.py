@@ -15,7 +15,7 @@ from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.objects.records import Config, KeyValue, Secret, Service
-from swarmtui.objects.spec_merging import differences
+from swarmtui.objects.spec_merging import differing_keys
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.util.errors import ExpectedError
@@ -58,7 +58,7 @@ def _abbreviate_names(names: set[str]) -> str:
 def _is_changed_by_hand(service: Service) -> bool:
     """Whether the spec differs from the file, ignoring the replica count and the labels."""
     file = service.file_spec
-    return file is None or bool(differences(file, attrs.evolve(service.spec, labels=file.labels, mode=file.mode)))
+    return file is None or bool(differing_keys(file, attrs.evolve(service.spec, labels=file.labels, mode=file.mode)))
 
 
 def _is_readable(source: ValueSource) -> bool:

@@ -16,7 +16,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Config, Secret
-from swarmtui.objects.secret_references import newest
+from swarmtui.objects.secret_references import newest_by_name
 
 FILTERS: Mapping[str, Match[Secret | Config]] = {
     "id": lambda value, id: value.id.startswith(id),
@@ -72,7 +72,7 @@ async def remove(kind: str, context: Context, request: Request) -> Response:
 
 
 async def _read_newest_versions(kind: str, context: Context) -> list[Secret | Config]:
-    return list(newest((await read_tables(context, kind)).values).values())
+    return list(newest_by_name((await read_tables(context, kind)).values).values())
 
 
 def _parse_name_labels_and_data(kind: str, request: Request) -> tuple[str, dict[str, str], bytes]:

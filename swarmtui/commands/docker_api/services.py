@@ -20,7 +20,7 @@ from swarmtui.commands.query.filters import SERVICE_FILTERS
 from swarmtui.commands.query.inspect_json import with_defaults
 from swarmtui.commands.query.views import Tables
 from swarmtui.engine.recreate import request_recreate
-from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.identifiers import random_service_name
 from swarmtui.objects.operations import Remove, Transaction
@@ -67,7 +67,7 @@ async def update(context: Context, request: Request) -> Response:
         return await _roll_back(context, service, rollback)
     spec, warnings = await _updated_spec(context, body, service, tables)
     is_forced = spec.task_template.force_update != service.spec.task_template.force_update
-    if follows_compose(spec.task_template) and is_forced:
+    if is_compose_container(spec.task_template) and is_forced:
         request_recreate(context.cluster.directory, service.name)
     service = await change_service(context.cluster, service, lambda now: _with_spec(now, spec), require_same_spec=True)
     if reason := idle_reason(service):

@@ -36,8 +36,8 @@ from swarmtui.docker_swarm import credentials
 from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.stacks import check_stack_name
-from swarmtui.project.export.cluster_toml import escaped, unescaped
-from swarmtui.project.export.earlier_readings import keep_earlier_readings
+from swarmtui.project.export.cluster_toml import escape_dollars, unescape_dollars
+from swarmtui.project.export.earlier_readings import restore_deployed_values
 from swarmtui.project.export.stack_file import SwarmFile
 
 DEFAULT_TIMEOUT_S = 600.0
@@ -159,11 +159,11 @@ async def _make_plan(
         one["Name"]: one for one in await swarm.get_unredacted("/networks") if one["Scope"] == "swarm"
     }
 
-    plan = Plan(stack, unescaped(file.tables), existing, warnings=list(file.notes))
+    plan = Plan(stack, unescape_dollars(file.tables), existing, warnings=list(file.notes))
     deployed = {
         name.removeprefix(plan.full_name("")): services[name]["Spec"] for name in plan.stack_objects("services")
     }
-    plan.conversions = [*file.conversions, *keep_earlier_readings(plan.tables, file.earlier_readings, deployed)]
+    plan.conversions = [*file.conversions, *restore_deployed_values(plan.tables, file.earlier_readings, deployed)]
     plan_services(plan, file, prune=prune)
     check_ignored_restrictions(plan, file)
     values = plan_secrets_and_configs(plan, file.sources, reader, swarm.cluster_id, prune=prune)
@@ -209,7 +209,7 @@ def _file_for_docker(plan: Plan) -> bytes:
 
     Docker's parser cannot read surrogate pairs, so only the characters that YAML forbids are escaped.
     """
-    text = json.dumps(escaped(plan.tables), ensure_ascii=False)
+    text = json.dumps(escape_dollars(plan.tables), ensure_ascii=False)
     return _UNSAFE_IN_YAML.sub(lambda found: f"\\u{ord(found[0]):04x}", text).encode()
 
 

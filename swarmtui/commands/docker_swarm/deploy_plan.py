@@ -15,7 +15,7 @@ import attrs
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.project.export.conversions import Conversion
 from swarmtui.project.export.mounts import is_bind, mount_source, volume_key
-from swarmtui.project.export.stack_file import SwarmFile, is_refused_name
+from swarmtui.project.export.stack_file import SwarmFile, docker_refuses_name
 
 NAME_LENGTH_MAX = 63
 PORT_DIGITS_MAX = 5
@@ -75,7 +75,7 @@ def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
             _check_mode(plan, key, service.get("deploy", {}), deployed[name])
         elif name in plan.existing["services"]:
             plan.errors.append(f"{key}: a service named {name} exists outside this stack")
-        elif len(name) > NAME_LENGTH_MAX or is_refused_name(name):
+        elif len(name) > NAME_LENGTH_MAX or docker_refuses_name(name):
             rule = f"use at most {NAME_LENGTH_MAX} characters and no dot, and end with a letter or digit"
             plan.errors.append(f"{key}: invalid service name {name!r}: {rule}")
         plan.warnings += [f"{key}: {text}" for text in _mount_warnings(plan, service, deployed.get(name))]

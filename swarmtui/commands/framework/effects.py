@@ -13,7 +13,7 @@ import attrs
 
 from swarmtui.client.targets import LIVE_MANAGER_STATES, Names
 from swarmtui.commands.framework.quorum import QuorumHealth, quorum_from_status
-from swarmtui.objects.constraints import satisfies
+from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
@@ -174,7 +174,7 @@ def predict_drain(view: View, names: Collection[str]) -> Effect:
     endings = tuple(
         attrs.evolve(ending, comes_back=False)
         for ending in _services_losing_all_tasks(view, _tasks_on_nodes(view, names), of_any_mode=True)
-        if not any(satisfies(node, placements[ending.service]) for node in others)
+        if not any(meets_placement(node, placements[ending.service]) for node in others)
     )
     down = f"{', '.join(ending.service for ending in endings)} will stay down" if endings else ""
     if view.nodes and not others:

@@ -138,7 +138,7 @@ async def _supported_flags(
         dropped = set()
     if dropped:
         context.out.show(Note(f"{name}: building without {', '.join(sorted(dropped))}: docker buildx is not available"))
-    return [flag.word(str(directory)) for flag in build.flags if flag.name not in dropped]
+    return [flag.as_argument(str(directory)) for flag in build.flags if flag.name not in dropped]
 
 
 def _with_dockerfile(build: Build, file: Path) -> Build:

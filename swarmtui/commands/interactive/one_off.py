@@ -24,7 +24,7 @@ from swarmtui.agent.task.ports import Ports, is_free
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
-from swarmtui.objects.health import has_own_port
+from swarmtui.objects.health import needs_task_port
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
@@ -112,7 +112,7 @@ def _make_task(service: ServiceSpec, command: Sequence[str]) -> Task:
 def _choose_port(service: ServiceSpec, manifest: Manifest) -> int:
     ports, container = service.endpoint_spec.ports, service.task_template.container_spec
     fixed = next((port.target_port for port in ports if port.target_port), 0)
-    if fixed or not has_own_port(ports, container):
+    if fixed or not needs_task_port(ports, container):
         return fixed
     published = next((port.published_port for port in ports if is_free(port.published_port)), 0)
     return published or Ports(*manifest.task_ports).allocate(service.name, 0)

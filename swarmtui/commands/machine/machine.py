@@ -50,9 +50,9 @@ class ThisMachine:
         return list_clusters()
 
     def default_base(self) -> Path:
-        from swarmtui.client.discovery import default_base
+        from swarmtui.client.discovery import default_cluster_parent
 
-        return default_base()
+        return default_cluster_parent()
 
     def default_project_text(self) -> str:
         from swarmtui.demo import default_cluster_file

@@ -10,15 +10,15 @@ from collections.abc import Iterable, Mapping, Sequence
 import attrs
 
 from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
-from swarmtui.objects.constraints import satisfies
+from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.counting import down_nodes, may_stay_unreplaced, without_removed_slots
 from swarmtui.objects.crashing import failure_hint
 from swarmtui.objects.jobs import run_progress
-from swarmtui.objects.matching import is_revived, matches_spec
+from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
-from swarmtui.objects.updates import is_only_restarted
+from swarmtui.objects.updates import is_plain_restart
 from swarmtui.util.natural_order import natural_sort_key
 
 
@@ -139,7 +139,7 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
         outdated,
         outdated > 0 or (service.update_status is not None and service.update_status.state.is_under_way),
         kept=kept,
-        is_restart=is_only_restarted(service),
+        is_restart=is_plain_restart(service),
     )
 
 
@@ -162,15 +162,15 @@ def _job_convergence(service: Service, tasks: Iterable[Task]) -> Convergence:
     run = run_progress(service, tasks)
     wanted = run.total if run.is_over else max(1, run.total)  # a global job has no slots at first
     running, ended = sum(map(_is_running, run.active)), wanted if run.is_over else run.completed + run.failed
-    accounted = running + ended + len(run.stuck)
+    accounted = running + ended + len(run.scheduling_errors)
     return Convergence(
         service.name,
         slots=(),
         running=running,
         wanted=wanted,
         surplus=0,
-        unplaceable=len(run.stuck),
-        stuck=tuple(dict.fromkeys(run.stuck)),
+        unplaceable=len(run.scheduling_errors),
+        stuck=tuple(dict.fromkeys(run.scheduling_errors)),
         ended=ended,
         failures=(run.error,) * run.failed,
         queued=wanted - accounted if accounted else 0,
@@ -194,13 +194,15 @@ def _has_ended_for_good(task: Task, service: Service, node: Node | None) -> bool
 
 def _will_be_replaced(task: Task, service: Service) -> bool:
     """Whether an ended task will be replaced, as happens after `start` or a scale-up."""
-    return is_revived(task, service) or (0 < task.version < service.version and not may_stay_unreplaced(task, service))
+    return predates_start(task, service) or (
+        0 < task.version < service.version and not may_stay_unreplaced(task, service)
+    )
 
 
 def _can_run_global_task(node: Node | None, service: Service) -> bool:
     if node is None or node.status.state is NodeState.DOWN or node.spec.availability is not Availability.ACTIVE:
         return False
-    return satisfies(node, service.spec.task_template.placement)
+    return meets_placement(node, service.spec.task_template.placement)
 
 
 def _has_failed(task: Task) -> bool:

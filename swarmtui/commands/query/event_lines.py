@@ -10,7 +10,7 @@ from swarmtui.commands.framework.docker_text import one_line
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.query.filters import Match, apply_filters, parse_filter
 from swarmtui.objects.events import EVENT_KINDS, Event
-from swarmtui.parsing.tables import suggest
+from swarmtui.parsing.tables import typo_hint
 
 FILTERS: dict[str, Match[Event]] = {
     "kind": lambda event, value: event.kind == value,
@@ -27,7 +27,7 @@ def event_filter(arguments: Arguments) -> Callable[[Event], bool]:
     wanted = arguments.repeated(EVENT_FILTER)
     for key, value in wanted:
         if key in ("kind", "type") and value not in EVENT_KINDS:
-            raise WrongUsage(f"invalid filter {key}={value}; {suggest(value, EVENT_KINDS)}")
+            raise WrongUsage(f"invalid filter {key}={value}; {typo_hint(value, EVENT_KINDS)}")
     apply_filters((), wanted, FILTERS)  # reject unknown keys now, not at the first event
     return lambda event: bool(apply_filters((event,), wanted, FILTERS))
 

@@ -9,7 +9,7 @@ from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.query.container_state import ContainerState
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import NodeRole
-from swarmtui.parsing.tables import suggest
+from swarmtui.parsing.tables import typo_hint
 
 VALUES: Mapping[str, tuple[str, ...]] = {
     "role": tuple(NodeRole),
@@ -36,10 +36,10 @@ def apply_filters(objects: Iterable[T], filters: Iterable[tuple[str, str]], matc
     alternatives: dict[str, list[str]] = {}
     for key, value in filters:
         if key not in matches:
-            raise WrongUsage(f"invalid filter {key!r}; {suggest(key, sorted(matches))}")
+            raise WrongUsage(f"invalid filter {key!r}; {typo_hint(key, sorted(matches))}")
         value = value.lower() if key in VALUES else value
         if value not in VALUES.get(key, (value,)):
-            raise WrongUsage(f"invalid filter '{key}={value}'; {suggest(value, VALUES[key])}")
+            raise WrongUsage(f"invalid filter '{key}={value}'; {typo_hint(value, VALUES[key])}")
         alternatives.setdefault(key, []).append(value)
     return [
         item

@@ -30,7 +30,7 @@ from swarmtui.objects.records import (
     TaskStatus,
     UpdateStatus,
 )
-from swarmtui.objects.secret_references import PRIVATE_MODE, references
+from swarmtui.objects.secret_references import PRIVATE_MODE, references_of
 from swarmtui.objects.specs import (
     ContainerSpec,
     Dependency,
@@ -163,7 +163,7 @@ def _container_spec_json(spec: ContainerSpec) -> dict[str, Any]:
         "StopGracePeriod": spec.stop_grace_period_ns,
         **container_fields(spec),
     }
-    for kind, reference in references(spec):
+    for kind, reference in references_of(spec):
         shown.setdefault(f"{kind.title()}s", []).append(_reference_json(kind.title(), reference))
     if spec.tty:
         shown["TTY"] = True

@@ -12,7 +12,7 @@ from swarmtui.commands.query.listings import format_local_ports
 from swarmtui.objects.health import health_timing
 from swarmtui.objects.quantities import format_duration_ns
 from swarmtui.objects.records import Config, Node, Secret, Service
-from swarmtui.objects.secret_references import references, target_path
+from swarmtui.objects.secret_references import references_of, target_path
 from swarmtui.objects.specs import (
     ContainerSpec,
     HealthConfig,
@@ -31,7 +31,7 @@ def pretty_service(service: Service, *, on_docker: bool = False) -> str:
     if (replicas := replicas_of(spec.mode)) is not None:
         lines.append((" Replicas", str(replicas)))
     if isinstance(spec.mode, ReplicatedJobMode):
-        lines.append((" Max Concurrent", str(spec.mode.at_once)))
+        lines.append((" Max Concurrent", str(spec.mode.concurrency)))
     if isinstance(spec.mode, JobMode) and spec.mode.schedule:
         lines.append((" Schedule", f"{spec.mode.schedule} {spec.mode.timezone}".strip()))
     if service.update_status is not None:
@@ -49,7 +49,7 @@ def pretty_service(service: Service, *, on_docker: bool = False) -> str:
     lines += [("ContainerSpec", ""), (" Image", container.image), (" Args", shlex.join(container.args))]
     lines += [(" Env", " ".join(container.env))] if container.env else []
     lines += [(" Dir", container.dir)] if container.dir else []
-    lines += [(f" {kind.title()}", f"{one.name} at {target_path(kind, one)}") for kind, one in references(container)]
+    lines += [(f" {kind.title()}", f"{one.name} at {target_path(kind, one)}") for kind, one in references_of(container)]
     lines += _container_lines(container)
     lines += [(" StopSignal", container.stop_signal or "image default")]
     lines += [(" StopGracePeriod", format_duration_ns(container.stop_grace_period_ns))]

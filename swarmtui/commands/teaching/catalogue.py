@@ -11,7 +11,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.lessons.lesson import Lesson
 from swarmtui.lessons.lesson_file import CheckCommand, parse_lesson
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.parsing.tables import InvalidClusterFile, suggest
+from swarmtui.parsing.tables import InvalidClusterFile, typo_hint
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 
@@ -42,7 +42,7 @@ def lesson_text(word: str, start: Path) -> tuple[int, str, str]:
     except OSError as error:
         if "." in word or "/" in word:
             raise CommandFailed(f"cannot read {word}: {error.strerror}") from None
-        raise CommandFailed(f"no such lesson: {word}; {suggest(word, packaged_lessons())}") from None
+        raise CommandFailed(f"no such lesson: {word}; {typo_hint(word, packaged_lessons())}") from None
 
 
 def find_lesson(word: str, start: Path, check_command: CheckCommand = lambda words: None) -> Lesson:

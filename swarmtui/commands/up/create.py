@@ -22,7 +22,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.left_out import record_expected_digests, record_left_out
 from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.shell_variables import find_changed_programs, save_shell, with_saved_shell
+from swarmtui.objects.shell_variables import find_changed_programs, save_shell_variables, with_saved_shell
 
 
 @attrs.frozen
@@ -128,7 +128,7 @@ def _save_shell_path(context: Context, plan: UpPlan) -> Mapping[str, str]:
     here = context.place.environment
     before = with_saved_shell(plan.directory, {}).get("PATH")
     try:
-        save_shell(plan.directory, here)
+        save_shell_variables(plan.directory, here)
     except OSError:
         return {}  # `bring_up` reports an unwritable directory later
     if before is None or plan.file_to_apply is None or not context.machine.is_running(plan.directory):

@@ -27,7 +27,7 @@ from swarmtui.objects.dependencies import dependency_graph
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.shell_variables import find_changed_programs
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.parsing.tables import join_names, suggest
+from swarmtui.parsing.tables import join_names, typo_hint
 from swarmtui.project.cluster_file import ClusterFile
 
 HOSTS = Path("/etc/hosts")
@@ -97,7 +97,7 @@ def _apply_scale_option(plan: UpPlan, options: UpOptions) -> UpPlan:
         from swarmtui.commands.options.service import scaled_spec
 
         if plan.file is None or name not in plan.services:
-            raise CommandFailed(f"--scale: no such service: {name}; {suggest(name, plan.services)}")
+            raise CommandFailed(f"--scale: no such service: {name}; {typo_hint(name, plan.services)}")
         services = {**plan.services, name: scaled_spec(plan.services[name], replicas)}
         plan = attrs.evolve(plan, file=attrs.evolve(plan.file, services=services))
     return plan
@@ -110,12 +110,12 @@ def is_running(context: Context, plan: UpPlan) -> bool:
 def _check_service_names(plan: UpPlan, options: UpOptions) -> None:
     for name in options.reset:
         if name not in plan.services:
-            raise CommandFailed(f"--reset: no such service in the file: {name}; {suggest(name, plan.services)}")
+            raise CommandFailed(f"--reset: no such service in the file: {name}; {typo_hint(name, plan.services)}")
     name = options.exit_code_from
     if plan.file is not None and name in plan.file.others:
         raise WrongUsage(f"--exit-code-from: {name} is not among the services to start; add it to the command")
     if name and name not in plan.services:
-        raise WrongUsage(f"--exit-code-from: no such service: {name}; {suggest(name, plan.services)}")
+        raise WrongUsage(f"--exit-code-from: no such service: {name}; {typo_hint(name, plan.services)}")
 
 
 async def _refuse_ports_of_other_clusters(

@@ -20,7 +20,7 @@ from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, Owner, compose_container_name, compose_name, name_with_id, owner_from_labels
 from swarmtui.engine.named_volumes import find_volume, volume_owner
 from swarmtui.engine.networks import preferred_name
-from swarmtui.objects.compose_containers import NAME_LABEL, follows_compose
+from swarmtui.objects.compose_containers import NAME_LABEL, is_compose_container
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import Mount, ServiceSpec, replicas_of
 
@@ -85,7 +85,7 @@ async def _container_name_notes(engine: Engine, manifest: Manifest, services: Co
 def _container_names(service: ServiceSpec, manifest: Manifest) -> list[str]:
     if name := service.task_template.container_spec.labels.get(NAME_LABEL):
         return [name]
-    if not (manifest.uses_compose_names and follows_compose(service.task_template)):
+    if not (manifest.uses_compose_names and is_compose_container(service.task_template)):
         return []
     slots = range(1, (replicas_of(service.mode) or 1) + 1)
     return [compose_container_name(service.name, slot, manifest) for slot in slots]

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 import attrs
 
 from swarmtui.client.errors import ClientError
-from swarmtui.client.targets import argument_for, ends_named_by, means_node, resolve_heal_target, resolve_sides
+from swarmtui.client.targets import argument_for, ends_named_by, refers_to_node, resolve_heal_target, resolve_sides
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -27,7 +27,7 @@ from swarmtui.commands.query.targets import as_command_errors, resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.traffic import End, EndKind
-from swarmtui.parsing.tables import suggest
+from swarmtui.parsing.tables import typo_hint
 from swarmtui.wire.node_calls import DELAY_MS_MAX
 
 LINK_SETTINGS = ("delay", "jitter", "loss")
@@ -52,7 +52,7 @@ async def _fetch_view_for_targets(context: Context, words: Sequence[str]) -> Vie
     view = await fetch_view(context)
     words = [word for word in words if word != GROUP_SEPARATOR]
     are_nodes = _are_nodes(words, view)
-    if are_nodes and all(means_node(word, view) for word in words):
+    if are_nodes and all(refers_to_node(word, view) for word in words):
         return view
     try:
         tables = await fetch(context, "service", "task")
@@ -173,7 +173,7 @@ def parse_link_setting(text: str) -> tuple[str, float]:
     """Parse `delay=200ms`, `jitter=50ms` or `loss=10%` into milliseconds or a fraction from 0 to 1."""
     key, equals, value = text.partition("=")
     if not equals or key not in LINK_SETTINGS:
-        raise ValueError(f"unknown link setting {text!r}; {suggest(key, [f'{word}=' for word in LINK_SETTINGS])}")
+        raise ValueError(f"unknown link setting {text!r}; {typo_hint(key, [f'{word}=' for word in LINK_SETTINGS])}")
     if key == "loss":
         return "loss", _parse_loss(value)
     milliseconds = parse_duration_s(value) * 1000

@@ -18,7 +18,7 @@ from swarmtui.commands.verbs.members import DETACH
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running
-from swarmtui.objects.fixed_ports import why_stop_first
+from swarmtui.objects.fixed_ports import why_tasks_cannot_overlap
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.quantities import SECOND_NS, parse_duration_s
 from swarmtui.objects.records import Move, Service, Task
@@ -102,7 +102,7 @@ async def wait_for_drain(context: Context, arguments: Arguments, before: Tables,
         own = sorted((task for task in running if task.service_id == service.id), key=lambda task: task.slot)
         if not own or not isinstance(service.mode, ReplicatedMode):
             continue
-        if why := why_stop_first(service.spec):
+        if why := why_tasks_cannot_overlap(service.spec):
             context.out.show(Note(f"{service.name} stops first: two of its tasks cannot {why}"))
         moving += own
     if arguments.get(DETACH):

@@ -160,9 +160,9 @@ def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dic
         return change.wanted if change is not None else stands.spec
     found = stands.spec if stands is not None else wanted
     if found is None:
-        from swarmtui.parsing.tables import suggest
+        from swarmtui.parsing.tables import typo_hint
 
-        raise CommandFailed(f"no such service: {name}; {suggest(name, sorted({*file_specs, *deployed}))}")
+        raise CommandFailed(f"no such service: {name}; {typo_hint(name, sorted({*file_specs, *deployed}))}")
     return found
 
 

@@ -25,7 +25,14 @@ from swarmtui.commands.query.views import fetch_for_listing
 from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND, DETACH
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.objects.records import Config, Secret, Service
-from swarmtui.objects.secret_references import BYTES_MAX, KINDS, SECRET, check_value_name, newest, service_references
+from swarmtui.objects.secret_references import (
+    BYTES_MAX,
+    KINDS,
+    SECRET,
+    check_value_name,
+    newest_by_name,
+    service_references,
+)
 from swarmtui.project.compose.secrets import ValueSource
 
 FILE = positional("file", "File containing the value; - reads standard input", completes=Completes.FILE)
@@ -74,7 +81,7 @@ async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
 
 async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, kind, Service.TABLE)
-    found = apply_filters(newest(tables.values).values(), arguments.repeated(FILTER), FILTERS)
+    found = apply_filters(newest_by_name(tables.values).values(), arguments.repeated(FILTER), FILTERS)
     found.sort(key=lambda one: one.name)
     columns = (
         Column("ID", "ID"),
@@ -120,7 +127,7 @@ async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None
 
     def find(word: str) -> Secret | Config:
         try:
-            return find_value(kind, word, list(newest(tables.values).values()))
+            return find_value(kind, word, list(newest_by_name(tables.values).values()))
         except Refused as error:
             raise CommandFailed(str(error)) from None
 

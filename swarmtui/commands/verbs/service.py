@@ -38,7 +38,7 @@ from swarmtui.commands.query.views import fetch, fetch_for_listing
 from swarmtui.commands.verbs.service_listings import SERVICES
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
 from swarmtui.engine.recreate import request_recreate
-from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.identifiers import new_id, random_service_name
 from swarmtui.objects.image_pins import uses_same_image
 from swarmtui.objects.operations import Create, Remove, Transaction
@@ -89,7 +89,7 @@ def _service_inputs(context: Context) -> ServiceInputs:
 
 async def run_update(context: Context, arguments: Arguments) -> None:
     """Update a service. As in Docker, any update also resumes a paused rollout."""
-    from swarmtui.client.changes import resume
+    from swarmtui.client.changes import resume_update
 
     if arguments.get_flag("rollback"):
         refuse_changes_with_rollback(arguments)
@@ -105,7 +105,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
         service = await _update_with_image(context, word, change)
     else:
         service = await change_spec(context, word, change)
-    await resume(context.cluster, service)
+    await resume_update(context.cluster, service)
     context.out.show(Line(word))
     await _wait_for_update(context, arguments, service)
 
@@ -118,7 +118,7 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
     found = find_service(word, (await fetch(context, "service", consistent=True)).services)
     newer = (await newer_images(context, [found])).get(found.id)
     is_forced = change(found.spec).task_template.force_update != found.spec.task_template.force_update
-    if is_forced and follows_compose(found.spec.task_template):
+    if is_forced and is_compose_container(found.spec.task_template):
         request_recreate(context.cluster.directory, found.name)
 
     def updated_service(service: Service) -> Service:

@@ -45,7 +45,7 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
             return
         poller.observe(run.active, tables.stale, run.completed, run.failed)
         works = not tables.stale and any(task.status.state >= TaskState.STARTING for task in run.active)
-        if not works and poller.has_stalled(STUCK_S if run.stuck else STALL_TIMEOUT_S):
+        if not works and poller.has_stalled(STUCK_S if run.scheduling_errors else STALL_TIMEOUT_S):
             raise CommandFailed(f"{name}: {run}: {why or 'no progress'}; see: swarmtui service ps {name}")
 
 
@@ -78,7 +78,7 @@ def _waiting_reason(run: Run, tables: Tables, wall: float) -> str:
     if tables.stale:
         return "no quorum: nothing changes until more managers come back"
     known = make_lookup(tables.services, tables.tasks, tables.nodes, wall)
-    return next(filter(None, (*run.stuck, *(why_not_running(task, known) for task in run.active))), "")
+    return next(filter(None, (*run.scheduling_errors, *(why_not_running(task, known) for task in run.active))), "")
 
 
 def _slot_progress(task: Task, node_names: Mapping[str, str]) -> SlotProgress:

@@ -29,7 +29,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import active_update_config, current_update, is_automatic_rollback, is_only_restarted
+from swarmtui.objects.updates import active_update_config, current_update, is_automatic_rollback, is_plain_restart
 
 STEADY_S = 1.0
 EMPTY_GLOBAL_S = 2.0  # a global service that has no task after this long matches no node
@@ -199,7 +199,7 @@ def _expected_pause_s(service: Service) -> float:
 
 
 def _restarted_or_updated(service: Service) -> str:
-    return "restarted" if is_only_restarted(service) else "updated"
+    return "restarted" if is_plain_restart(service) else "updated"
 
 
 def _raise_if_failed(service: Service, convergence: Convergence, outcome: UpdateOutcome) -> None:

@@ -18,7 +18,7 @@ from swarmtui.commands.machine.docker_command import docker_argv_for_engine, ima
 from swarmtui.commands.query.targets import find_service, node_names
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.synced_files import SyncedFiles, files_outside_binds, pack, read_synced, write_synced
+from swarmtui.objects.synced_files import SyncedFiles, files_outside_binds, load_sync_list, pack_tar, save_sync_list
 from swarmtui.project.compose.watch import WatchRule
 from swarmtui.wire.task_calls import EnterTask
 
@@ -44,9 +44,9 @@ async def record_synced_files(context: Context, name: str, files: SyncedFiles, *
     """
     service = find_service(name, (await fetch(context, "service")).services)
     image = await image_id(context.place.environment, service.spec.task_template.container_spec.image)
-    before = read_synced(context.cluster.directory, name, image)
+    before = load_sync_list(context.cluster.directory, name, image)
     try:
-        write_synced(context.cluster.directory, name, image, files if replace else {**before, **files})
+        save_sync_list(context.cluster.directory, name, image, files if replace else {**before, **files})
     except OSError as error:
         raise CommandFailed(f"cannot write the list of synced files: {error}") from None
     return before
@@ -83,7 +83,7 @@ async def _copy_files(context: Context, docker: tuple[str, ...], container: str,
     """Copy the existing files into the container, and return the container paths of the deleted ones."""
     try:
         with tempfile.TemporaryFile() as archive:
-            gone = pack(files, archive)
+            gone = pack_tar(files, archive)
             await _run_command(context, (*docker, "cp", "-", f"{container}:/"), archive)
     except OSError as error:
         raise CommandFailed(f"cannot copy {error.filename or 'files'}: {error.strerror or error}") from None

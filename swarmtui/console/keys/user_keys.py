@@ -14,7 +14,7 @@ from textual.binding import Binding
 from textual.keys import Keys
 
 from swarmtui.console.keys.table import KEYS, Key
-from swarmtui.parsing.tables import suggest
+from swarmtui.parsing.tables import typo_hint
 from swarmtui.parsing.toml import line_of
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.util.screen_text import one_line
@@ -91,12 +91,12 @@ def _parse_binding(name: str, value: object) -> CustomKey:
         case str():
             actions = {known.id: known for known in KEYS}
             if value not in actions:
-                raise ValueError(f"unknown action {value!r}; {suggest(value, actions)}")
+                raise ValueError(f"unknown action {value!r}; {typo_hint(value, actions)}")
             return CustomKey(key, name, actions[value])
         case {"command": str(line), **rest} if line.strip() and rest.keys() <= {"label"}:
             for variable in Template(line).get_identifiers():
                 if variable not in VARIABLES:
-                    raise ValueError(f"unknown variable ${variable}; {suggest(variable, VARIABLES)}")
+                    raise ValueError(f"unknown variable ${variable}; {typo_hint(variable, VARIABLES)}")
             return CustomKey(key, name, command=tuple(shlex.split(line)), label=one_line(str(rest.get("label", ""))))
         case {"shell": str(line), **rest} if line.strip() and rest.keys() <= {"label"}:
             return CustomKey(key, name, shell=line, label=one_line(str(rest.get("label", ""))))

@@ -53,7 +53,7 @@ class SwarmLink:
         if self._last.state is not Link.LIVE and not {"help", "--help"}.intersection(words):
             return Answer(4, error=self._last.reason)  # fail at once; Docker would take 20 s
         try:
-            answer = await self._trio.call(partial(run_captured_on_docker, self.swarm, words, agreed=agreed))
+            answer = await self._trio.call(partial(run_captured_on_docker, self.swarm, words, confirmed=agreed))
         except TrioStopped as error:
             return Answer(4, error=str(error))
         self.poller.poll_soon()

@@ -29,7 +29,7 @@ from swarmtui.console.model.services import (
     shorten_error,
     task_rows,
 )
-from swarmtui.objects.counting import completed_count, down_nodes, replica_counts
+from swarmtui.objects.counting import completed_slot_count, down_nodes, replica_counts
 from swarmtui.objects.crashing import TaskExit, crash_loop, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.jobs import Run, describe_job, run_progress
@@ -80,7 +80,7 @@ class _Entry:
         # Exclude tasks on nodes that the console knows to be dead, because the managers notice later.
         running, _wanted = replica_counts(service, own, halted)
         _running, wanted = replica_counts(service, own, down)
-        completed = 0 if service.is_job else completed_count(own)
+        completed = 0 if service.is_job else completed_slot_count(own)
         replicas = Replicas(service.name, running, wanted, completed, service.is_job)
         row = service_row(service, replicas, list(self.task_rows), self.ink)
         if self.context.is_swarm:

@@ -106,7 +106,7 @@ class CommandSocket:
             close_files(*(kept.fileno() for kept in (self._listener, first_client) if kept is not None))
             if installed_code_hash() == self._imported:  # otherwise the package was replaced on disk
                 warm = importlib.import_module(WARM_PROGRAM)
-                warm.prepare(self._directory)
+                warm.preload_for_forks(self._directory)
                 gc.freeze()  # keeps the existing objects' pages shared with later forks
                 if installed_code_hash() == self._imported:  # the package may have been replaced during the imports
                     warm.Server(self._listener, 0, self._imported).serve(first_client, idle_s)

@@ -10,7 +10,7 @@ import ssl
 from functools import cache
 from importlib import import_module
 
-from swarmtui.objects.codec import converter, prepare
+from swarmtui.objects.codec import build_deferred_hooks, converter
 from swarmtui.objects.manifest import NodeBirth
 from swarmtui.objects.operations import Transaction
 
@@ -32,5 +32,5 @@ def warm_up() -> None:
     for cls in (NodeBirth, Transaction):
         converter.get_structure_hook(cls)
         converter.get_unstructure_hook(cls)
-    prepare()
+    build_deferred_hooks()
     ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)  # OpenSSL builds its tables when the first context is created

@@ -13,7 +13,7 @@ import attrs
 
 from swarmtui.host.port_targets import is_forwarded
 from swarmtui.objects.addresses import slot_ports
-from swarmtui.objects.networks import CONTAINER_MODE, shared_service
+from swarmtui.objects.networks import CONTAINER_MODE, network_owner
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.traffic import Place, TrafficRule
@@ -92,7 +92,7 @@ class Coverage:
 
     def _is_bridged(self, service: Service) -> bool:
         spec = service.spec.task_template.container_spec
-        return bool(spec.attachments or shared_service(spec.network_mode)) and stack_of(spec.labels) in self.bridged
+        return bool(spec.attachments or network_owner(spec.network_mode)) and stack_of(spec.labels) in self.bridged
 
     def _shared_network_warnings(self, rule: TrafficRule, places: Collection[Place]) -> Iterator[str]:
         """Yield a warning for each container service that the cut misses because it has no network of its own."""
@@ -104,7 +104,7 @@ class Coverage:
         for name in sorted({one.name for one, other in pairs if _is_container(one) and _is_container(other)}):
             spec = self.services[name].spec.task_template.container_spec
             missed = "so this fault does not cut it off from other containers"
-            if owner := shared_service(spec.network_mode):
+            if owner := network_owner(spec.network_mode):
                 owner = prefix_of(stack_of(spec.labels)) + owner
                 if service_sides(owner) != service_sides(name):
                     yield f"{name} shares the network of {owner}, {missed}; a fault of {owner} affects both"

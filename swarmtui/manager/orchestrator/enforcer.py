@@ -12,7 +12,7 @@ from typing import ClassVar
 from swarmtui.manager.nodes import ENDS_MAX, end_task
 from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler, get_cluster
 from swarmtui.manager.tasks import creation_order, current_placement, task_name
-from swarmtui.objects.constraints import satisfies
+from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.operations import Advance, Require
 from swarmtui.objects.records import Node, Service, Task, TaskStatus
 from swarmtui.objects.states import Availability, TaskState
@@ -66,7 +66,7 @@ class Enforcer(Reconciler):
             if task.service_id not in services:
                 services[task.service_id] = self.store.get(Service, task.service_id)
             reserved = task.spec.resources.reservations
-            if not satisfies(node, current_placement(services[task.service_id], task)):
+            if not meets_placement(node, current_placement(services[task.service_id], task)):
                 victims.append((task, DOES_NOT_FIT))
             elif (reserved.nano_cpus and nano_cpus + reserved.nano_cpus > total.nano_cpus) or (
                 reserved.memory_bytes and memory_bytes + reserved.memory_bytes > total.memory_bytes

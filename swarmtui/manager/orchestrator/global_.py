@@ -19,7 +19,7 @@ from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import IncrementalDecision, Moment, get_cluster
 from swarmtui.manager.tasks import has_ended, set_all_desired
-from swarmtui.objects.constraints import satisfies
+from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.operations import Create
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import GlobalMode
@@ -59,14 +59,14 @@ class GlobalOrchestrator(Orchestrator):
             steps.append(step)
         steps += [slots.remove(slot) for slot in grouped.values() if slot.node_id not in nodes]
         placement = service.spec.task_template.placement
-        if not present and not restarting and any(satisfies(node, placement) for node in nodes.values()):
+        if not present and not restarting and any(meets_placement(node, placement) for node in nodes.values()):
             return self.to_decision(service, steps, UpdatePlan())  # postpone any update until a suitable node exists
         return self.to_decision(service, steps, self._updater.plan(slots, present, restarting))
 
 
 def step_for_node(slots: Slots, slot: Slot, node: Node) -> Step | None:
     """Return the step that a node's slot needs, or None if the node already has a task and may keep it."""
-    if is_down_or_drained(node) or not satisfies(node, slots.service.spec.task_template.placement):
+    if is_down_or_drained(node) or not meets_placement(node, slots.service.spec.task_template.placement):
         return slots.vacate(slot)
     if is_paused(node):
         return Step(set_all_desired([task for task in slot.runnable if has_ended(task)], TaskState.SHUTDOWN))

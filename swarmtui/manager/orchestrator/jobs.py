@@ -25,7 +25,7 @@ from swarmtui.manager.orchestrator.slots import Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Decision, IncrementalDecision, Moment, Narration, get_cluster
 from swarmtui.manager.tasks import is_runnable, is_stopped, set_desired
-from swarmtui.objects.jobs import is_run_requested, job_status_of, run_progress, work_digest
+from swarmtui.objects.jobs import is_run_requested, job_spec_digest, job_status_of, run_progress
 from swarmtui.objects.operations import OPERATIONS_MAX, Create
 from swarmtui.objects.records import JobStatus, Node, Service, Task
 from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode
@@ -145,7 +145,7 @@ def _replicated_steps(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -
     steps = [slots.restart(slot) for slot in grouped.values() if slot.runnable]
     begun = {slot.number for slot in grouped.values() if slot.tasks}
     waiting = (number for number in range(1, mode.replicas + 1) if number not in begun)
-    for number in islice(waiting, max(0, min(mode.at_once - len(steps), OPERATIONS_MAX))):
+    for number in islice(waiting, max(0, min(mode.concurrency - len(steps), OPERATIONS_MAX))):
         slot = grouped.get((number, "")) or Slot(number, "", (), (), (), None)
         steps.append(Step((Create(slots.next_task(slot)),)))
     return steps
@@ -171,6 +171,6 @@ def _refreshed_status(service: Service, mode: JobMode, moment: Moment) -> JobSta
     return attrs.evolve(
         status,
         spec_version=service.spec_version,
-        work=work_digest(service.spec),
+        work=job_spec_digest(service.spec),
         force_update=service.spec.task_template.force_update,
     )

@@ -19,7 +19,7 @@ from swarmtui.manager.orchestrator.slots import NO_STEP, Slot, Slots, Step
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Narration
 from swarmtui.manager.tasks import ended_by_itself, set_all_desired, set_desired, why_ended
-from swarmtui.objects.fixed_ports import why_stop_first
+from swarmtui.objects.fixed_ports import why_tasks_cannot_overlap
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.operations import Create
 from swarmtui.objects.quantities import SECOND_NS
@@ -79,7 +79,7 @@ def _wait_until_healthy(slots: Slots, task: Task, delay_s: float = 0.0) -> Step 
 
 def _begin_move(slots: Slots, slot: Slot, order: UpdateOrder, subject: str, cause: str, node_hint: str = "") -> Step:
     old = slot.runnable[-1]
-    start_first = order is UpdateOrder.START_FIRST and not why_stop_first(slots.service.spec)
+    start_first = order is UpdateOrder.START_FIRST and not why_tasks_cannot_overlap(slots.service.spec)
     new = attrs.evolve(slots.next_task(slot, start_first=start_first), node_hint=node_hint)
     text = f"{old.name} is being replaced: {subject} is {cause}" + (
         "; the new task starts first" if start_first else ""

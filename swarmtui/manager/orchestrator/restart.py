@@ -33,7 +33,7 @@ from swarmtui.manager.tasks import (
     has_ended,
     is_runnable,
 )
-from swarmtui.objects.matching import is_revived, matches_spec
+from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.states import RestartCondition, TaskState
@@ -74,7 +74,7 @@ def may_restart(task: Task, cause: Cause, slot_tasks: Iterable[Task], service: S
     policy = service.spec.task_template.restart_policy
     if cause is Cause.STOPPED and is_runnable(task):
         return True
-    if is_revived(task, service):
+    if predates_start(task, service):
         return True
     if policy.condition is RestartCondition.NONE:
         return False
@@ -95,7 +95,7 @@ def count_restart_attempts(task: Task, slot_tasks: Iterable[Task], service: Serv
         until = task.status.timestamp  # ignore later end times, which mean that the clock was set back
     earlier = (other for other in slot_tasks if other.id != task.id and creation_order(other) < creation_order(task))
     ended = (other for other in earlier if ended_by_itself(other) and since <= other.status.timestamp <= until)
-    return sum(1 for other in ended if matches_spec(other, service) and not is_revived(other, service))
+    return sum(1 for other in ended if matches_spec(other, service) and not predates_start(other, service))
 
 
 def delay_s(cause: Cause, task: Task, node: Node | None, service: Service, cluster: Cluster) -> float:

@@ -37,7 +37,7 @@ from swarmtui.objects.updates import (
     active_update_config,
     awaits_update,
     has_open_update,
-    is_only_restarted,
+    is_plain_restart,
     tasks_digest,
 )
 from swarmtui.store import Store
@@ -233,7 +233,7 @@ class Slots:
     def should_skip_monitoring(self) -> bool:
         """Whether new tasks skip the monitor period. That applies to restarts, and to nodes that missed an update."""
         service, status = self.service, self.service.update_status
-        if is_only_restarted(service):
+        if is_plain_restart(service):
             return True
         if not isinstance(service.mode, GlobalMode) or status is None or has_open_update(service):
             return False

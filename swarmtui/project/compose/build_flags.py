@@ -11,7 +11,8 @@ import attrs
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import as_table
 from swarmtui.parsing.tables import as_flag, as_pairs, as_scalar_text, error_at
-from swarmtui.project.compose.engine_values import fields, hosts, items, list_of, platform, size, text, texts, ulimits
+from swarmtui.project.compose import engine_values
+from swarmtui.project.compose.engine_values import as_list, check_table, list_of, platform, read_text, texts
 from swarmtui.project.loader import ProjectReader
 
 
@@ -34,7 +35,7 @@ BUILD_FLAGS: Mapping[str, tuple[Callable[[Any], list[str]], str]] = {
     "cache_from": (texts, "--cache-from"),
     "cache_to": (texts, "--cache-to"),
     "entitlements": (texts, "--allow"),
-    "extra_hosts": (hosts, "--add-host"),
+    "extra_hosts": (engine_values.read_hosts, "--add-host"),
     "isolation": (texts, "--isolation"),
     "labels": (lambda value: ["=".join(pair) for pair in as_pairs(value).items()], "--label"),
     "network": (texts, "--network"),
@@ -45,9 +46,12 @@ BUILD_FLAGS: Mapping[str, tuple[Callable[[Any], list[str]], str]] = {
     "provenance": (lambda value: [as_scalar_text(value)], "--provenance"),
     "pull": (_value_if_true("true"), "--pull"),
     "sbom": (lambda value: [as_scalar_text(value)], "--sbom"),
-    "shm_size": (lambda value: [str(size(value))], "--shm-size"),
+    "shm_size": (lambda value: [str(engine_values.read_size(value))], "--shm-size"),
     "tags": (texts, "--tag"),
-    "ulimits": (lambda value: ["{Name}={Soft}:{Hard}".format(**one) for one in ulimits(value)], "--ulimit"),
+    "ulimits": (
+        lambda value: ["{Name}={Soft}:{Hard}".format(**one) for one in engine_values.read_ulimits(value)],
+        "--ulimit",
+    ),
 }
 BUILDX_EXTRAS = {"--allow", "--cache-to", "--no-cache-filter", "--provenance", "--sbom"}
 
@@ -60,7 +64,7 @@ class BuildFlag:
     value: str
     path: str = ""
 
-    def word(self, directory: str) -> str:
+    def as_argument(self, directory: str) -> str:
         path = self.path and posixpath.join(directory, posixpath.expanduser(self.path))
         return f"{self.name}={self.value}{path}"
 
@@ -87,12 +91,12 @@ def read_flags(name: str, item: Located, key: str, reader: ProjectReader, refere
     try:
         if name in BUILD_FLAGS:
             read, flag = BUILD_FLAGS[name]
-            return [BuildFlag(flag, text(value)) for value in read(item.plain())]
+            return [BuildFlag(flag, read_text(value)) for value in read(item.plain())]
         if name == "secrets":
-            for one in items(item.plain()):
+            for one in as_list(item.plain()):
                 for ignored in one.keys() & {"uid", "gid", "mode"} if isinstance(one, dict) else ():
-                    reader.skip(f"{key}.{ignored}")
-            return [_secret_flag(one, references) for one in items(item.plain())]
+                    reader.record_ignored_key(f"{key}.{ignored}")
+            return [_secret_flag(one, references) for one in as_list(item.plain())]
         if name == "additional_contexts":
             return list(_context_flags(item, references))
         if name == "ssh":
@@ -102,29 +106,32 @@ def read_flags(name: str, item: Located, key: str, reader: ProjectReader, refere
             ]
     except ValueError as error:
         raise error_at(item, key, str(error)) from None
-    reader.skip(key)
+    reader.record_ignored_key(key)
     return []
 
 
 def _located_pairs(item: Located) -> list[tuple[str, str, Located]]:
     """Return (name, value, entry) for each pair, including names without a value. `entry` knows its source file."""
     pairs = as_pairs(item.plain())
-    return [(text(name), text(pairs.get(name, "")), entry) for name, entry in as_table(item, "args").table().items()]
+    return [
+        (read_text(name), read_text(pairs.get(name, "")), entry)
+        for name, entry in as_table(item, "args").table().items()
+    ]
 
 
-def _project_path(path: str, place: Located) -> str:
-    return path and posixpath.normpath(place.source.path(path))
+def _project_path(path: str, written_at: Located) -> str:
+    return path and posixpath.normpath(written_at.source.path(path))
 
 
 def _secret_flag(value: Any, references: References) -> BuildFlag:
     long = value if isinstance(value, dict) else {"source": value}
-    name = text(fields(long, ("source", "target", "uid", "gid", "mode"), ["source"])["source"])
-    secret, id = references.find("secret", name), text(long.get("target", name))
+    name = read_text(check_table(long, ("source", "target", "uid", "gid", "mode"), ["source"])["source"])
+    secret, id = references.find("secret", name), read_text(long.get("target", name))
     if file := secret.get("file"):
-        return BuildFlag("--secret", f"id={id},src=", _project_path(text(file.plain()), file))
+        return BuildFlag("--secret", f"id={id},src=", _project_path(read_text(file.plain()), file))
     if not (environment := secret.get("environment")):
         raise ValueError(f"secret {name} needs file or environment to be used in a build")
-    variable = text(environment.plain())
+    variable = read_text(environment.plain())
     if variable in secret.source.environment:
         references.variables[variable] = secret.source.environment[variable]
     return BuildFlag("--secret", f"id={id},env={variable}")

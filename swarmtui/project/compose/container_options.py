@@ -15,15 +15,15 @@ from swarmtui.objects.specs import ContainerSpec, Dependency, Hook
 from swarmtui.parsing.command_text import read_container_argv
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.tables import Table
-from swarmtui.project.compose.engine_keys import ENGINE_KEYS, keys_below, read_rows, value_at
-from swarmtui.project.compose.engine_values import items, matching, platform, text, texts
+from swarmtui.project.compose.engine_keys import ENGINE_KEYS, keys_below, read_engine_fields, value_at
+from swarmtui.project.compose.engine_values import as_list, pattern_reader, platform, read_text, texts
 
 _OTHER_KEYS = ("platform", "pull_policy", "post_start", "pre_stop", "label_file")
 CONTAINER_KEYS = (*(key for key in keys_below(ENGINE_KEYS) if key != "deploy"), *_OTHER_KEYS)
 
 _SECURITY = "HostConfig.SecurityOpt"
 _REAL_TIME_SIGNAL = re.compile(r"RTMIN(\+([1-9]|1[0-5]))?|RTMAX(-([1-9]|1[0-4]))?")
-_pull_policy = matching(
+_pull_policy = pattern_reader(
     r"always|never|build|missing|if_not_present|refresh|daily|weekly|every_(\d{1,9}[wdhms])+",
     "always, never, missing, build, daily, weekly or an interval such as every_12h",
 )
@@ -41,7 +41,7 @@ def with_container_options(
             raise ValueError(f"{name!r} cannot be read: {error.strerror or error}") from None
 
     table.table("blkio_config", keys_below(ENGINE_KEYS, "blkio_config."))  # called only to reject unknown keys
-    options = read_rows(table, ENGINE_KEYS)
+    options = read_engine_fields(table, ENGINE_KEYS)
     if _SECURITY in options:
         options |= table.read("security_opt", lambda _: _security_fields(options[_SECURITY], read), dict[str, Any]())
     labels: dict[str, str] = table.read(
@@ -115,12 +115,12 @@ def _read_label_files(files: list[str], read: Callable[[str], str], environment:
 def _read_hooks(service: Table, key: str) -> tuple[Hook, ...]:
     hooks = []
     known = ("command", "user", "privileged", "working_dir", "environment")
-    for position, item in enumerate(items(service.raw(key, []))):
+    for position, item in enumerate(as_list(service.raw(key, []))):
         with service.problems.collecting():
             table = Table(item, f"{service.at(key)}[{position}]", known, service.problems)
             hook = Hook(
                 command=table.read("command", read_container_argv),
-                user=table.read("user", text, ""),
+                user=table.read("user", read_text, ""),
                 privileged=table.flag("privileged", False),
                 dir=table.text("working_dir", ""),
                 env=tuple(f"{name}={value}" for name, value in table.pairs("environment").items()),

@@ -11,7 +11,7 @@ from swarmtui.objects.dependencies import dependency_graph, find_cycle
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.objects.states import DependencyCondition, RestartCondition
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_choice, as_text, describe_value, suggest
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_choice, as_text, describe_value, typo_hint
 from swarmtui.project.compose.container_options import shared_services
 
 
@@ -61,7 +61,7 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
             place = f"services.{name}.{shared[one.service]}" if one.service in shared else key
             if one.service not in services:
                 if one.required:
-                    problems.add(place, f"no such service: {one.service}", suggest(one.service, services))
+                    problems.add(place, f"no such service: {one.service}", typo_hint(one.service, services))
             elif one.service in shared and not services[one.service].task_template.is_container:
                 problems.add(place, f"{one.service} is a process, not a container")
         cycle = find_cycle(name, depends_on)

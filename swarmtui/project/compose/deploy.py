@@ -8,7 +8,7 @@ from typing import Any
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import REPLICAS_MAX, Placement, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
-from swarmtui.parsing.tables import Table, as_choice, as_integer, as_text, describe_value, suggest
+from swarmtui.parsing.tables import Table, as_choice, as_integer, as_text, describe_value, typo_hint
 from swarmtui.project.compose.keys import UPDATE_KEYS
 
 ATTEMPTS_MAX = 2**31 - 1
@@ -80,9 +80,8 @@ def check_constraint(text: str) -> str:
     key = match[1]
     is_label = any(key.startswith(prefix) and len(key) > len(prefix) for prefix in _LABEL_KEYS)
     if key not in _CONSTRAINT_KEYS and not is_label:
-        raise ValueError(
-            f"invalid constraint {text!r}: unknown key {key!r}; {suggest(key, [*_CONSTRAINT_KEYS, 'node.labels.NAME'])}"
-        )
+        hint = typo_hint(key, [*_CONSTRAINT_KEYS, "node.labels.NAME"])
+        raise ValueError(f"invalid constraint {text!r}: unknown key {key!r}; {hint}")
     if key == "node.role" and match[3].lower() not in ("manager", "worker"):
         raise ValueError(f"invalid constraint {text!r}: node.role must be manager or worker")
     return f"{key} {match[2]} {match[3]}"

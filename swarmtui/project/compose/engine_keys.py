@@ -11,26 +11,26 @@ from typing import Any, NamedTuple
 
 from swarmtui.parsing.tables import Table, as_flag, as_pairs
 from swarmtui.project.compose import engine_values as values
-from swarmtui.project.compose.engine_values import Reader, integer, list_of, matching, one_of, size, text, texts
+from swarmtui.project.compose.engine_values import integer_reader, list_of, one_of, pattern_reader, read_text, texts
 from swarmtui.project.compose.networks import read_mac_address
 
 
 class Row(NamedTuple):
     key: str
-    read: Reader
+    read: values.Reader
     field: str
 
 
 _OTHER = "(service|container):.+"
-_ipc = matching(f"host|none|private|shareable|{_OTHER}", "host, none, private, shareable or service:NAME")
-_pid = matching(f"host|private|{_OTHER}", "host, service:NAME or container:NAME")
-_capabilities = list_of(values.capability)
-_security = list_of(matching("no-new-privileges|[a-z-]+[:=].+", "an option such as seccomp=unconfined"))
-_cpuset = matching(r"\d+([,-]\d+)*", "CPU numbers such as 0-3 or 0,1")
-_device_rules = list_of(matching(r"[abc] (\d+|\*):(\d+|\*) [rwm]{1,3}", "a rule such as 'c 1:3 mr'"))
-_volume_owners = list_of(matching("(container:|service:)?[^:]+(:r[ow])?", "SERVICE[:ro] or container:NAME[:ro]"))
-_weight = integer(0, 1000)
-_rates = values.device_list_reader("rate", size)
+_ipc = pattern_reader(f"host|none|private|shareable|{_OTHER}", "host, none, private, shareable or service:NAME")
+_pid = pattern_reader(f"host|private|{_OTHER}", "host, service:NAME or container:NAME")
+_capabilities = list_of(values.read_capability)
+_security = list_of(pattern_reader("no-new-privileges|[a-z-]+[:=].+", "an option such as seccomp=unconfined"))
+_cpuset = pattern_reader(r"\d+([,-]\d+)*", "CPU numbers such as 0-3 or 0,1")
+_device_rules = list_of(pattern_reader(r"[abc] (\d+|\*):(\d+|\*) [rwm]{1,3}", "a rule such as 'c 1:3 mr'"))
+_volume_owners = list_of(pattern_reader("(container:|service:)?[^:]+(:r[ow])?", "SERVICE[:ro] or container:NAME[:ro]"))
+_weight = integer_reader(0, 1000)
+_rates = values.device_list_reader("rate", values.read_size)
 
 ENGINE_KEYS = (
     Row("annotations", as_pairs, "HostConfig.Annotations"),
@@ -43,49 +43,49 @@ ENGINE_KEYS = (
     Row("cap_add", _capabilities, "HostConfig.CapAdd"),
     Row("cap_drop", _capabilities, "HostConfig.CapDrop"),
     Row("cgroup", one_of("host", "private"), "HostConfig.CgroupnsMode"),
-    Row("cgroup_parent", text, "HostConfig.CgroupParent"),
-    Row("cpu_count", integer(), "HostConfig.CpuCount"),
-    Row("cpu_percent", integer(0, 100), "HostConfig.CpuPercent"),
-    Row("cpu_period", values.microseconds, "HostConfig.CpuPeriod"),
-    Row("cpu_quota", values.microseconds, "HostConfig.CpuQuota"),
-    Row("cpu_rt_period", values.microseconds, "HostConfig.CpuRealtimePeriod"),
-    Row("cpu_rt_runtime", values.microseconds, "HostConfig.CpuRealtimeRuntime"),
-    Row("cpu_shares", integer(), "HostConfig.CpuShares"),
+    Row("cgroup_parent", read_text, "HostConfig.CgroupParent"),
+    Row("cpu_count", integer_reader(), "HostConfig.CpuCount"),
+    Row("cpu_percent", integer_reader(0, 100), "HostConfig.CpuPercent"),
+    Row("cpu_period", values.read_microseconds, "HostConfig.CpuPeriod"),
+    Row("cpu_quota", values.read_microseconds, "HostConfig.CpuQuota"),
+    Row("cpu_rt_period", values.read_microseconds, "HostConfig.CpuRealtimePeriod"),
+    Row("cpu_rt_runtime", values.read_microseconds, "HostConfig.CpuRealtimeRuntime"),
+    Row("cpu_shares", integer_reader(), "HostConfig.CpuShares"),
     Row("cpuset", _cpuset, "HostConfig.CpusetCpus"),
-    Row("deploy.resources.reservations.devices", values.device_requests, "HostConfig.DeviceRequests"),
+    Row("deploy.resources.reservations.devices", values.read_device_requests, "HostConfig.DeviceRequests"),
     Row("device_cgroup_rules", _device_rules, "HostConfig.DeviceCgroupRules"),
-    Row("devices", values.devices, "HostConfig.Devices"),
-    Row("devices", values.cdi_devices, "HostConfig.DeviceRequests"),
-    Row("dns", list_of(values.address), "HostConfig.Dns"),
+    Row("devices", values.read_devices, "HostConfig.Devices"),
+    Row("devices", values.read_cdi_devices, "HostConfig.DeviceRequests"),
+    Row("dns", list_of(values.read_address), "HostConfig.Dns"),
     Row("dns_opt", texts, "HostConfig.DnsOptions"),
     Row("dns_search", texts, "HostConfig.DnsSearch"),
-    Row("domainname", text, "Domainname"),
-    Row("expose", values.exposed_ports, "ExposedPorts"),
+    Row("domainname", read_text, "Domainname"),
+    Row("expose", values.read_exposed_ports, "ExposedPorts"),
     Row("mac_address", read_mac_address, "MacAddress"),
-    Row("extra_hosts", values.hosts, "HostConfig.ExtraHosts"),
-    Row("gpus", values.gpus, "HostConfig.DeviceRequests"),
+    Row("extra_hosts", values.read_hosts, "HostConfig.ExtraHosts"),
+    Row("gpus", values.read_gpus, "HostConfig.DeviceRequests"),
     Row("group_add", texts, "HostConfig.GroupAdd"),
-    Row("hostname", text, "Hostname"),
+    Row("hostname", read_text, "Hostname"),
     Row("init", as_flag, "HostConfig.Init"),
     Row("ipc", _ipc, "HostConfig.IpcMode"),
-    Row("isolation", text, "HostConfig.Isolation"),
-    Row("logging", values.log_driver, "HostConfig.LogConfig.Type"),
+    Row("isolation", read_text, "HostConfig.Isolation"),
+    Row("logging", values.read_log_driver, "HostConfig.LogConfig.Type"),
     Row("logging.options", as_pairs, "HostConfig.LogConfig.Config"),
-    Row("mem_reservation", size, "HostConfig.MemoryReservation"),
-    Row("mem_swappiness", integer(-1, 100), "HostConfig.MemorySwappiness"),
-    Row("memswap_limit", values.size_or_unlimited, "HostConfig.MemorySwap"),
-    Row("oci_runtime", text, "HostConfig.Runtime"),  # called `runtime` in a Compose file
+    Row("mem_reservation", values.read_size, "HostConfig.MemoryReservation"),
+    Row("mem_swappiness", integer_reader(-1, 100), "HostConfig.MemorySwappiness"),
+    Row("memswap_limit", values.read_size_or_unlimited, "HostConfig.MemorySwap"),
+    Row("oci_runtime", read_text, "HostConfig.Runtime"),  # called `runtime` in a Compose file
     Row("oom_kill_disable", as_flag, "HostConfig.OomKillDisable"),
-    Row("oom_score_adj", integer(-1000, 1000), "HostConfig.OomScoreAdj"),
+    Row("oom_score_adj", integer_reader(-1000, 1000), "HostConfig.OomScoreAdj"),
     Row("pid", _pid, "HostConfig.PidMode"),
     Row("privileged", as_flag, "HostConfig.Privileged"),
     Row("read_only", as_flag, "HostConfig.ReadonlyRootfs"),
     Row("security_opt", _security, "HostConfig.SecurityOpt"),
-    Row("shm_size", size, "HostConfig.ShmSize"),
+    Row("shm_size", values.read_size, "HostConfig.ShmSize"),
     Row("storage_opt", as_pairs, "HostConfig.StorageOpt"),
     Row("sysctls", as_pairs, "HostConfig.Sysctls"),
-    Row("ulimits", values.ulimits, "HostConfig.Ulimits"),
-    Row("userns_mode", text, "HostConfig.UsernsMode"),
+    Row("ulimits", values.read_ulimits, "HostConfig.Ulimits"),
+    Row("userns_mode", read_text, "HostConfig.UsernsMode"),
     Row("uts", one_of("host", "private"), "HostConfig.UTSMode"),
     Row("volumes_from", _volume_owners, "HostConfig.VolumesFrom"),
 )
@@ -106,7 +106,7 @@ def value_at(table: Table, key: str) -> Any:
     return value
 
 
-def read_rows(table: Table, rows: Sequence[Row]) -> dict[str, Any]:
+def read_engine_fields(table: Table, rows: Sequence[Row]) -> dict[str, Any]:
     """Return the engine fields that the table sets, and report invalid values."""
     found: dict[str, Any] = {}
     for key, read, field in rows:

@@ -12,7 +12,7 @@ from typing import Any
 
 from swarmtui.objects.quantities import parse_duration_ns, parse_size_bytes
 from swarmtui.objects.specs import PORT_MAX
-from swarmtui.parsing.tables import as_integer, as_pairs, as_scalar_text, describe_value, suggest
+from swarmtui.parsing.tables import as_integer, as_pairs, as_scalar_text, describe_value, typo_hint
 
 Reader = Callable[[Any], Any]
 Json = dict[str, Any]
@@ -23,7 +23,7 @@ _ULIMITS = "as core cpu data fsize locks memlock msgqueue nice nofile nproc rss 
 _CDI_NAME = re.compile(r"[\w.-]+/[\w.-]+=.+")  # Container Device Interface: nvidia.com/gpu=all
 
 
-def text(value: Any) -> str:
+def read_text(value: Any) -> str:
     if isinstance(value, dict | list | bool):
         raise ValueError(f"must be a string, not {describe_value(value)}")
     if "\0" in (found := as_scalar_text(value)):
@@ -31,23 +31,23 @@ def text(value: Any) -> str:
     return found
 
 
-def items(value: Any) -> list[Any]:
+def as_list(value: Any) -> list[Any]:
     """Return a list as it is, and any other value as a list of one."""
     return value if isinstance(value, list) else [value]
 
 
 def list_of(read: Callable[[Any], str]) -> Callable[[Any], list[str]]:
     """Return a list reader that drops duplicates (from merged files) and empty entries (from unset variables)."""
-    return lambda value: list(dict.fromkeys(read(item) for item in items(value) if item != ""))
+    return lambda value: list(dict.fromkeys(read(item) for item in as_list(value) if item != ""))
 
 
-def integer(low: int = 0, high: int = INTEGER_MAX) -> Callable[[Any], int]:
+def integer_reader(low: int = 0, high: int = INTEGER_MAX) -> Callable[[Any], int]:
     return lambda value: int(as_integer(value, low, high))
 
 
-def matching(pattern: str, expected: str) -> Callable[[Any], str]:
+def pattern_reader(pattern: str, expected: str) -> Callable[[Any], str]:
     def read(value: Any) -> str:
-        if (found := text(value)) and not re.fullmatch(pattern, found, re.DOTALL):
+        if (found := read_text(value)) and not re.fullmatch(pattern, found, re.DOTALL):
             raise ValueError(f"invalid value {describe_value(value)}: expected {expected}")
         return found
 
@@ -55,45 +55,49 @@ def matching(pattern: str, expected: str) -> Callable[[Any], str]:
 
 
 def one_of(*words: str) -> Callable[[Any], str]:
-    return matching("|".join(words), " or ".join(words))
+    return pattern_reader("|".join(words), " or ".join(words))
 
 
-def fields(value: Any, known: Collection[str], required: Collection[str] = ()) -> Json:
+def check_table(value: Any, known: Collection[str], required: Collection[str] = ()) -> Json:
     if not isinstance(value, dict):
         raise ValueError(f"must be a table, not {describe_value(value)}")
     for key in value:
         if key not in known and not key.startswith("x-"):
-            raise ValueError(f"unknown key {describe_value(key)}; {suggest(key, known)}")
+            raise ValueError(f"unknown key {describe_value(key)}; {typo_hint(key, known)}")
     for key in required:
         if key not in value:
             raise ValueError(f"{key} is missing")
     return value
 
 
-texts = list_of(text)
-platform = matching(r"[\w.-]+(/[\w.-]+){0,2}", "a platform such as linux/amd64")
+texts = list_of(read_text)
+platform = pattern_reader(r"[\w.-]+(/[\w.-]+){0,2}", "a platform such as linux/amd64")
 
 
-def capability(value: Any) -> str:
-    name = matching("[A-Za-z_]+", "a capability such as NET_ADMIN")(value).upper()
+def read_capability(value: Any) -> str:
+    name = pattern_reader("[A-Za-z_]+", "a capability such as NET_ADMIN")(value).upper()
     return name if name == "ALL" else f"CAP_{name.removeprefix('CAP_')}"
 
 
-def size(value: Any) -> int:
-    return parse_size_bytes(value if isinstance(value, int) else text(value))
+def read_size(value: Any) -> int:
+    return parse_size_bytes(value if isinstance(value, int) else read_text(value))
 
 
-def size_or_unlimited(value: Any) -> int:
-    return -1 if str(value) == "-1" else size(value)
+def read_size_or_unlimited(value: Any) -> int:
+    return -1 if str(value) == "-1" else read_size(value)
 
 
-def microseconds(value: Any) -> int:
+def read_microseconds(value: Any) -> int:
     """Read a number of microseconds, or a duration such as `400ms`."""
-    return parse_duration_ns(value) // 1000 if isinstance(value, str) and value[-1:].isalpha() else integer(-1)(value)
+    return (
+        parse_duration_ns(value) // 1000
+        if isinstance(value, str) and value[-1:].isalpha()
+        else integer_reader(-1)(value)
+    )
 
 
-def address(value: Any) -> str:
-    found = text(value).strip("[]")
+def read_address(value: Any) -> str:
+    found = read_text(value).strip("[]")
     try:
         ipaddress.ip_address(found)
     except ValueError:
@@ -101,7 +105,7 @@ def address(value: Any) -> str:
     return found
 
 
-def hosts(value: Any) -> list[str]:
+def read_hosts(value: Any) -> list[str]:
     """Convert `name=address`, `name:address` or `{name: addresses}` to a list of `name:address`."""
     if isinstance(value, dict):
         value = [f"{name}={one}" for name, some in value.items() for one in texts(some)]
@@ -109,11 +113,11 @@ def hosts(value: Any) -> list[str]:
     for entry in texts(value):
         if not (match := re.fullmatch(r"([^\s:=]+)[:=](.+)", entry)):
             raise ValueError(f"invalid host {describe_value(entry)}: expected NAME=ADDRESS")
-        entries.append(f"{match[1]}:{match[2] if match[2] == 'host-gateway' else address(match[2])}")
+        entries.append(f"{match[1]}:{match[2] if match[2] == 'host-gateway' else read_address(match[2])}")
     return entries
 
 
-def exposed_ports(value: Any) -> Json:
+def read_exposed_ports(value: Any) -> Json:
     ports: Json = {}
     for entry in texts(value):
         match = re.fullmatch(r"(?:\d+:)?(\d{1,5})(?:-(\d{1,5}))?(/tcp|/udp|/sctp)?", entry.lower())
@@ -123,17 +127,17 @@ def exposed_ports(value: Any) -> Json:
     return ports
 
 
-def log_driver(value: Any) -> str:
+def read_log_driver(value: Any) -> str:
     """Return the driver of a `logging` table, or "" for the engine's default."""
-    return text(fields(value, ("driver", "options")).get("driver", ""))
+    return read_text(check_table(value, ("driver", "options")).get("driver", ""))
 
 
-def ulimits(value: Any) -> list[Json]:
+def read_ulimits(value: Any) -> list[Json]:
     limits = []
-    for name, limit in sorted(fields(value, _ULIMITS.split()).items()):
+    for name, limit in sorted(check_table(value, _ULIMITS.split()).items()):
         sides = ("soft", "hard")
-        both = fields(limit, sides, sides) if isinstance(limit, dict) else dict.fromkeys(sides, limit)
-        soft, hard = (integer(-1)(both[side]) for side in sides)
+        both = check_table(limit, sides, sides) if isinstance(limit, dict) else dict.fromkeys(sides, limit)
+        soft, hard = (integer_reader(-1)(both[side]) for side in sides)
         if hard != -1 and not 0 <= soft <= hard:
             raise ValueError(f"the soft limit of {name} ({soft}) exceeds its hard limit ({hard})")
         limits.append({"Name": name, "Soft": soft, "Hard": hard})
@@ -143,11 +147,11 @@ def ulimits(value: Any) -> list[Json]:
 def _read_device(value: Any) -> Json:
     if isinstance(value, dict):
         keys = ("source", "target", "permissions")
-        source, target, permissions = (text(fields(value, keys, ["source"]).get(key, "")) for key in keys)
-    elif _CDI_NAME.fullmatch(text(value)):
+        source, target, permissions = (read_text(check_table(value, keys, ["source"]).get(key, "")) for key in keys)
+    elif _CDI_NAME.fullmatch(read_text(value)):
         source, target, permissions = value, "", ""
     else:
-        source, target, permissions, *_ = *text(value).split(":", 2), "", ""
+        source, target, permissions, *_ = *read_text(value).split(":", 2), "", ""
     if not source or not set(permissions) <= set("rwm"):
         raise ValueError(
             f"invalid device {describe_value(value)}: expected a form such as /dev/ttyUSB0:/dev/ttyUSB0:rwm"
@@ -155,27 +159,29 @@ def _read_device(value: Any) -> Json:
     return {"PathOnHost": source, "PathInContainer": target or source, "CgroupPermissions": permissions or "rwm"}
 
 
-def devices(value: Any) -> list[Json]:
-    by_target = {one["PathInContainer"]: one for one in map(_read_device, items(value))}
+def read_devices(value: Any) -> list[Json]:
+    by_target = {one["PathInContainer"]: one for one in map(_read_device, as_list(value))}
     return [one for one in by_target.values() if not _CDI_NAME.fullmatch(one["PathOnHost"])]
 
 
-def cdi_devices(value: Any) -> list[Json]:
-    names = [one["PathOnHost"] for one in map(_read_device, items(value)) if _CDI_NAME.fullmatch(one["PathOnHost"])]
+def read_cdi_devices(value: Any) -> list[Json]:
+    names = [one["PathOnHost"] for one in map(_read_device, as_list(value)) if _CDI_NAME.fullmatch(one["PathOnHost"])]
     return [{"Driver": "cdi", "DeviceIDs": names}] if names else []
 
 
-def device_requests(value: Any, implied: Collection[str] = ()) -> list[Json]:
+def read_device_requests(value: Any, implied: Collection[str] = ()) -> list[Json]:
     """Read device reservations, adding the `implied` capabilities to each."""
     requests = []
-    for item in items(value):
-        fields(item, ("capabilities", "count", "device_ids", "driver", "options"), () if implied else ["capabilities"])
+    for item in as_list(value):
+        check_table(
+            item, ("capabilities", "count", "device_ids", "driver", "options"), () if implied else ["capabilities"]
+        )
         if "count" in item and "device_ids" in item:
             raise ValueError("count and device_ids cannot both be set")
         count = item.get("count", 0 if "device_ids" in item else "all")
         request = {
-            "Driver": text(item.get("driver", "")),
-            "Count": ALL_DEVICES if count == "all" else integer(ALL_DEVICES)(count),
+            "Driver": read_text(item.get("driver", "")),
+            "Count": ALL_DEVICES if count == "all" else integer_reader(ALL_DEVICES)(count),
             "DeviceIDs": texts(item.get("device_ids", [])),
             "Capabilities": [[*texts(item.get("capabilities", [])), *implied]],
             "Options": as_pairs(item.get("options", {})),
@@ -184,17 +190,17 @@ def device_requests(value: Any, implied: Collection[str] = ()) -> list[Json]:
     return requests
 
 
-def gpus(value: Any) -> list[Json]:
+def read_gpus(value: Any) -> list[Json]:
     if value != "all" and not isinstance(value, list):
         raise ValueError(f"must be all or a list of devices, not {describe_value(value)}")
-    return device_requests({} if value == "all" else value, ["gpu"])
+    return read_device_requests({} if value == "all" else value, ["gpu"])
 
 
 def device_list_reader(key: str, read: Reader) -> Reader:
     """Return a reader for a list of `{path, KEY}` tables, as in `blkio_config`."""
 
-    def entry(item: Any) -> Json:
-        fields(item, ("path", key), ("path", key))
-        return {"Path": text(item["path"]), key.title(): read(item[key])}
+    def read_entry(item: Any) -> Json:
+        check_table(item, ("path", key), ("path", key))
+        return {"Path": read_text(item["path"]), key.title(): read(item[key])}
 
-    return lambda value: [entry(item) for item in items(value)]
+    return lambda value: [read_entry(item) for item in as_list(value)]

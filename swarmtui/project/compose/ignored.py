@@ -38,7 +38,7 @@ RUNS_AS_PROCESS = "the service runs as a process, without container settings"
 UNSUPPORTED = "not supported, so the default applies"
 
 
-def ignored_notes(paths: Iterable[str], services: Mapping[str, ServiceSpec]) -> list[str]:
+def ignored_key_warnings(paths: Iterable[str], services: Mapping[str, ServiceSpec]) -> list[str]:
     """Return warnings for the ignored keys at `paths`, such as `services.web.volumes[0].bind`."""
     grouped: dict[tuple[str, str], list[str]] = {}
     for path in sorted(paths):

@@ -10,8 +10,8 @@ import attrs
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
 from swarmtui.parsing.tables import Table, as_flag, as_pairs
-from swarmtui.project.compose.engine_keys import Row, keys_below, read_rows
-from swarmtui.project.compose.engine_values import integer, one_of, size, text
+from swarmtui.project.compose.engine_keys import Row, keys_below, read_engine_fields
+from swarmtui.project.compose.engine_values import integer_reader, one_of, read_size, read_text
 
 _PROPAGATIONS = ("private", "rprivate", "shared", "rshared", "slave", "rslave")
 _WITHOUT_EFFECT = ("", "rw", "cached", "delegated", "consistent")
@@ -25,7 +25,7 @@ _RECURSIVE = {
 
 def _tmpfs_mode(value: Any) -> int:
     is_octal_text = isinstance(value, str) and re.fullmatch("0o?[0-7]+", value)
-    return integer(0, 0o7777)(int(value, 8) if is_octal_text else value)
+    return integer_reader(0, 0o7777)(int(value, 8) if is_octal_text else value)
 
 
 MOUNT_KEYS = (
@@ -33,12 +33,12 @@ MOUNT_KEYS = (
     Row("bind.propagation", one_of(*_PROPAGATIONS), "BindOptions.Propagation"),
     Row("bind.recursive", lambda value: _RECURSIVE[one_of(*_RECURSIVE)(value)], "BindOptions"),
     Row("bind.selinux", lambda value: [one_of("z", "Z")(value)], "flags"),
-    Row("image.subpath", text, "ImageOptions.Subpath"),
-    Row("tmpfs.size", size, "TmpfsOptions.SizeBytes"),
+    Row("image.subpath", read_text, "ImageOptions.Subpath"),
+    Row("tmpfs.size", read_size, "TmpfsOptions.SizeBytes"),
     Row("tmpfs.mode", _tmpfs_mode, "TmpfsOptions.Mode"),
     Row("volume.labels", as_pairs, "VolumeOptions.Labels"),
     Row("volume.nocopy", as_flag, "VolumeOptions.NoCopy"),
-    Row("volume.subpath", text, "VolumeOptions.Subpath"),
+    Row("volume.subpath", read_text, "VolumeOptions.Subpath"),
 )
 """Maps mount keys to fields. A lower-case field belongs to `Mount`, a capitalized one to `HostConfig.Mounts`."""
 OPTION_KEYS = keys_below(MOUNT_KEYS)
@@ -63,7 +63,7 @@ def with_mount_options(mount: Mount, table: Table) -> Mount:
     own = mount.type.value
     ignored = {key for key in OPTION_KEYS if key != own and table.raw(key)}
     table.table(own, keys_below(MOUNT_KEYS, f"{own}."))  # called only to reject unknown keys
-    fields = read_rows(table, [row for row in MOUNT_KEYS if row.key.startswith(f"{own}.")])
+    fields = read_engine_fields(table, [row for row in MOUNT_KEYS if row.key.startswith(f"{own}.")])
     flags, create_source = tuple(fields.pop("flags", ())), fields.pop("create_source", True)
     if flags and "BindOptions" in fields:
         table.refuse("bind.selinux", "cannot be combined with bind.recursive")

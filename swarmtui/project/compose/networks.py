@@ -18,10 +18,10 @@ from swarmtui.objects.networks import (
     AddressPool,
     NetworkAttachment,
     NetworkSpec,
-    shared_service,
+    network_owner,
 )
 from swarmtui.objects.specs import ContainerSpec, Dependency, EndpointSpec, ServiceSpec
-from swarmtui.parsing.tables import Table, as_scalar_text, as_text, describe_value, suggest
+from swarmtui.parsing.tables import Table, as_scalar_text, as_text, describe_value, typo_hint
 
 NETWORK_KEYS = ("networks", "network_mode", "links", "external_links")
 
@@ -69,7 +69,7 @@ def _with_network_settings(
     warnings: list[str],
 ) -> ServiceSpec:
     mode, attachments = _read_mode_and_networks(table, declared)
-    peer = shared_service(mode)
+    peer = network_owner(mode)
     if peer in services and not services[peer].task_template.is_container:
         warnings.append(f"network_mode is ignored because {peer} is a process; connect to it by name, not at localhost")
         mode, peer, attachments = "", "", _read_attachments(table, declared)
@@ -81,7 +81,7 @@ def _with_network_settings(
     needed = {link.partition(":")[0]: "links" for link in links} | ({peer: "network_mode"} if peer else {})
     for other, key in needed.items():
         if other not in services:
-            table.refuse(key, f"no such service: {other}", suggest(other, services))
+            table.refuse(key, f"no such service: {other}", typo_hint(other, services))
             continue
         dependency = depends_on.get(other, Dependency(other))
         # A replaced container gets a new network namespace, so the services that share it must restart too.

@@ -16,7 +16,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port, has_one_task, why_stop_first
+from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port, has_one_task, why_tasks_cannot_overlap
 from swarmtui.objects.specs import ANY_PORT, EPHEMERAL_PORTS, PORT_MAX, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode, UpdateOrder
 from swarmtui.parsing.located import Located
@@ -191,7 +191,7 @@ def normalize_ports(ports: Located, key: str, is_container: bool, reader: Projec
         if not is_container:
             text = _ANY_ADDRESS.sub("", text)
             if text.endswith("/udp"):
-                reader.skip(f"{key} (UDP)")
+                reader.record_ignored_key(f"{key} (UDP)")
                 continue
         expanded = _expand_range(text)
         if completed != written and not _is_port(expanded[-1].partition("/")[0].rpartition(":")[2]):
@@ -270,5 +270,5 @@ def start_first_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
     return [
         f"{name}: updates use stop-first instead of start-first, because two tasks cannot {why}"
         for name, spec in services.items()
-        if spec.update_config.order is UpdateOrder.START_FIRST and (why := why_stop_first(spec))
+        if spec.update_config.order is UpdateOrder.START_FIRST and (why := why_tasks_cannot_overlap(spec))
     ]

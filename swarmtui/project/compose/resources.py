@@ -22,17 +22,17 @@ def read_resources(service: Table, deploy: Table) -> ResourceRequirements:
     limits = resources.table("limits", ("cpus", "memory", "pids"), ("devices",))
     reservations = resources.table("reservations", ("cpus", "memory", "devices"), ("pids", "generic_resources"))
 
-    def limit(key: str, short_key: str, parse: Callable[[Any], int]) -> int:
-        amount, short = limits.read(key, parse, 0), service.read(short_key, parse, 0)
+    def read_limit(key: str, service_key: str, parse: Callable[[Any], int]) -> int:
+        amount, short = limits.read(key, parse, 0), service.read(service_key, parse, 0)
         if amount and short and amount != short:
-            service.refuse(short_key, f"differs from deploy.resources.limits.{key}", "keep one")
+            service.refuse(service_key, f"differs from deploy.resources.limits.{key}", "keep one")
         return amount or short
 
     return ResourceRequirements(
         limits=Resources(
-            nano_cpus=limit("cpus", "cpus", parse_nano_cpus),
-            memory_bytes=limit("memory", "mem_limit", parse_memory_bytes),
-            pids=limit("pids", "pids_limit", parse_pids),
+            nano_cpus=read_limit("cpus", "cpus", parse_nano_cpus),
+            memory_bytes=read_limit("memory", "mem_limit", parse_memory_bytes),
+            pids=read_limit("pids", "pids_limit", parse_pids),
         ),
         reservations=Resources(
             nano_cpus=reservations.read("cpus", parse_nano_cpus, 0),

@@ -20,7 +20,7 @@ from swarmtui.objects.secret_references import (
     with_references,
 )
 from swarmtui.objects.specs import FileReference, ServiceSpec
-from swarmtui.parsing.tables import Table, as_integer, as_scalar_text, suggest
+from swarmtui.parsing.tables import Table, as_integer, as_scalar_text, typo_hint
 from swarmtui.project.cluster_nodes import named_tables
 
 REFERENCE_KEYS = ("source", "target", "uid", "gid", "mode")
@@ -96,7 +96,7 @@ def read_references(service: Table, kind: str, sources: Sequence[ValueSource]) -
         if reference.name in names:
             found[reference.name, reference.target] = _rename_reference(reference, names[reference.name])
         else:
-            valid = suggest(reference.name, names) if names else f"declare it under the top-level {kind}s key"
+            valid = typo_hint(reference.name, names) if names else f"declare it under the top-level {kind}s key"
             service.refuse(f"{kind}s", f"undefined {kind} {reference.name!r}", valid)
     return tuple(found.values())
 

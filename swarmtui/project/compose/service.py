@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 import attrs
 
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
-from swarmtui.objects.health import has_own_port, needs_own_port
+from swarmtui.objects.health import checks_task_port, needs_task_port
 from swarmtui.objects.image_label import image_label
 from swarmtui.objects.jobs import check_job
 from swarmtui.objects.notations import check_service_name, check_signal, merge_env
@@ -93,7 +93,7 @@ def read_service(name: str, value: object, path: str, surroundings: ServiceInput
         runtime=runtime,
     )
     ports = read_ports(table, is_container)
-    if needs_own_port(task.container_spec.healthcheck) and not has_own_port(ports, task.container_spec):
+    if checks_task_port(task.container_spec.healthcheck) and not needs_task_port(ports, task.container_spec):
         table.refuse("healthcheck", "checks the task's port, but the service has none", _NO_PORT_HINT)
     if not task.container_spec.image:
         task = attrs.evolve(task, container_spec=attrs.evolve(task.container_spec, image=image_label(task)))
@@ -122,7 +122,7 @@ def _read_process(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
     args += table.read("command", read_argv if args else read_program, none)
     if not args and "command" not in table and "entrypoint" not in table:
         table.refuse("command", "is missing", 'specify the program to run, such as ["python", "app.py"]')
-    from_files = _as_env_entries(without_own_variables(read_env_files(table, surroundings)))
+    from_files = _as_env_entries(without_reserved_variables(read_env_files(table, surroundings)))
     env = merge_env(from_files, _read_environment(table, surroundings))
     process = ContainerSpec(image=table.text("image", ""), args=args, env=env)
     spec = _with_common_keys(table, process, is_container=False)
@@ -138,7 +138,7 @@ def _read_container(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
     if not table.text("image", ""):
         table.refuse("image", "is missing", 'a container needs an image, such as "redis:7"')
     from_files = read_env_files(table, attrs.evolve(surroundings, for_all={}))
-    for name in _unset_names(table, surroundings):  # as in Compose, a name without a value unsets the variable
+    for name in _unset_variable_names(table, surroundings):  # as in Compose, a name without a value unsets the variable
         from_files.pop(name, None)
     spec = ContainerSpec(
         image=table.text("image", ""),
@@ -207,7 +207,7 @@ def _read_environment(table: Table, surroundings: ServiceInputs) -> tuple[str, .
     return tuple(filled)
 
 
-def _unset_names(table: Table, surroundings: ServiceInputs) -> list[str]:
+def _unset_variable_names(table: Table, surroundings: ServiceInputs) -> list[str]:
     """Return the names in `environment` that have no value, either in the file or in the shell."""
     entries = table.read("environment", as_entries, list[str]()) if isinstance(table.raw("environment"), list) else []
     return [entry for entry in entries if "=" not in entry and entry not in surroundings.environment]
@@ -257,7 +257,7 @@ def _load_env_file(
     return read.variables
 
 
-def without_own_variables(variables: dict[str, str]) -> dict[str, str]:
+def without_reserved_variables(variables: dict[str, str]) -> dict[str, str]:
     """Drop the variables that swarmtui sets for each task, because an env file may not override them."""
     own = {key for key in variables if key in OWN_VARIABLES or key.startswith(OWN_VARIABLE_PREFIX)}
     return {key: value for key, value in variables.items() if key not in own}

@@ -59,24 +59,24 @@ def _keep_float_spelling(value: Any) -> Any:
 
 def as_toml(file: ClusterFile) -> str:
     builds = "".join(_build_comment(name, build) for name, build in file.builds.items())
-    return tomli_w.dumps(escaped(effective_tables(file))) + builds
+    return tomli_w.dumps(escape_dollars(effective_tables(file))) + builds
 
 
 def _build_comment(name: str, build: Build) -> str:
     """Return the build command as a comment, since a cluster.toml cannot build images."""
     file = "-" if build.dockerfile_inline else build.file_argument
     file_option = ("--file", file) if file else ()
-    words = [*build.options, *(flag.word("") for flag in build.flags), *(file_option), build.context]
+    words = [*build.options, *(flag.as_argument("") for flag in build.flags), *(file_option), build.context]
     command = "".join(one if one.isprintable() else ascii(one)[1:-1] for one in shlex.join(words))
     return f"\n# {name}: docker build {command}\n"
 
 
-def escaped(value: Any) -> Any:
+def escape_dollars(value: Any) -> Any:
     """Escape `$` in all strings, so that loading the output does not interpolate them again."""
     return _replace_in_strings(value, "$", "$$")
 
 
-def unescaped(value: Any) -> Any:
+def unescape_dollars(value: Any) -> Any:
     return _replace_in_strings(value, "$$", "$")
 
 

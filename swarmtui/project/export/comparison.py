@@ -14,14 +14,14 @@ from swarmtui.project.export.conversions import Conversion, Reason
 from swarmtui.project.export.docker_merge import changed_keys, in_dockers_order, merge_services
 from swarmtui.project.export.stack_schema import DECLARED, SERVICE
 from swarmtui.project.export.stack_service import translate_service
-from swarmtui.project.export.supported_keys import keep_supported
+from swarmtui.project.export.supported_keys import drop_unsupported
 from swarmtui.project.export.translation import Translation
 from swarmtui.project.loader import ProjectReader, is_yaml
 
 _SENT_KEYS = (*SERVICE, "env_file", "restart", "tmpfs")
 
 
-def variable_conversions(
+def interpolation_differences(
     unlike_docker: Sequence[tuple[str, Located]], root: Located, tables: Mapping[str, Any]
 ) -> Iterator[Conversion]:
     """Yield a conversion for each value that Docker would interpolate differently. Skip unused or overridden ones."""
@@ -37,31 +37,35 @@ def variable_conversions(
             yield Conversion(name, rest, Reason.VARIABLES)
 
 
-def with_dockers_merge(tables: dict[str, Any], root: Located, how: Translation) -> dict[str, Any]:
+def with_docker_merge_order(tables: dict[str, Any], root: Located, translation: Translation) -> dict[str, Any]:
     """Return `tables` with lists ordered as Docker merges them. Record any other difference as a conversion."""
-    documents = how.reader.documents
+    documents = translation.reader.documents
     if len(documents) < 2 or not all(map(_docker_can_load, documents)):
         return tables
     problems = Problems()  # discarded: one file's part of a service need not be valid
-    scratch = attrs.evolve(how, problems=problems, reader=ProjectReader(how.reader.environment, None, problems))
+    scratch = attrs.evolve(
+        translation, problems=problems, reader=ProjectReader(translation.reader.environment, None, problems)
+    )
     services = dict(tables["services"])
     for name, ours in tables["services"].items():
         if len(parts := _definitions_per_file(documents, "services", name)) > 1:
             with suppress(InvalidClusterFile):
                 dockers = merge_services(
-                    [keep_supported(translate_service(name, one, scratch), SERVICE, "", scratch) for one in parts]
+                    [drop_unsupported(translate_service(name, one, scratch), SERVICE, "", scratch) for one in parts]
                 )
-                how.conversions.extend(Conversion(name, key, Reason.MERGE) for key in changed_keys(dockers, ours))
+                translation.conversions.extend(
+                    Conversion(name, key, Reason.MERGE) for key in changed_keys(dockers, ours)
+                )
                 services[name] = in_dockers_order(dockers, ours)
     for kind, shape in DECLARED.items():
         for name in tables.get(kind, ()):
             if len(parts := _definitions_per_file(documents, kind, name)) > 1:  # Docker uses only the last definition
                 both = (
-                    keep_supported(one, shape, "", scratch) for one in (parts[-1], root.table()[kind].table()[name])
+                    drop_unsupported(one, shape, "", scratch) for one in (parts[-1], root.table()[kind].table()[name])
                 )
                 with suppress(InvalidClusterFile):
                     keys = changed_keys(*both)
-                    how.conversions.extend(Conversion("", f"{kind}.{name}.{key}", Reason.MERGE) for key in keys)
+                    translation.conversions.extend(Conversion("", f"{kind}.{name}.{key}", Reason.MERGE) for key in keys)
     return tables | {"services": services}
 
 

@@ -41,22 +41,22 @@ def merge_services(definitions: list[Table]) -> Table:
     return merged
 
 
-def changed_keys(dockers: Table, ours: Table, path: str = "") -> Iterator[str]:
+def changed_keys(docker_result: Table, ours: Table, path: str = "") -> Iterator[str]:
     """Yield the path of each value that differs. The order of a list matters only in a command."""
-    dockers, ours = (dockers, ours) if path else (_normalize_syntax(dockers), _normalize_syntax(ours))
-    for key in dict.fromkeys([*ours, *dockers]):
-        one, other = dockers.get(key), ours.get(key)
+    docker_result, ours = (docker_result, ours) if path else (_normalize_syntax(docker_result), _normalize_syntax(ours))
+    for key in dict.fromkeys([*ours, *docker_result]):
+        one, other = docker_result.get(key), ours.get(key)
         if isinstance(one, dict) and isinstance(other, dict):
             yield from changed_keys(one, other, f"{path}{key}.")
         elif one != other and not _have_same_items(key, one, other):
             yield f"{path}{key}"
 
 
-def in_dockers_order(dockers: Table, ours: Table) -> Table:
+def in_dockers_order(docker_result: Table, ours: Table) -> Table:
     """Order our mounts and hosts as Docker does, because a different order would replace the tasks."""
     same = _normalize_syntax(ours)
-    keys = [key for key in ("volumes", "extra_hosts") if _have_same_items(key, dockers.get(key), same.get(key))]
-    return ours | {key: dockers[key] for key in keys}
+    keys = [key for key in ("volumes", "extra_hosts") if _have_same_items(key, docker_result.get(key), same.get(key))]
+    return ours | {key: docker_result[key] for key in keys}
 
 
 def _have_same_items(key: str, one: Any, other: Any) -> bool:

@@ -34,7 +34,7 @@ class Unquoted(str):
             return float(digits) if math.isfinite(float(digits)) else None
         return None
 
-    def reprinted(self) -> str:
+    def as_docker_prints(self) -> str:
         if (number := self.number()) is not None:
             return str(number) if isinstance(number, int) else _float_text(number)
         with suppress(ValueError):
@@ -82,8 +82,8 @@ def fill_variables(text: str, shell: Mapping[str, str]) -> str:
     Unlike in Compose, variables do not nest, and `$NAME-text` has the default `text`.
     """
 
-    def value(found: re.Match[str]) -> str:
-        body = found[1] or found[2]
+    def substitute(match: re.Match[str]) -> str:
+        body = match[1] or match[2]
         if body is None:
             return "$"
         operator = next((one for one in (":-", "-", ":?", "?") if one in body), "?")
@@ -92,4 +92,4 @@ def fill_variables(text: str, shell: Mapping[str, str]) -> str:
             return shell.get(name) or default
         return shell.get(name, default if operator == "-" else "")
 
-    return _DOLLAR.sub(value, text)
+    return _DOLLAR.sub(substitute, text)

@@ -42,7 +42,7 @@ def is_docker_template(text: str) -> bool:
     return not blocks
 
 
-def has_field(text: str) -> bool:
+def mentions_template_field(text: str) -> bool:
     return bool(re.search(r"\.(Service|Node|Task)\b", text))
 
 

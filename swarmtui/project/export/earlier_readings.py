@@ -29,7 +29,7 @@ class EarlierReading:
     value: Any = attrs.field(repr=False)
 
 
-def keep_earlier_readings(
+def restore_deployed_values(
     tables: dict[str, Any], readings: tuple[EarlierReading, ...], deployed: Mapping[str, Spec]
 ) -> list[Conversion]:
     """Restore in `tables` the values from swarmtui 0.6 that are still deployed, and return them as conversions.
@@ -50,7 +50,7 @@ def keep_earlier_readings(
         _restore_reading(tables, reading)
         key = ".".join(map(str, rest if service else reading.path))
         if rest[0] == "ports":
-            kept.append(Conversion(service, "ports", Reason.KEPT, "free port", published_number(reading.value)))
+            kept.append(Conversion(service, "ports", Reason.KEPT, "free port", published_port_text(reading.value)))
         else:
             kept.append(Conversion(service, key, Reason.KEPT))
     return kept
@@ -98,14 +98,14 @@ def _spec_has_reading(spec: Spec, reading: EarlierReading) -> bool:
     return _has_pair(spec, str(reading.path[-1]), value)
 
 
-def published_number(port: Any) -> str:
+def published_port_text(port: Any) -> str:
     return str(port.get("published") if isinstance(port, dict) else port.partition(":")[0])
 
 
 def _has_port(spec: Spec, port: Any) -> bool:
     """Whether the spec publishes the port as 0.6 did: `5432` as 5432:5432, with no randomly assigned port."""
     protocol = (port.get("protocol") if isinstance(port, dict) else port.partition("/")[2]) or "tcp"
-    first = published_number(port).partition("-")[0]
+    first = published_port_text(port).partition("-")[0]
     ports = spec.get("EndpointSpec", {}).get("Ports", ())
     matching = (one for one in ports if (str(one.get("TargetPort")), one.get("Protocol")) == (first, protocol.lower()))
     published = {str(one.get("PublishedPort", "")) for one in matching}

@@ -13,7 +13,7 @@ def mount_source(mount: Any) -> str:
     """Return the mount's source, which is empty for an anonymous volume."""
     if isinstance(mount, dict):
         return str(mount.get("source", ""))
-    first = _first_part(str(mount))
+    first = _first_mount_field(str(mount))
     return "" if first == str(mount) else first
 
 
@@ -21,7 +21,7 @@ def mount_target(mount: Any) -> str:
     if isinstance(mount, dict):
         return str(mount.get("target", ""))
     source = mount_source(mount)
-    return _first_part(str(mount).removeprefix(f"{source}:"))
+    return _first_mount_field(str(mount).removeprefix(f"{source}:"))
 
 
 def with_source(mount: Any, source: str) -> Any:
@@ -44,6 +44,6 @@ def is_host_path(source: str) -> bool:
     return bool(_PATH.match(source))
 
 
-def _first_part(text: str) -> str:
+def _first_mount_field(text: str) -> str:
     found = _PART.match(text)
     return found[0] if found else ""

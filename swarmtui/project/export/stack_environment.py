@@ -13,58 +13,60 @@ from swarmtui.parsing.merging import as_table
 from swarmtui.parsing.tables import Table
 from swarmtui.project.compose.service import read_env_files
 from swarmtui.project.export.conversions import Conversion, Reason
-from swarmtui.project.export.docker_templates import has_field, is_docker_template
+from swarmtui.project.export.docker_templates import is_docker_template, mentions_template_field
 from swarmtui.project.export.translation import Translation
 
 _OWN_TEMPLATE = re.compile(r"\{\{-?\s*(\.Task\.Port|\.Volume|add)\b")
 
 
-def with_environment(name: str, service: Located, table: Table, how: Translation) -> Located:
+def with_environment(name: str, service: Located, table: Table, translation: Translation) -> Located:
     """Merge the service's env files into its `environment`, because Docker would parse them by other rules."""
     own = as_table(service.get("environment") or service.with_value({}), "environment")
     if own.value is not None and not isinstance(own.value, dict):
         table.refuse("environment", "must be a table, or a list of KEY=value")
-    variables: dict[str, Any] = _env_file_variables(name, table, own, how)
+    variables: dict[str, Any] = _env_file_variables(name, table, own, translation)
     for key, item in own.table().items():
         variables[key] = item.source.environment.get(key) if item.value is None else item.plain()
-        if item.value is None and variables[key] != how.shell.variables.get(key):
-            how.conversions.append(Conversion(name, f"environment.{key}", Reason.VARIABLES))
+        if item.value is None and variables[key] != translation.shell.variables.get(key):
+            translation.conversions.append(Conversion(name, f"environment.{key}", Reason.VARIABLES))
     for key, value in list(variables.items()):
         path = ("services", name, "environment", key)
-        if value is None and how.to_deploy:  # a name without a value unsets the image's variable
-            how.record_earlier_reading(path, key, None)
+        if value is None and translation.to_deploy:  # a name without a value unsets the image's variable
+            translation.record_earlier_reading(path, key, None)
         elif value is None:
             del variables[key]
         elif isinstance(value, str) and _OWN_TEMPLATE.search(value):
-            how.notes.append(f"{name}: environment {key} is left out: Docker does not support its template")
+            translation.notes.append(f"{name}: environment {key} is left out: Docker does not support its template")
             del variables[key]
         elif isinstance(value, str) and not is_docker_template(value):
-            how.notes.append(f"{name}: environment {key} is no template of Docker, so its braces are passed as text")
+            translation.notes.append(
+                f"{name}: environment {key} is no template of Docker, so its braces are passed as text"
+            )
             variables[key] = as_plain_text(value)
         # swarmtui 0.6 treated any braces as a template, even those in a password.
-        elif isinstance(value, str) and not has_field(value):
-            how.record_earlier_reading(path, value, as_template(value))
+        elif isinstance(value, str) and not mentions_template_field(value):
+            translation.record_earlier_reading(path, value, as_template(value))
     return service.without("env_file").with_keys(environment=variables)
 
 
-def _env_file_variables(name: str, table: Table, own: Located, how: Translation) -> dict[str, str]:
-    variables, dockers = read_env_files(table, how.surroundings), _read_env_files_as_docker(table, how)
+def _env_file_variables(name: str, table: Table, own: Located, translation: Translation) -> dict[str, str]:
+    variables, dockers = read_env_files(table, translation.surroundings), _read_env_files_as_docker(table, translation)
     for key, value in list(variables.items()):
-        if key in how.secret_variables:
-            how.notes.append(f"{name}: {key} from env_file is left out: it contains a secret")
+        if key in translation.secret_variables:
+            translation.notes.append(f"{name}: {key} from env_file is left out: it contains a secret")
             del variables[key]
         elif key not in own.table() and dockers.get(key) != value:
-            reason = Reason.VARIABLES if how.surroundings.for_all.get(key) == value else Reason.ENV_FILE
-            how.conversions.append(Conversion(name, f"environment.{key}", reason))
+            reason = Reason.VARIABLES if translation.surroundings.for_all.get(key) == value else Reason.ENV_FILE
+            translation.conversions.append(Conversion(name, f"environment.{key}", reason))
     return variables
 
 
-def _read_env_files_as_docker(table: Table, how: Translation) -> dict[str, str]:
-    paths, read_file = table.raw("env_file", []), how.surroundings.read_file
+def _read_env_files_as_docker(table: Table, translation: Translation) -> dict[str, str]:
+    paths, read_file = table.raw("env_file", []), translation.surroundings.read_file
     variables: dict[str, str] = {}
     for item in paths if isinstance(paths, list) else [paths]:
         path = item.get("path") if isinstance(item, dict) else item
         if isinstance(path, str) and read_file is not None:
             with suppress(OSError, ValueError):  # `read_env_files` has already reported the error
-                variables |= read_raw_env_file(read_file(path), how.shell.variables).variables
+                variables |= read_raw_env_file(read_file(path), translation.shell.variables).variables
     return variables

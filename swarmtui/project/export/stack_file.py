@@ -21,19 +21,19 @@ from swarmtui.project.cluster_file import combine_errors
 from swarmtui.project.compose.build import default_image
 from swarmtui.project.compose.secrets import ValueSource, read_source
 from swarmtui.project.compose.service import ServiceInputs
-from swarmtui.project.export.cluster_toml import escaped
-from swarmtui.project.export.comparison import variable_conversions, with_dockers_merge
+from swarmtui.project.export.cluster_toml import escape_dollars
+from swarmtui.project.export.comparison import interpolation_differences, with_docker_merge_order
 from swarmtui.project.export.conversions import Conversion, Reason
 from swarmtui.project.export.docker_readings import Unquoted
 from swarmtui.project.export.earlier_readings import EarlierReading, Path
 from swarmtui.project.export.mounts import volume_key
 from swarmtui.project.export.stack_schema import DECLARED, LATER_VERSIONS, SERVICE, TEXT_TABLES, VERSION
 from swarmtui.project.export.stack_service import translate_service
-from swarmtui.project.export.supported_keys import keep_supported
+from swarmtui.project.export.supported_keys import drop_unsupported
 from swarmtui.project.export.translation import ComparingReader, Shell, Translation
 from swarmtui.project.export.wider_access import network_restriction_errors
 from swarmtui.project.loader import FileText, is_cluster_file
-from swarmtui.project.normalize.services import is_active
+from swarmtui.project.normalize.services import is_in_active_profile
 
 _NUMBER_ADVICE = "Docker rewrites an unquoted number or date; put it in quotes to keep it as written"
 _PLAIN = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z/][\w./:-]*", re.IGNORECASE)
@@ -83,24 +83,26 @@ def build_swarm_file(
         root = reader.read(files)
         variables = [one.value for secret in _section(root, "secrets").values() if (one := secret.get("environment"))]
         awaited, secret_variables = set(_awaited_services(root)), set(map(str, variables))
-        how = Translation(reader, problems, surroundings, directory, shell, awaited, secret_variables, to_deploy)
+        translation = Translation(
+            reader, problems, surroundings, directory, shell, awaited, secret_variables, to_deploy
+        )
         own_name = root.lookup("cluster.name").value
         project, services = own_name if isinstance(own_name, str) else name, _section(root, "services")
-        tables = _translate_tables(root, project, profiles, how)
+        tables = _translate_tables(root, project, profiles, translation)
         if to_deploy and not problems.found:
-            how.conversions.extend(variable_conversions(reader.unlike_docker, root, tables))
-            how.conversions.extend(_unused_conversions(root, tables))
-            tables = with_dockers_merge(tables, root, how)
+            translation.conversions.extend(interpolation_differences(reader.unlike_docker, root, tables))
+            translation.conversions.extend(_unused_secret_conversions(root, tables))
+            tables = with_docker_merge_order(tables, root, translation)
         result = SwarmFile(
-            escaped(_resolve_unquoted(tables, (), how)),
-            (*reader.notes, *surroundings.notes, *how.notes),
+            escape_dollars(_resolve_unquoted(tables, (), translation)),
+            (*reader.notes, *surroundings.notes, *translation.notes),
             project,
             left_out=frozenset(services.keys() - tables["services"].keys()),
             built=frozenset(key for key, service in services.items() if service.get("build")),
-            sources=tuple(how.sources),
-            conversions=tuple(dict.fromkeys(how.conversions)),
-            earlier_readings=tuple(how.earlier),
-            ignored_restrictions=tuple(how.ignored_restrictions),
+            sources=tuple(translation.sources),
+            conversions=tuple(dict.fromkeys(translation.conversions)),
+            earlier_readings=tuple(translation.earlier),
+            ignored_restrictions=tuple(translation.ignored_restrictions),
         )
     if result is None or problems.found:
         raise combine_errors(problems.first_per_key(), root, len(reader.names) > 1)
@@ -118,26 +120,30 @@ def _awaited_services(root: Located) -> Iterator[str]:
                 yield name
 
 
-def _translate_tables(root: Located, project: str, profiles: Collection[str], how: Translation) -> dict[str, Any]:
+def _translate_tables(
+    root: Located, project: str, profiles: Collection[str], translation: Translation
+) -> dict[str, Any]:
     services: dict[str, Any] = {}
     for name, service in _section(root, "services").items():
-        if not is_active(service, profiles):
-            how.notes.append(f"{name} is left out: its profile is not active")
+        if not is_in_active_profile(service, profiles):
+            translation.notes.append(f"{name} is left out: its profile is not active")
         elif (container := _as_container(service, default_image(project, name))) is None:
-            how.notes.append(f"{name} is left out: it is a process, and Docker needs an image")
+            translation.notes.append(f"{name} is left out: it is a process, and Docker needs an image")
         else:
-            _note_refused_name(name, how)
-            with how.problems.collecting():
-                translated = translate_service(name, container, how)
-                services[name] = keep_supported(translated, SERVICE, f"services.{name}", how)
-    if not services and not how.problems.found:
+            _note_refused_name(name, translation)
+            with translation.problems.collecting():
+                translated = translate_service(name, container, translation)
+                services[name] = drop_unsupported(translated, SERVICE, f"services.{name}", translation)
+    if not services and not translation.problems.found:
         raise InvalidClusterFile("", "none of its services is a container, and Docker needs an image for each")
     if any(_section(root, key).keys() - {"name"} for key in ("cluster", "raft", "nodes")):
-        how.notes.append("cluster and node settings are left out: see docker swarm init")
+        translation.notes.append("cluster and node settings are left out: see docker swarm init")
     tables = {"version": _required_version(services), "services": services}
     for kind, shape in DECLARED.items():
         declared = {
-            name: keep_supported(_translate_declaration(kind, name, root, how), shape, f"{kind}.{name}", how)
+            name: drop_unsupported(
+                _translate_declaration(kind, name, root, translation), shape, f"{kind}.{name}", translation
+            )
             for name in dict.fromkeys(_used_names(kind, services, _section(root, kind)))
         }
         tables |= {kind: declared} if declared else {}
@@ -151,17 +157,17 @@ def _required_version(services: Mapping[str, Any]) -> str:
     return next((later for key, later in LATER_VERSIONS.items() if key in keys), VERSION)
 
 
-def _resolve_unquoted(value: Any, path: Path, how: Translation) -> Any:
+def _resolve_unquoted(value: Any, path: Path, translation: Translation) -> Any:
     if isinstance(value, dict):
-        return {str(key): _resolve_unquoted(item, (*path, key), how) for key, item in value.items()}
+        return {str(key): _resolve_unquoted(item, (*path, key), translation) for key, item in value.items()}
     if isinstance(value, list):
-        return [_resolve_unquoted(item, (*path, index), how) for index, item in enumerate(value)]
+        return [_resolve_unquoted(item, (*path, index), translation) for index, item in enumerate(value)]
     if isinstance(value, Unquoted) and len(path) > 3 and path[-2] in TEXT_TABLES:
-        return how.choose(path, value.reprinted(), str(value), _NUMBER_ADVICE)
+        return translation.choose_reading(path, value.as_docker_prints(), str(value), _NUMBER_ADVICE)
     return str(value) if isinstance(value, Unquoted) else value
 
 
-def _unused_conversions(root: Located, tables: Mapping[str, Any]) -> Iterator[Conversion]:
+def _unused_secret_conversions(root: Located, tables: Mapping[str, Any]) -> Iterator[Conversion]:
     """Yield a conversion for each unused secret and config, which Docker would store anyway."""
     for kind in ("secrets", "configs"):
         for name, one in _section(root, kind).items():
@@ -169,13 +175,13 @@ def _unused_conversions(root: Located, tables: Mapping[str, Any]) -> Iterator[Co
                 yield Conversion("", f"{kind}.{name}", Reason.UNUSED, "stored copy", "left out")
 
 
-def is_refused_name(name: str) -> bool:
+def docker_refuses_name(name: str) -> bool:
     return "." in name or not name[-1:].isalnum()
 
 
-def _note_refused_name(name: str, how: Translation) -> None:
-    if is_refused_name(name):
-        how.notes.append(f"{name}: rename it; Docker Swarm rejects names that contain a dot or end in - or _")
+def _note_refused_name(name: str, translation: Translation) -> None:
+    if docker_refuses_name(name):
+        translation.notes.append(f"{name}: rename it; Docker Swarm rejects names that contain a dot or end in - or _")
 
 
 def _as_container(service: Located, built_image: str) -> Located | None:
@@ -202,11 +208,13 @@ def _used_names(kind: str, services: Mapping[str, Any], declared: Collection[str
             yield credentials["config"]
 
 
-def _translate_declaration(kind: str, name: str, root: Located, how: Translation) -> Located:
+def _translate_declaration(kind: str, name: str, root: Located, translation: Translation) -> Located:
     one = _section(root, kind).get(name) or root.with_value({})
     if kind == "networks" and (driver := one.get("driver")) and driver.value == "bridge":
-        how.problems.found += network_restriction_errors(one, f"{kind}.{name}")
-        how.notes.append(f"networks.{name}: changed from bridge to overlay, because a bridge network cannot span nodes")
+        translation.problems.found += network_restriction_errors(one, f"{kind}.{name}")
+        translation.notes.append(
+            f"networks.{name}: changed from bridge to overlay, because a bridge network cannot span nodes"
+        )
         return one.without("driver_opts").with_keys(driver="overlay")
     if kind in ("networks", "volumes") or _is_external(one) or one.get("driver"):
         return one
@@ -214,21 +222,25 @@ def _translate_declaration(kind: str, name: str, root: Located, how: Translation
     if path is None and variable is None and one.get("content") is None:
         raise error_at(one, f"{kind}.{name}", "needs one of file, environment, external")
     if path:
-        one = one.with_keys(file=how.path(str(path.value), path))
-    if how.to_deploy:
-        table = Table(one.plain(), f"{kind}.{name}", tuple(one.table()), how.problems)
-        how.sources.append(read_source(kind.removesuffix("s"), name, table, (variable or one).source.environment))
+        one = one.with_keys(file=translation.absolute_path(str(path.value), path))
+    if translation.to_deploy:
+        table = Table(one.plain(), f"{kind}.{name}", tuple(one.table()), translation.problems)
+        translation.sources.append(
+            read_source(kind.removesuffix("s"), name, table, (variable or one).source.environment)
+        )
         return one.without("environment", "content")
     if path:
         return one
     create = f"docker {kind.removesuffix('s')} create {shlex.quote(str(one.plain().get('name', name)))}"
     way = f'printf %s "${variable.value}" | {create} -' if variable else f"{create} FILE"
-    how.notes.append(f"{kind}.{name} is marked external, because Docker Swarm reads only files; create it first: {way}")
+    translation.notes.append(
+        f"{kind}.{name} is marked external, because Docker Swarm reads only files; create it first: {way}"
+    )
     return one.without("environment", "content", "labels").with_keys(external=True)
 
 
-def _is_external(one: Located) -> bool:
-    external = one.get("external")
+def _is_external(declaration: Located) -> bool:
+    external = declaration.get("external")
     return external is not None and not is_false(external.value)
 
 
@@ -237,15 +249,15 @@ def as_yaml(tables: Mapping[str, Any]) -> str:
     from ruamel.yaml import YAML
     from ruamel.yaml.scalarstring import DoubleQuotedScalarString
 
-    def quoted(value: Any) -> Any:
+    def quote_strings(value: Any) -> Any:
         if isinstance(value, Mapping):
-            return {quoted(key): quoted(item) for key, item in value.items()}
+            return {quote_strings(key): quote_strings(item) for key, item in value.items()}
         if isinstance(value, list):
-            return [quoted(item) for item in value]
+            return [quote_strings(item) for item in value]
         return DoubleQuotedScalarString(value) if isinstance(value, str) and not _PLAIN.fullmatch(value) else value
 
     yaml, text = YAML(), io.StringIO()
     yaml.width = 2**20  # never fold lines
     yaml.indent(mapping=2, sequence=4, offset=2)
-    yaml.dump(quoted(tables), text)
+    yaml.dump(quote_strings(tables), text)
     return text.getvalue()

@@ -33,43 +33,43 @@ KEPT_WHEN_EMPTY = (
 """Keys for which an empty value gives a different spec than a missing one."""
 
 
-def _number(value: Any) -> Any:
+def _unquoted_to_number(value: Any) -> Any:
     number = value.number() if isinstance(value, Unquoted) else None
     return value if number is None else number
 
 
-def integer(value: Any) -> int:
-    return as_integer(_number(value), -(2**63), 2**63 - 1)
+def read_integer(value: Any) -> int:
+    return as_integer(_unquoted_to_number(value), -(2**63), 2**63 - 1)
 
 
-def flag(value: Any) -> bool:
+def read_flag(value: Any) -> bool:
     word = str(value).lower()
     if word not in ("true", "false", "yes", "no"):
         raise ValueError(f"must be true or false, not {describe_value(value)}")
     return word in ("true", "yes")
 
 
-def duration(value: Any) -> str:
+def read_duration(value: Any) -> str:
     return format_duration_ns(parse_duration_ns(value))
 
 
-def size(value: Any) -> str:
-    mebibytes, rest = divmod(count := parse_size_bytes(_number(value)), 2**20)
+def read_size(value: Any) -> str:
+    mebibytes, rest = divmod(count := parse_size_bytes(_unquoted_to_number(value)), 2**20)
     return str(count) if rest else f"{mebibytes}M"
 
 
-def words(value: Any) -> list[str]:
+def read_argv(value: Any) -> list[str]:
     return list(read_container_argv(value))
 
 
-def texts(value: Any) -> Any:
+def read_strings(value: Any) -> Any:
     """Read a string, or a list or table of strings, keeping its form."""
     if isinstance(value, dict):
-        return {key: item or "" for key, item in _variables(value).items()}
+        return {key: item or "" for key, item in _read_variables(value).items()}
     return [text(item) for item in value] if isinstance(value, list) else text(value)
 
 
-def _variables(table: Any) -> Any:
+def _read_variables(table: Any) -> Any:
     return {key: None if item is None else _table_value(item) for key, item in table.items()}
 
 
@@ -79,87 +79,89 @@ def _table_value(value: Any) -> str:
     return Unquoted(value) if is_number else text(value)
 
 
-def _mode(value: Any) -> int:
-    return as_integer(integer(value), 0, 0o7777) if isinstance(value, int | Unquoted) else parse_mode(value)
+def _read_file_mode(value: Any) -> int:
+    return as_integer(read_integer(value), 0, 0o7777) if isinstance(value, int | Unquoted) else parse_mode(value)
 
 
-def choice(choices: Any) -> Callable[[Any], str]:
+def choice_reader(choices: Any) -> Callable[[Any], str]:
     return lambda value: str(as_choice(value, choices).value)
 
 
-def _hosts(value: Any) -> Any:
+def _read_hosts(value: Any) -> Any:
     """Read `extra_hosts`, converting Compose's `name=address` to `name:address`."""
-    return [text(item).replace("=", ":", 1) for item in value] if isinstance(value, list) else texts(value)
+    return [text(item).replace("=", ":", 1) for item in value] if isinstance(value, list) else read_strings(value)
 
 
-def _ulimit(value: Any) -> Any:
-    return {key: integer(value.get(key)) for key in ("soft", "hard")} if isinstance(value, dict) else integer(value)
+def _read_ulimit(value: Any) -> Any:
+    if not isinstance(value, dict):
+        return read_integer(value)
+    return {key: read_integer(value.get(key)) for key in ("soft", "hard")}
 
 
-def _external(value: Any) -> Any:
-    return texts(value) if isinstance(value, dict) else flag(value)
+def _read_external(value: Any) -> Any:
+    return read_strings(value) if isinstance(value, dict) else read_flag(value)
 
 
 _UPDATE = {
-    "parallelism": integer,
-    "delay": duration,
-    "failure_action": choice(FailureAction),
-    "monitor": duration,
+    "parallelism": read_integer,
+    "delay": read_duration,
+    "failure_action": choice_reader(FailureAction),
+    "monitor": read_duration,
     "max_failure_ratio": lambda value: float(text(value)),
-    "order": choice(UpdateOrder),
+    "order": choice_reader(UpdateOrder),
 }
 _DEPLOY = {
     "mode": check_mode,
-    "replicas": integer,
+    "replicas": read_integer,
     "endpoint_mode": text,
-    "labels": texts,
+    "labels": read_strings,
     "update_config": _UPDATE,
     "rollback_config": _UPDATE,
     "restart_policy": {
-        "condition": choice(RestartCondition),
-        "delay": duration,
-        "max_attempts": integer,
-        "window": duration,
+        "condition": choice_reader(RestartCondition),
+        "delay": read_duration,
+        "max_attempts": read_integer,
+        "window": read_duration,
     },
-    "placement": {"constraints": [text], "preferences": [{"spread": text}], "max_replicas_per_node": integer},
+    "placement": {"constraints": [text], "preferences": [{"spread": text}], "max_replicas_per_node": read_integer},
     "resources": {
-        "limits": {"cpus": text, "memory": size, "pids": integer},
+        "limits": {"cpus": text, "memory": read_size, "pids": read_integer},
         "reservations": {
             "cpus": text,
-            "memory": size,
-            "generic_resources": [{"discrete_resource_spec": {"kind": text, "value": integer}}],
+            "memory": read_size,
+            "generic_resources": [{"discrete_resource_spec": {"kind": text, "value": read_integer}}],
         },
     },
 }
-_REFERENCE = {"source": text, "target": text, "uid": text, "gid": text, "mode": _mode}
+_REFERENCE = {"source": text, "target": text, "uid": text, "gid": text, "mode": _read_file_mode}
 _MOUNT = {
     **dict.fromkeys(("type", "source", "target", "consistency"), text),
-    "read_only": flag,
+    "read_only": read_flag,
     "bind": {"propagation": text},
-    "volume": {"nocopy": flag, "subpath": text},
-    "tmpfs": {"size": lambda value: parse_size_bytes(_number(value))},
+    "volume": {"nocopy": read_flag, "subpath": text},
+    "tmpfs": {"size": lambda value: parse_size_bytes(_unquoted_to_number(value))},
 }
 SERVICE: dict[str, Any] = {
     **dict.fromkeys(("image", "hostname", "isolation", "stop_signal", "user", "working_dir"), text),
-    **dict.fromkeys(("init", "read_only", "stdin_open", "tty"), flag),
-    **dict.fromkeys(("labels", "sysctls", "credential_spec"), texts),
-    "environment": _variables,
+    **dict.fromkeys(("init", "read_only", "stdin_open", "tty"), read_flag),
+    **dict.fromkeys(("labels", "sysctls", "credential_spec"), read_strings),
+    "environment": _read_variables,
     **{key: [text] for key in ("cap_add", "cap_drop", "dns", "dns_search")},
-    "command": words,
-    "entrypoint": words,
-    "extra_hosts": _hosts,
-    "stop_grace_period": duration,
-    "oom_score_adj": integer,
+    "command": read_argv,
+    "entrypoint": read_argv,
+    "extra_hosts": _read_hosts,
+    "stop_grace_period": read_duration,
+    "oom_score_adj": read_integer,
     "healthcheck": {
-        "test": texts,
-        "disable": flag,
-        "retries": integer,
-        **dict.fromkeys(("interval", "timeout", "start_period", "start_interval"), duration),
+        "test": read_strings,
+        "disable": read_flag,
+        "retries": read_integer,
+        **dict.fromkeys(("interval", "timeout", "start_period", "start_interval"), read_duration),
     },
-    "logging": {"driver": text, "options": texts},
-    "networks": {"*": {"aliases": [text], "driver_opts": texts}},
-    "ports": [{"target": integer, "published": integer, "protocol": text, "mode": text}],
-    "ulimits": {"*": _ulimit},
+    "logging": {"driver": text, "options": read_strings},
+    "networks": {"*": {"aliases": [text], "driver_opts": read_strings}},
+    "ports": [{"target": read_integer, "published": read_integer, "protocol": text, "mode": text}],
+    "ulimits": {"*": _read_ulimit},
     "volumes": [_MOUNT],
     "secrets": [_REFERENCE],
     "configs": [_REFERENCE],
@@ -168,13 +170,13 @@ SERVICE: dict[str, Any] = {
 SHORT_FORMS = ("ports", "volumes", "secrets", "configs")
 """Lists whose items may be strings instead of tables."""
 
-_NAMED = {"name": text, "external": _external, "labels": texts}
-_DRIVEN = {**_NAMED, "driver": text, "driver_opts": texts}
+_NAMED = {"name": text, "external": _read_external, "labels": read_strings}
+_DRIVEN = {**_NAMED, "driver": text, "driver_opts": read_strings}
 DECLARED: dict[str, dict[str, Any]] = {
     "networks": {
         **_DRIVEN,
-        "internal": flag,
-        "attachable": flag,
+        "internal": read_flag,
+        "attachable": read_flag,
         "ipam": {"driver": text, "config": [{"subnet": text}]},
     },
     "volumes": _DRIVEN,

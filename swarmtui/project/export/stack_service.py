@@ -15,7 +15,7 @@ from swarmtui.project.compose.keys import IGNORED_KEYS, MISPLACED_KEYS, SERVICE_
 from swarmtui.project.compose.ports import with_published_port
 from swarmtui.project.export.conversions import Conversion, Reason
 from swarmtui.project.export.docker_readings import split_command
-from swarmtui.project.export.earlier_readings import published_number
+from swarmtui.project.export.earlier_readings import published_port_text
 from swarmtui.project.export.mounts import is_bind, mount_source, mount_target, with_source
 from swarmtui.project.export.stack_environment import with_environment
 from swarmtui.project.export.translation import Translation
@@ -35,18 +35,18 @@ _OWN_CHECKS = ("http", "tcp", "output")
 _COMMAND_ADVICE = "Docker drops comments and backslashes from a command; write it as a list to keep them"
 
 
-def translate_service(name: str, service: Located, how: Translation) -> Located:
+def translate_service(name: str, service: Located, translation: Translation) -> Located:
     """Translate a service. `keep_supported` removes unsupported keys later. Raises InvalidClusterFile."""
     key, notes = f"services.{name}", list[str]()
-    service = interpolate_service(service, key, how.reader, has_port=False)
-    table = Table(service.plain(), key, _KEYS, how.problems, MISPLACED_KEYS, IGNORED_KEYS)
-    how.problems.found += service_restriction_errors(service, key)
-    how.ignored_restrictions.extend((name, restriction) for restriction in ignored_restrictions(service))
-    service = _with_commands(name, with_environment(name, service, table, how), how)
+    service = interpolate_service(service, key, translation.reader, has_port=False)
+    table = Table(service.plain(), key, _KEYS, translation.problems, MISPLACED_KEYS, IGNORED_KEYS)
+    translation.problems.found += service_restriction_errors(service, key)
+    translation.ignored_restrictions.extend((name, restriction) for restriction in ignored_restrictions(service))
+    service = _with_commands(name, with_environment(name, service, table, translation), translation)
     if table.raw("restart", None) == "no" and not (service.get("deploy") or service).get("restart_policy"):
-        how.conversions.append(Conversion(name, "restart", Reason.RESTART, "any", "none"))
-    service = _move_keys_under_deploy(service, table, name in how.awaited, notes)
-    service = _with_ports(name, _with_mounts(name, service, how), how)
+        translation.conversions.append(Conversion(name, "restart", Reason.RESTART, "any", "none"))
+    service = _move_keys_under_deploy(service, table, name in translation.awaited, notes)
+    service = _with_ports(name, _with_mounts(name, service, translation), translation)
     if networks := service.get("networks"):
         service = service.with_keys(networks=as_table(networks, "networks"))
     if (health := service.get("healthcheck")) and any(check in health.table() for check in _OWN_CHECKS):
@@ -54,17 +54,17 @@ def translate_service(name: str, service: Located, how: Translation) -> Located:
         service = service.without("healthcheck")
     if any("{{." in str(table.raw(word, "")) for word in ("command", "entrypoint", "working_dir")):
         notes.append("Docker expands templates such as {{.Task.Slot}} in environment, but not in a command")
-    if service.get("build") and not how.to_deploy:
+    if service.get("build") and not translation.to_deploy:
         notes.append(
             f"Docker Swarm does not build images: push {table.raw('image')} to a registry that all nodes can reach"
         )
     if service.get("depends_on"):
         notes.append("depends_on is left out: Docker Swarm starts all services at once")
-    how.notes.extend(f"{name}: {text}" for text in notes)
+    translation.notes.extend(f"{name}: {text}" for text in notes)
     return service.without("build", "depends_on")
 
 
-def _with_commands(name: str, service: Located, how: Translation) -> Located:
+def _with_commands(name: str, service: Located, translation: Translation) -> Located:
     for key in ("command", "entrypoint"):
         command = service.get(key)
         if command and isinstance(command.value, str) and is_yaml(command.source.name):
@@ -72,7 +72,7 @@ def _with_commands(name: str, service: Located, how: Translation) -> Located:
                 dockers = as_written = split_command(command.value)
                 with suppress(ValueError):  # fails if a shell comment contains an unmatched quote
                     as_written = list(shell_split(command.value))
-                words = how.choose(("services", name, key), dockers, as_written, _COMMAND_ADVICE)
+                words = translation.choose_reading(("services", name, key), dockers, as_written, _COMMAND_ADVICE)
                 service = service.with_keys(**{key: words})
     return service
 
@@ -104,22 +104,26 @@ def _move_keys_under_deploy(service: Located, table: Table, is_awaited: bool, no
     return service.without("scale", "restart", *_RESOURCES).with_keys(deploy=deploy)
 
 
-def _with_mounts(name: str, service: Located, how: Translation) -> Located:
+def _with_mounts(name: str, service: Located, translation: Translation) -> Located:
     # Compose keeps the last mount for a target; Docker Swarm would reject the service.
     by_target = {mount_target(item.plain()).rstrip("/"): item for item in as_items(service.get("volumes"))}
-    mounts = [_translate_mount(name, item, how) for item in by_target.values()]
+    mounts = [_translate_mount(name, item, translation) for item in by_target.values()]
     for item in as_items(service.get("tmpfs")):
         mounts.append(_tmpfs_mount(item))
-        how.conversions.append(Conversion(name, "tmpfs", Reason.TMPFS, "none", mount_target(mounts[-1].plain())))
+        translation.conversions.append(
+            Conversion(name, "tmpfs", Reason.TMPFS, "none", mount_target(mounts[-1].plain()))
+        )
     return service.without("tmpfs").with_keys(volumes=service.with_value(mounts))
 
 
-def _translate_mount(name: str, item: Located, how: Translation) -> Located:
+def _translate_mount(name: str, item: Located, translation: Translation) -> Located:
     text, place = mount_source(item.plain()), item.get("source") or item
     if not (text and is_bind(item.plain())):
         return item.with_keys(type="volume") if item.table() and not item.get("type") else item
-    source, target = how.bind_source(text, place), mount_target(item.plain())
-    how.record_earlier_reading(("services", name, "volumes", target), source, how.path(text, place))
+    source, target = translation.bind_source(text, place), mount_target(item.plain())
+    translation.record_earlier_reading(
+        ("services", name, "volumes", target), source, translation.absolute_path(text, place)
+    )
     return item.with_keys(source=source) if item.table() else item.with_value(with_source(item.value, source))
 
 
@@ -131,18 +135,18 @@ def _tmpfs_mount(item: Located) -> Located:
     return item.with_value({}).with_keys(type="tmpfs", target=target, read_only=read_only, tmpfs=options or None)
 
 
-def _with_ports(name: str, service: Located, how: Translation) -> Located:
+def _with_ports(name: str, service: Located, translation: Translation) -> Located:
     """Translate the ports, omitting those bound to one address, because Docker Swarm publishes on all addresses."""
     ports: list[Located] = []
     for item in as_items(service.get("ports")):
         address, port, numbered = _split_port(item)
         if address and not _is_wildcard_address(address):
-            shown = published_number(numbered)
+            shown = published_port_text(numbered)
             why = f"it is bound to {address}, but Docker would publish it on every address"
-            how.notes.append(f"{name}: port {shown} is left out: {why}")
-            how.conversions.append(Conversion(name, "ports", Reason.BOUND_PORT, shown, "left out"))
+            translation.notes.append(f"{name}: port {shown} is left out: {why}")
+            translation.conversions.append(Conversion(name, "ports", Reason.BOUND_PORT, shown, "left out"))
         else:
-            how.record_earlier_reading(("services", name, "ports", len(ports)), port.plain(), numbered)
+            translation.record_earlier_reading(("services", name, "ports", len(ports)), port.plain(), numbered)
             ports.append(port)
     return service.with_keys(ports=service.with_value(ports))
 

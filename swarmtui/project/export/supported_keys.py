@@ -12,33 +12,35 @@ from swarmtui.project.export.translation import Translation
 from swarmtui.project.normalize.containers import as_items
 
 
-def keep_supported(one: Located, shape: Shape, key: str, how: Translation) -> Any:
+def drop_unsupported(entry: Located, shape: Shape, key: str, translation: Translation) -> Any:
     """Return the part of a value that fits `shape`, and list the omitted keys in one note."""
     left_out: list[str] = []
-    value = _fit_to_shape(one, shape, key, left_out)
+    value = _fit_to_shape(entry, shape, key, left_out)
     if left_out:
         keys = ", ".join(dict.fromkeys(path.removeprefix(f"{key}.") for path in left_out))
-        how.notes.append(f"{key.removeprefix('services.')}: left out keys that Docker Swarm does not support: {keys}")
+        translation.notes.append(
+            f"{key.removeprefix('services.')}: left out keys that Docker Swarm does not support: {keys}"
+        )
     return value
 
 
-def _fit_to_shape(one: Located, shape: Shape, key: str, left_out: list[str]) -> Any:
+def _fit_to_shape(entry: Located, shape: Shape, key: str, left_out: list[str]) -> Any:
     """Fit a value to `shape`, adding omitted keys to `left_out`. Raises InvalidClusterFile for a wrong type."""
     if isinstance(shape, list):
         takes_text = key.endswith(SHORT_FORMS)
         return [
             item.value if takes_text and isinstance(item.value, str) else _fit_to_shape(item, shape[0], key, left_out)
-            for item in as_items(one)
+            for item in as_items(entry)
         ]
     if not isinstance(shape, dict):
         try:
-            return shape(_plain_keeping_empty_values(one) if key.endswith(TEXT_TABLES) else one.plain())
+            return shape(_plain_keeping_empty_values(entry) if key.endswith(TEXT_TABLES) else entry.plain())
         except (ValueError, TypeError) as error:
-            raise error_at(one, key, str(error)) from None
-    if one.value is not None and not isinstance(one.value, dict):
-        raise error_at(one, key, f"must be a table, not {describe_value(one.plain())}")
+            raise error_at(entry, key, str(error)) from None
+    if entry.value is not None and not isinstance(entry.value, dict):
+        raise error_at(entry, key, f"must be a table, not {describe_value(entry.plain())}")
     fitted = {}
-    for name, item in one.table().items():
+    for name, item in entry.table().items():
         if "*" in shape:
             fitted[name] = _fit_to_shape(item, shape["*"], f"{key}.{name}", left_out)
         elif name == OWN_KEY:
@@ -52,5 +54,7 @@ def _fit_to_shape(one: Located, shape: Shape, key: str, left_out: list[str]) -> 
     return fitted
 
 
-def _plain_keeping_empty_values(one: Located) -> Any:
-    return {name: item.plain() for name, item in one.value.items()} if isinstance(one.value, dict) else one.plain()
+def _plain_keeping_empty_values(entry: Located) -> Any:
+    return (
+        {name: item.plain() for name, item in entry.value.items()} if isinstance(entry.value, dict) else entry.plain()
+    )

@@ -34,13 +34,13 @@ class ComparingReader(ProjectReader):
     shell: Mapping[str, str] = attrs.field(factory=dict, kw_only=True, repr=False)
     unlike_docker: list[tuple[str, Located]] = attrs.field(factory=list, init=False)
 
-    def interpolate_value(self, one: Located, key: str, environment: Mapping[str, str]) -> Located:
-        filled = super().interpolate_value(one, key, environment)
-        if filled is not one and "$" in one.value and is_yaml(one.source.name):
+    def interpolate_value(self, located: Located, key: str, environment: Mapping[str, str]) -> Located:
+        filled = super().interpolate_value(located, key, environment)
+        if filled is not located and "$" in located.value and is_yaml(located.source.name):
             is_octal_mode = key.endswith(".mode") and filled.value.startswith("0")  # Docker reads 0440 as decimal
-            if is_octal_mode or filled.value != fill_variables(one.value, self.shell):
+            if is_octal_mode or filled.value != fill_variables(located.value, self.shell):
                 is_entry = key.endswith(".environment")
-                self.unlike_docker.append((f"{key}.{one.value.partition('=')[0]}" if is_entry else key, one))
+                self.unlike_docker.append((f"{key}.{located.value.partition('=')[0]}" if is_entry else key, located))
         return filled
 
 
@@ -66,35 +66,35 @@ class Translation:
     earlier: list[EarlierReading] = attrs.field(factory=list, init=False)
     ignored_restrictions: list[tuple[str, str]] = attrs.field(factory=list, init=False)
 
-    def path(self, text: str, place: Located) -> str:
+    def absolute_path(self, text: str, written_at: Located) -> str:
         """Return a local file's absolute path, so that the output can be saved anywhere. Raises InvalidClusterFile."""
-        text = os.path.expanduser(_reject_nul(text, place))
-        return os.path.normpath(os.path.join(self.directory, place.source.directory, text))
+        text = os.path.expanduser(_reject_nul(text, written_at))
+        return os.path.normpath(os.path.join(self.directory, written_at.source.directory, text))
 
-    def bind_source(self, text: str, place: Located) -> str:
+    def bind_source(self, text: str, written_at: Located) -> str:
         """Return the absolute source of a bind mount. As in Docker, only a relative path is normalized."""
-        text = os.path.expanduser(_reject_nul(text, place))
+        text = os.path.expanduser(_reject_nul(text, written_at))
         if is_host_path(text) and not text.startswith((".", "~")):
             return text
-        return os.path.normpath(os.path.join(self.shell.directory, place.source.directory, text))
+        return os.path.normpath(os.path.join(self.shell.directory, written_at.source.directory, text))
 
     def record_earlier_reading(self, path: Path, value: Any, earlier: Any) -> None:
         if value != earlier:
             self.earlier.append(EarlierReading(path, earlier))
 
-    def choose(self, path: Path, dockers: Any, as_written: Any, advice: str) -> Any:
-        """Return `as_written` for an export, or Docker's reading of the value (`dockers`) for a deploy.
+    def choose_reading(self, path: Path, as_docker: Any, as_written: Any, advice: str) -> Any:
+        """Return `as_written` for an export, or Docker's reading of the value (`as_docker`) for a deploy.
 
         A deploy also records `as_written`, so that running services that already have that value can keep it.
         """
-        if not self.to_deploy or dockers == as_written:
+        if not self.to_deploy or as_docker == as_written:
             return as_written
-        self.record_earlier_reading(path, dockers, as_written)
+        self.record_earlier_reading(path, as_docker, as_written)
         self.notes.append(f"{'.'.join(map(str, path)).removeprefix('services.')}: {advice}")
-        return dockers
+        return as_docker
 
 
-def _reject_nul(path: str, place: Located) -> str:
+def _reject_nul(path: str, written_at: Located) -> str:
     if "\0" in path:
-        raise error_at(place, "", "a path must not contain a NUL character")
+        raise error_at(written_at, "", "a path must not contain a NUL character")
     return path

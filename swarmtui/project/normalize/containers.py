@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarmtui.objects.project_paths import bound_device
+from swarmtui.objects.project_paths import volume_bind_source
 from swarmtui.objects.specs import ALIASES_LABEL, HOSTNAME_LABEL
 from swarmtui.objects.states import MountType
 from swarmtui.parsing.located import Located
@@ -20,10 +20,10 @@ def normalize_mounts(service: Located, root: Located) -> Located | None:
     return service.with_value(mounts) if mounts else None
 
 
-def as_items(some: Located | None) -> list[Located]:
-    if some is None or some.value is None:
+def as_items(located: Located | None) -> list[Located]:
+    if located is None or located.value is None:
         return []
-    return some.value if isinstance(some.value, list) else [some]
+    return located.value if isinstance(located.value, list) else [located]
 
 
 def _normalize_mount(item: Located, top: dict[str, Located]) -> Located:
@@ -61,7 +61,7 @@ def _volume_settings(volume: Located | None) -> dict[str, Located]:
         keys |= {**external.table(), "external": external.with_value(True)}
     if options := keys.get("driver_opts"):
         texts = {key: str(item.value or "") for key, item in options.table().items()}
-        if device := bound_device(volume.plain().get("driver", ""), texts):
+        if device := volume_bind_source(volume.plain().get("driver", ""), texts):
             keys["driver_opts"] = options.with_keys(device=_relative_to_project(device, options.table()["device"]))
     return keys
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 
-from swarmtui.objects.templates import escape_unknown
+from swarmtui.objects.templates import escape_unknown_templates
 from swarmtui.parsing.command_text import read_argv, read_container_argv
 from swarmtui.parsing.located import Located
 
@@ -20,8 +20,8 @@ def preserve_literals(service: Located, *, is_container: bool) -> Located:
         ("working_dir", _escape),
         ("healthcheck.test", _escape),
         ("healthcheck.http", _escape),
-        ("labels", _fill_labels),
-        ("deploy.labels", _fill_labels),
+        ("labels", _null_labels_as_empty),
+        ("deploy.labels", _null_labels_as_empty),
     ):
         service = _rewrite_at(service, path, rewrite)
     return service
@@ -39,7 +39,7 @@ def _escape(item: Located) -> Located:
         return item.with_value({key: _escape(value) for key, value in item.value.items()})
     if isinstance(item.value, list):
         return item.with_value([_escape(value) for value in item.value])
-    return item.with_value(escape_unknown(item.value)) if isinstance(item.value, str) else item
+    return item.with_value(escape_unknown_templates(item.value)) if isinstance(item.value, str) else item
 
 
 def _escape_command(command: Located, split: Callable[[str], tuple[str, ...]]) -> Located:
@@ -48,7 +48,7 @@ def _escape_command(command: Located, split: Callable[[str], tuple[str, ...]]) -
         return _escape(command)
     with suppress(ValueError):  # reported when the command is parsed
         words = split(command.value)
-        if any(escape_unknown(word) != word for word in words):
+        if any(escape_unknown_templates(word) != word for word in words):
             return _escape(command.with_value([command.with_value(word) for word in words]))
     return command
 
@@ -62,9 +62,9 @@ def _escape_environment(environment: Located) -> Located:
 def _escape_inherited_value(entry: Located) -> Located:
     """Turn `NAME` into `NAME=value` if its value in the shell needs escaping."""
     value = entry.source.environment.get(str(entry.value), "")
-    return entry if escape_unknown(value) == value else entry.with_value(f"{entry.value}={value}")
+    return entry if escape_unknown_templates(value) == value else entry.with_value(f"{entry.value}={value}")
 
 
-def _fill_labels(labels: Located) -> Located:
+def _null_labels_as_empty(labels: Located) -> Located:
     empty = {key: item.with_value("") for key, item in labels.table().items() if item.value is None}
     return labels.with_value(labels.table() | empty) if empty else labels

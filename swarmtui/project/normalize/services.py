@@ -73,7 +73,7 @@ def normalize_services(
         if not isinstance(service.value, dict):
             table[name] = service if service.value is not None else service.with_value({})  # validated later
             continue
-        if not is_active(service, profiles):
+        if not is_in_active_profile(service, profiles):
             inactive.append(name)
             continue
         service = _merge_x_swarmtui(service.without("profiles"))
@@ -85,7 +85,7 @@ def normalize_services(
                 builds[name] = read_build(service, f"services.{name}.build", image_name, reader, root, project)
                 service = service.without("build").with_keys(image=image_name)
             if not is_stack:
-                service = with_compose_rules(service)
+                service = with_compose_label(service)
             service = _with_runtime(service)
             if is_stack and not service.get("restart"):
                 service = service.with_keys(restart="always")
@@ -120,7 +120,7 @@ def _refuse_inactive_dependencies(
             reader.refuse(depends_on, f"services.{name}.depends_on", problem, f"use --profile {profile}")
 
 
-def is_active(service: Located, profiles: Collection[str]) -> bool:
+def is_in_active_profile(service: Located, profiles: Collection[str]) -> bool:
     own = _service_profiles(service)
     return not own or any(profile in profiles for profile in (ALL_PROFILES, *own))
 
@@ -162,12 +162,12 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
         if (port := environment.get("PORT")) and is_procfile(port.source.name) and _has_auto_port(service):
             environment = environment.without("PORT")  # a fixed PORT would override the task's own port
         has_env_file = bool(service.get("env_file"))
-        changed["environment"] = _fill_bare_names(environment, reader.environment, has_file=has_env_file)
+        changed["environment"] = _fill_valueless_variables(environment, reader.environment, has_file=has_env_file)
     if (develop := service.get("develop")) and (watch := develop.get("watch")) and isinstance(watch.value, list):
         relative_rules = [_relative_to_project(rule) for rule in watch.value]
         changed["develop"] = develop.with_keys(watch=watch.with_value(relative_rules))
     for ignored in () if is_container else container_only_volume_settings(service, root):
-        reader.skip(f"{key}.volumes.{ignored}")
+        reader.record_ignored_key(f"{key}.volumes.{ignored}")
     if is_container:
         changed["volumes"] = normalize_mounts(service, root)
         changed["networks"] = normalize_networks(service)
@@ -218,7 +218,7 @@ def _interpolate_command(command: Located, key: str, has_port: bool, reader: Pro
     return reader.interpolate_value(command, key, environment)
 
 
-def _fill_bare_names(environment: Located, shell: Mapping[str, str], *, has_file: bool) -> Located:
+def _fill_valueless_variables(environment: Located, shell: Mapping[str, str], *, has_file: bool) -> Located:
     """Fill in variables that have no value from the environment of the file that declares them."""
     if isinstance(environment.value, list):
         return environment.with_value([_fill_from_include_env(entry, shell) for entry in environment.value])
@@ -251,7 +251,7 @@ def _relative_to_project(path: Located) -> Located:
     return path.with_value(path.source.path(path.value)) if isinstance(path.value, str) else path
 
 
-def with_compose_rules(service: Located) -> Located:
+def with_compose_label(service: Located) -> Located:
     """Label a container as following Compose's rules (`objects.compose_containers`), unless the file sets the label."""
     labels = as_table(service.get("labels") or service.with_value({}), "labels")
     if not service.get("image") or not isinstance(labels.value, dict | None):  # invalid labels are rejected later

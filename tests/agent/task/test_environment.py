@@ -13,7 +13,7 @@ import pytest
 from swarmtui.agent.task.environment import Program, TaskEnvironment, make_program
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.ports import Ports, is_free
-from swarmtui.objects.health import has_own_port
+from swarmtui.objects.health import needs_task_port
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, Mount, PortConfig, TaskSpec
@@ -150,10 +150,10 @@ def test_programs_of_swarmtui_run_under_its_own_interpreter(tmp_path: Path) -> N
 
 
 def test_only_tasks_that_publish_or_mention_a_port_get_one() -> None:
-    assert not has_own_port((), ContainerSpec(args=("serve",)))
-    assert has_own_port((PortConfig(8080),), ContainerSpec())
-    assert has_own_port((), ContainerSpec(args=("serve", "{{.Task.Port}}")))
-    assert has_own_port((), ContainerSpec(env=("ADDRESS=:{{.Task.Port}}",)))
+    assert not needs_task_port((), ContainerSpec(args=("serve",)))
+    assert needs_task_port((PortConfig(8080),), ContainerSpec())
+    assert needs_task_port((), ContainerSpec(args=("serve", "{{.Task.Port}}")))
+    assert needs_task_port((), ContainerSpec(env=("ADDRESS=:{{.Task.Port}}",)))
 
 
 def test_the_slots_last_port_is_taken_again_if_it_is_free() -> None:

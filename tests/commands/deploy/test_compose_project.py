@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.objects.compose_containers import follows_compose
+from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.cluster_file import ClusterFile
 
@@ -72,7 +72,7 @@ def test_stacks_and_services_that_opt_out_keep_swarms_rules(tmp_path: Path) -> N
     services = {"web": WEB, "out": {**WEB, "labels": ["swarmtui.compose=false"]}, "process": {"command": "true"}}
     for is_stack, expected in ((False, ["web"]), (True, [])):
         file = read(tmp_path, Choice(is_stack=is_stack), services=services)
-        assert [name for name, spec in file.services.items() if follows_compose(spec.task_template)] == expected
+        assert [name for name, spec in file.services.items() if is_compose_container(spec.task_template)] == expected
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import shutil
 import pytest
 
 from swarmtui.client import NoCluster
-from swarmtui.client.discovery import default_base, find_cluster, list_clusters
+from swarmtui.client.discovery import default_cluster_parent, find_cluster, list_clusters
 from swarmtui.interpreter.captured_run import refuse_other_cluster
 from tests.commands.selection.conftest import make_cluster, project, write
 
@@ -172,8 +172,8 @@ def test_a_task_reaches_its_keys_from_anywhere_and_cannot_delete_its_cluster(sel
 
 @pytest.mark.parametrize(("name", "code"), [("compose.yaml", 0), ("Procfile", 4), ("cluster.toml", 4)])
 def test_down_in_a_project_without_a_cluster_leaves_the_default_cluster_alone(shell, tmp_path, name, code):
-    make_cluster(default_base())
-    assert shell(tmp_path, "down -v").used == default_base()
+    make_cluster(default_cluster_parent())
+    assert shell(tmp_path, "down -v").used == default_cluster_parent()
     outcome = shell(project(tmp_path / "blog", "web", name), "down -v")
     assert (outcome.code, outcome.used) == (code, None)
 

@@ -20,7 +20,7 @@ from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
-from swarmtui.objects.synced_files import files_outside_binds, pack, read_synced, write_synced
+from swarmtui.objects.synced_files import files_outside_binds, load_sync_list, pack_tar, save_sync_list
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule, watch_rules
@@ -213,9 +213,9 @@ def test_a_gitignore_written_on_windows_is_read_as_git_reads_it(tmp_path):
 
 
 def test_synced_files_apply_only_to_their_service_and_image(tmp_path):
-    write_synced(tmp_path, "web", "one", {"/app/a": "/src/a"})
-    assert read_synced(tmp_path, "web", "sha256:one") == {"/app/a": "/src/a"}
-    assert read_synced(tmp_path, "web", "sha256:two") == read_synced(tmp_path, "db", "sha256:one") == {}
+    save_sync_list(tmp_path, "web", "one", {"/app/a": "/src/a"})
+    assert load_sync_list(tmp_path, "web", "sha256:one") == {"/app/a": "/src/a"}
+    assert load_sync_list(tmp_path, "web", "sha256:two") == load_sync_list(tmp_path, "db", "sha256:one") == {}
 
 
 def test_pack_skips_directories_and_files_behind_links(tmp_path):
@@ -223,6 +223,6 @@ def test_pack_skips_directories_and_files_behind_links(tmp_path):
     (tmp_path / "new" / "file").touch()
     (tmp_path / "link").symlink_to("new")
     names, archive = ("link", "link/file", "link/gone", "new", "new/file"), io.BytesIO()
-    assert pack({f"/{name}": str(tmp_path / name) for name in names}, archive) == []
+    assert pack_tar({f"/{name}": str(tmp_path / name) for name in names}, archive) == []
     with tarfile.open(fileobj=archive) as tar:
         assert tar.getnames() == ["link", "new/file"]

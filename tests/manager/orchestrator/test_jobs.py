@@ -124,7 +124,7 @@ def test_a_global_job_runs_once_on_every_node_that_fits_now_or_later():
 def test_tasks_that_wait_for_room_get_it_in_turn():
     jobs = Jobs(ReplicatedJobMode(7), max_per_node=1)
     jobs.run(0.5)
-    assert jobs.progress.stuck == ()
+    assert jobs.progress.scheduling_errors == ()
     jobs.run(5)
     assert (jobs.most, jobs.progress.is_complete) == (3, True)
 

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import attrs
 
-from swarmtui.client.changes import spec_update
+from swarmtui.client.changes import update_operation
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode, RestartPolicy, UpdateConfig
@@ -46,7 +46,7 @@ def deploy(cluster: MiniCluster, version: str, replicas: int | None = 3, **optio
     """Update the service's spec as a client would."""
     service = web(cluster)
     spec = make_spec("web", replicas, args=(version,), **options)
-    cluster.apply(spec_update(service, with_spec(service, spec)))
+    cluster.apply(update_operation(service, with_spec(service, spec)))
 
 
 def change_service(cluster: MiniCluster, change: ServiceChange, seconds: float = 0.0) -> None:

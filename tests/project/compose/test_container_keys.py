@@ -93,7 +93,7 @@ def test_a_raw_env_file_is_taken_literally() -> None:
 def test_build_keys_become_flags_and_secrets_stay_off_the_command_line() -> None:
     build = "build: {secrets: [a, b], ssh: [default, k=key], additional_contexts: {lib: lib, base: 'service:db'}}"
     file = project(web(build, "platform: linux/arm64") + "secrets: {a: {file: a}, b: {environment: B}}", B="hidden")
-    assert [flag.word("/shop") for flag in file.builds["web"].flags] == [
+    assert [flag.as_argument("/shop") for flag in file.builds["web"].flags] == [
         "--secret=id=a,src=/shop/a",
         "--secret=id=b,env=B",
         "--ssh=default",

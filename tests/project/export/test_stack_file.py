@@ -9,7 +9,7 @@ import pytest
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.conversions import Reason
-from swarmtui.project.export.earlier_readings import keep_earlier_readings
+from swarmtui.project.export.earlier_readings import restore_deployed_values
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, build_swarm_file
 from swarmtui.project.loader import FileText
 
@@ -120,14 +120,14 @@ def test_a_bare_port_keeps_its_number_only_if_deployed_with_exactly_that_number(
     exported = to_deploy("ports: [80]")
     stored = [{"Protocol": "tcp", "TargetPort": 80} | ({"PublishedPort": one} if one else {}) for one in published]
     spec = {"TaskTemplate": {"ContainerSpec": {}}, "EndpointSpec": {"Ports": stored}}
-    keep_earlier_readings(exported.tables, exported.earlier_readings, {"web": spec})
+    restore_deployed_values(exported.tables, exported.earlier_readings, {"web": spec})
     assert exported.tables["services"]["web"]["ports"] == ports
 
 
 def test_a_new_service_gets_the_password_that_the_stack_already_has():
     exported = to_deploy("environment: {PASSWORD: 0123, UNSET: }")
     database = {"TaskTemplate": {"ContainerSpec": {"Env": ["PASSWORD=0123"]}}}
-    keep_earlier_readings(exported.tables, exported.earlier_readings, {"db": database})
+    restore_deployed_values(exported.tables, exported.earlier_readings, {"db": database})
     assert exported.tables["services"]["web"]["environment"] == {"PASSWORD": "0123", "UNSET": None}
 
 
