@@ -42,7 +42,6 @@ POLL_INTERVAL_S = 0.1
 
 
 def run_in_shell(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
-    """Call `run` with the standard streams of this process."""
     environment = {**os.environ, "TERM": "dumb"} if parsed.is_plain else os.environ
     terminal = shell_terminal(parsed.format, quiet=parsed.arguments.get_flag("quiet"), environment=environment)
     try:
@@ -122,7 +121,7 @@ async def _execute_until_closed(
     """Run a streaming command. Raises BrokenPipeError in a group as soon as the reader closes its output."""
     assert isinstance(context.out, Terminal)
     async with trio.open_nursery() as nursery:
-        # A failed write would also reveal that, but `logs -f web | head -2` may have nothing to write for hours.
+        # Do not wait for a write to fail: `logs -f web | head -2` may have nothing to write for hours.
         nursery.start_soon(_raise_when_closed, context.out.out)
         await _execute(command, context, arguments, when_done)
         nursery.cancel_scope.cancel()
@@ -134,7 +133,7 @@ async def _raise_when_closed(stream: IO[str]) -> None:
     except OSError:  # an in-memory stream has no descriptor
         return
     poller = poll()
-    poller.register(descriptor, POLLHUP)  # Linux always reports it, macOS only when asked
+    poller.register(descriptor, POLLHUP)  # macOS reports a hangup only when asked to
     while not any(events & (POLLERR | POLLHUP) for _, events in poller.poll(0)):  # noqa: ASYNC110  (the kernel sets no event)
         await trio.sleep(POLL_INTERVAL_S)
     raise BrokenPipeError

@@ -39,13 +39,12 @@ LAZY_IMPORTS = (
 
 
 def preload_for_forks(directory: Path) -> None:
-    """Do the imports and the setup that every fork would otherwise repeat."""
     for name in LAZY_IMPORTS:
         import_module(name)
     for _ in REGISTRY.values():
         pass  # the registry imports each command's module on first access
     converter.get_structure_hook(Manifest)
-    codec.build_deferred_hooks()  # Repeat this, because the imports above registered more classes.
+    codec.build_deferred_hooks()  # The imports above registered more classes.
     parse(["status"])
     layout = Layout(directory)
     with contextlib.suppress(OSError, NotCertified):  # each command will report the error itself

@@ -171,7 +171,6 @@ def _adopt_environment(environment: list[str]) -> None:
 
 
 def _adopt_limits(connection: socket.socket) -> None:
-    """Copy the caller's resource limits and priority."""
     pid, _ = peer_credentials(connection)
     try:
         for limit in LIMITS:

@@ -67,7 +67,6 @@ class VersionCheck:
 
 
 def unsupported_features(request: object, version: str) -> list[str]:
-    """Return the names of the features that the request needs and this version lacks."""
     if version == FIRST_RELEASE and _starts_node(request):
         # Nodes of the first release load their launcher from the installed package, and cannot run a newer one.
         return ["starting a node after a newer version is installed"]
@@ -76,7 +75,6 @@ def unsupported_features(request: object, version: str) -> list[str]:
 
 @cache
 def schema_for_version(version: str) -> Schema:
-    """Return the classes, fields and enum members that this version understands."""
     schema: dict[str, set[str]] = {}
     for release, added in json.loads(RELEASES_FILE.read_bytes()).items():
         if rank(release) <= rank(version):

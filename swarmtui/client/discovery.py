@@ -204,7 +204,6 @@ def _refuse_nearer_cluster_file(start: Path, cluster: Path) -> None:
 
 
 def no_cluster_yet_message(file: Path, other: Path) -> str:
-    """Return the message that explains why a command does not use the cluster `other`."""
     select = f"select the one in {other.parent} with --cluster {shlex.quote(str(other.parent))}"
     return f"{file} has no cluster yet: start one with swarmtui up, or {select}"
 
@@ -234,7 +233,6 @@ def register_cluster(directory: Path) -> None:
 
 
 def _registered_directory(cluster_id: str) -> Path | None:
-    """Return the directory that the cluster's last `up` registered."""
     try:
         return Path(json.loads((state_directory() / "clusters" / f"{cluster_id}.json").read_text())["directory"])
     except (OSError, ValueError, KeyError, TypeError):

@@ -26,7 +26,7 @@ async def read_consistent(read: Callable[..., Awaitable[T]], *names: str, **filt
         except NoQuorum:
             if trio.current_time() > began + QUORUM_TIMEOUT_S:
                 raise
-        except NoLeader:  # its message advises a stale read, which these callers do not offer
+        except NoLeader:  # replace its message, which advises a stale read that these callers do not offer
             if trio.current_time() > began + ELECTION_TIMEOUT_S:
                 raise NoLeader("the swarm does not have a leader; see: swarmtui status") from None
         await trio.sleep(RETRY_S)

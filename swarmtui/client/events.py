@@ -24,7 +24,7 @@ from swarmtui.wire.rpc import CallFailed
 
 HOST = ""  # the source name that stands for the host process
 RETRY_S = 0.25
-HOST_TIMEOUT_S = 1.0  # for the host's buffered events
+HOST_TIMEOUT_S = 1.0  # how long to wait for the host's buffered events
 BUFFER_EVENTS = 1_000
 LATE_S = 0.25  # how long after `until` to wait for events that are still in transit
 SOURCES_POLL_INTERVAL_S = 0.5  # between checks for nodes that joined or left

@@ -52,9 +52,9 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 PREFIX = "locks/"
 TTL_MIN_S = 6.0  # the minimum default TTL; a killed holder keeps the lock this long
 GRACE_S = 2.0  # the time that the `async with` body gets to exit before the lease expires
-RENEWALS = 5  # per TTL
+RENEWALS = 5  # how often the lease is renewed within one TTL
 ELECTIONS = 2  # a lease must outlast this many elections, of up to two election timeouts each
-RETRY_S = 0.1  # while there is no leader or no quorum
+RETRY_S = 0.1  # the delay between retries while there is no leader or no quorum
 POLL_INTERVAL_S = 2.0  # a waiter also polls, because the manager that it watches may be partitioned
 RELEASE_TIMEOUT_S = 3.0  # for releasing the lock; after that the lease is left to expire
 

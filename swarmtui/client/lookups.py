@@ -39,8 +39,6 @@ class _Read:
 
 
 class Lookups:
-    """Reads keys for one `Cluster`."""
-
     def __init__(self, state: ReplicatedState) -> None:
         self._state = state
         self._cluster = state.connections

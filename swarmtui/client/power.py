@@ -30,7 +30,7 @@ async def apply_power_action(
             await _refill_empty_slots(state, service)
         case ServiceTarget(service), "start" | "restart":
             is_paused = not service.restarted and phase_of(service) in (Phase.PAUSED, Phase.ROLLBACK_PAUSED)
-            if is_paused and current_tasks(names, service):  # new tasks would run the spec that failed
+            if is_paused and current_tasks(names, service):  # new tasks would run the paused update's failing spec
                 raise Refused("update", f"the update of {service.name} is paused; roll it back or resume it first")
             await change_service(state, service, apply_start)
         case TaskTarget(task), "start":

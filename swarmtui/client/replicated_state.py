@@ -30,8 +30,6 @@ def _is_fresh(records: Records) -> bool:
 
 
 class ReplicatedState:
-    """The client's access to all records of one cluster."""
-
     def __init__(self, connections: Connections) -> None:
         self.connections = connections
         connections.host._read_names = self.names

@@ -124,7 +124,7 @@ class Values(Generic[V]):
         specs = [spec for service in services for spec in (service.spec, service.previous_spec)]
         needed = {reference.id for spec in specs for _, reference in service_references(spec)}
         unused = [Remove(self._kind, one.id) for one in earlier if one.id not in needed]
-        if unused:  # if this is refused, the next update tries again
+        if unused:  # if the removal is refused, the next update tries again
             await self._state.propose(Transaction(tuple(unused[:OPERATIONS_MAX])))
 
     async def _read_generations(self, name: str) -> tuple[Sequence[V], Sequence[Service]]:

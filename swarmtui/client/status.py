@@ -28,7 +28,7 @@ from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeRe
 if TYPE_CHECKING:  # the import is slow (TLS), and commands on a Docker swarm do not need it
     from swarmtui.client.routing.connections import Connections
 
-STATUS_TIMEOUT_S = 0.3  # once the leader is known
+STATUS_TIMEOUT_S = 0.3  # how long to wait for the nodes once the leader is known
 NO_LEADER_TIMEOUT_S = 1.3  # while the leader is undetermined
 NO_ANSWER_TIMEOUT_S = 5.0  # while nothing has answered; on a busy machine handshakes can take seconds
 NEXT_ANSWER_S = 0.1  # extra wait after each answer, because late answers tend to arrive together

@@ -74,15 +74,11 @@ LISTED_NAMES_MAX = 20  # the most names that an error message lists
 
 
 class NoSuchTarget(Refused):
-    """No object has this name or ID."""
-
     def __init__(self, reason: str) -> None:
         super().__init__("no-such-target", reason)
 
 
 class SeveralTargets(Refused):
-    """More than one object matches."""
-
     def __init__(self, reason: str) -> None:
         super().__init__("ambiguous-target", reason)
 

@@ -30,8 +30,6 @@ OWNER_MODULE = "swarmtui.commands.temporary"
 
 @attrs.frozen(kw_only=True)
 class StartRequest:
-    """The arguments of `start`."""
-
     files: tuple[str, ...] = ()
     services: tuple[str, ...] = ()
     profiles: tuple[str, ...] = ()

@@ -131,7 +131,7 @@ async def _capture(
         return Answer(0, tuple(parsed.help.splitlines()))
     command = parsed.command
     is_elsewhere = parsed.project or parsed.docker not in ("", docker) or (docker and parsed.cluster)
-    is_refused = docker and command is not None and command.on_docker is None  # left to `run`, whose error is clearer
+    is_refused = docker and command is not None and command.on_docker is None  # `run` refuses it, with a clearer error
     if command is None or is_elsewhere or not (command.in_console or is_refused):
         return Answer(
             2, error=f"`{' '.join(words)}` is not available in the console: quit with q and run it in the shell"

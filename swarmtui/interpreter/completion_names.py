@@ -15,8 +15,6 @@ HOST_FILE = os.path.join(".swarmtui", "host.json")  # exists while a cluster is 
 
 
 class Completion(NamedTuple):
-    """A completion and its description."""
-
     word: str
     text: str = ""
 

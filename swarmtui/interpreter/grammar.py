@@ -128,7 +128,7 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
 
 
 def _with_detach_off(command: IndexedCommand) -> IndexedCommand:
-    """Turn `--detach` off by default: on a Docker swarm every command waits for its result, even `stack deploy`."""
+    """Turn `--detach` off by default, so that with `--docker` even `stack deploy` waits for its result."""
     parameters = (one._replace(default=False) if one.name == "detach" else one for one in command.parameters)
     return command._replace(parameters=tuple(parameters))
 
@@ -158,7 +158,6 @@ def _find_command(words: list[str]) -> tuple[IndexedCommand | None, list[str]]:
 
 
 def subcommands(prefix: tuple[str, ...]) -> tuple[str, ...]:
-    """Return the subcommands of a command prefix such as `("service",)`."""
     length = len(prefix)
     found = (name[length] for name in INDEX if name[:length] == prefix and len(name) > length)
     return tuple(dict.fromkeys(found))

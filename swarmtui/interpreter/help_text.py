@@ -88,7 +88,6 @@ def _option_help(parameter: IndexedParameter | Parameter) -> str:
 
 
 def group_help(prefix: tuple[str, ...] = ()) -> str:
-    """Format the help of `swarmtui` itself or of a command group."""
     formatter = click.HelpFormatter(max_width=HELP_WIDTH_MAX, width=_width())
     formatter.write(f"Usage:  {' '.join((PROGRAM, *prefix))} COMMAND\n\n")
     if prefix:

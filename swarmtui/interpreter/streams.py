@@ -26,7 +26,6 @@ def redirect_to_null(stream: IO[str]) -> None:
 
 
 def tolerate_encoding_errors() -> None:
-    """Make the standard streams replace characters that they cannot encode, instead of raising."""
     for stream in (sys.stdout, sys.stderr):
         reconfigure = getattr(stream, "reconfigure", None)
         if reconfigure is not None:

@@ -212,7 +212,6 @@ def _write_raw(stream: IO[str], data: bytes) -> None:
 
 
 def shell_terminal(form: Format, *, quiet: bool, environment: Mapping[str, str]) -> Terminal:
-    """Create the `Terminal` for this process's standard streams."""
     tolerate_encoding_errors()
     is_utf8 = codecs.lookup(sys.stdout.encoding or "ascii").name == "utf-8"
     is_smart = environment.get("TERM", "").lower() not in DUMB_TERMINALS

@@ -37,7 +37,6 @@ def slot_port(spec: TaskSpec, slot: int) -> int:
 
 
 def slot_ports(spec: ServiceSpec) -> list[int]:
-    """Return the `slot_port` of each replica."""
     replicas = replicas_of(spec.mode)
     if not slot_port(spec.task_template, 1):
         return []

@@ -71,7 +71,7 @@ def _decode_enum(value: Any, cls: Any) -> Any:
 
 
 def _make_deferred_hook(cls: Any) -> Callable[[], Callable[[Any, Any], Any]]:
-    """Return a function that returns the decoding hook of `cls`, which is built on first use or by `prepare`.
+    """Return a getter for the decoding hook of `cls`, which is built on first use or by `build_deferred_hooks`.
 
     Building a hook takes a millisecond, and a short command needs few of the hooks for optional fields.
     """
@@ -98,7 +98,7 @@ def _is_optional(cls: Any) -> bool:
 
 
 def _make_optional_hook(cls: Any) -> Callable[[Any, Any], Any]:
-    """Build the hook for `X | None`. Unlike the hook in cattrs, it lets `prepare` build the hook for X in advance."""
+    """Build the hook for `X | None`. Unlike with cattrs' own, `build_deferred_hooks` can build X's hook in advance."""
     member = get_args(cls)[0]
     hook = _make_deferred_hook(member)
     return lambda value, _: None if value is None else hook()(value, member)
@@ -145,7 +145,7 @@ def _make_converter(detailed_validation: bool) -> cattrs.Converter:
     result.register_structure_hook(bool, _make_strict_hook(bool))
     result.register_structure_hook(float, _decode_float)
     result.register_structure_hook(bytes, _decode_bytes)
-    result.register_structure_hook(enum.IntEnum, _decode_enum)  # Otherwise the hook for `int` would match.
+    result.register_structure_hook(enum.IntEnum, _decode_enum)  # or it would decode as a plain `int`
     result.register_structure_hook(enum.StrEnum, _decode_enum)
     result.register_structure_hook(KeyValue, _key_from_fields)
     return result
@@ -162,7 +162,7 @@ converter.register_unstructure_hook_factory(attrs.has, converter.gen_unstructure
 
 _unions: list[Any] = []
 _encoders: dict[type, Callable[[Any], Any]] = {}
-_hook_builders: list[Callable[[], Any]] = []  # builds each deferred hook; see `prepare`
+_hook_builders: list[Callable[[], Any]] = []  # builds each deferred hook; see `build_deferred_hooks`
 _decoders: dict[Any, Callable[[Any, Any], Any]] = {}
 _pack = msgspec.msgpack.Encoder().encode
 _unpack = msgspec.msgpack.Decoder().decode

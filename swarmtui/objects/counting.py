@@ -23,7 +23,7 @@ def down_nodes(nodes: Iterable[Node]) -> frozenset[str]:
 
 
 def replica_counts(service: Service, tasks: Iterable[Task], down_ids: Collection[str] = ()) -> tuple[int, int]:
-    """Return the numbers of running and desired tasks. `tasks` are the service's tasks."""
+    """Return the numbers of running and desired tasks. `tasks` must all belong to the service."""
     tasks = list(tasks)
     wanted_tasks = [task for task in tasks if task.desired_state <= TaskState.RUNNING and task.node_id not in down_ids]
     running = sum(

@@ -85,7 +85,6 @@ def describe_waiting(dependencies: Iterable[Dependency]) -> str:
 def make_lookup(
     services: Iterable[Service], tasks: Collection[Task], nodes: Iterable[Node], wall: float
 ) -> RecordLookup:
-    """Build the lookups from lists of records."""
     by_name = {service.name: service for service in services}
     by_id = {node.id: node for node in nodes}
     by_service: dict[str, list[Task]] = {}
@@ -108,7 +107,7 @@ def why_not_running(task: Task, lookup: RecordLookup) -> str:
     if waits_for_volume(task):
         return task.status.error
     is_watched = task.status.state is TaskState.STARTING and enabled_health_check(task.spec.container_spec) is not None
-    is_watched |= task.status.state is TaskState.PREPARING and task.spec.is_container  # an image pull
+    is_watched |= task.status.state is TaskState.PREPARING and task.spec.is_container  # the image is being pulled
     return task.status.message if is_watched and task.desired_state is TaskState.RUNNING else ""
 
 

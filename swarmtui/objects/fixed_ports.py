@@ -23,7 +23,7 @@ def is_bound_directly(port: PortConfig) -> bool:
 
 
 def fixed_target_port(port: PortConfig) -> int:
-    """Return the target port if it is a fixed port on the host, or 0. A container's target port never is."""
+    """Return the target port if the task binds that exact port on the host, or 0. Always 0 for a container."""
     return port.target_port if port.publish_mode is PublishMode.UNSET else 0
 
 

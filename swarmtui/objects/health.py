@@ -43,7 +43,6 @@ class HealthTiming:
 
 
 def health_timing(health: HealthConfig) -> HealthTiming:
-    """Return a health check's timing, with defaults for the unset fields."""
     default = HealthTiming()
     interval_s = health.interval_ns / SECOND_NS or default.interval_s
     return HealthTiming(
@@ -80,7 +79,6 @@ def fails_health_check(task: Task) -> bool:
 
 
 def checks_task_port(health: HealthConfig | None) -> bool:
-    """Whether the health check connects to the task's own port."""
     match health.test if health is not None else ():
         case (Kind.TCP,):
             return True

@@ -18,5 +18,4 @@ def new_id() -> str:
 
 
 def random_service_name() -> str:
-    """Return a name for a service that was created without one."""
     return f"service-{new_id()[:6]}"

@@ -63,7 +63,7 @@ class Run:
 
     @property
     def scheduling_errors(self) -> tuple[str, ...]:
-        """The scheduling errors of the pending tasks. Empty if a scheduled task will free its place when it ends."""
+        """Why the pending tasks fit on no node. Empty while another task has a node, since its end will make room."""
         if any(task.slot and task.status.state > TaskState.PENDING for task in self.active):
             return ()
         waiting = (task.status for task in self.active if task.status.state <= TaskState.PENDING)
@@ -100,7 +100,6 @@ def _lost_its_node(task: Task) -> bool:
 
 
 def desired_task_count(service: Service, run: Run) -> int:
-    """Return how many of the job's tasks should be running."""
     if run.is_over or service.stopped:
         return 0
     left = max(0, run.total - run.completed - run.failed)

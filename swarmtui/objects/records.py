@@ -219,7 +219,7 @@ class TaskStatus:
     exit_code: int | None = None
     port: int = 0  # the task's own listening port, or 0
     healthy_s: float = 0.0  # how long the task had been healthy when it ended
-    ports: tuple[PortConfig, ...] = ()  # a container's host port for each of its own ports
+    ports: tuple[PortConfig, ...] = ()  # the host port to which each of a container's ports is mapped
     passed_monitor: bool = False  # whether it stayed healthy for `Task.monitor_s`; never reset
     image_id: str = ""  # the image that its container was created from
     container_id: str = ""  # set once its container has started

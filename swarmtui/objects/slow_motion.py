@@ -10,7 +10,7 @@ from __future__ import annotations
 import attrs
 
 PACE_MAX = 100
-PACE_STEPS = (1, 2, 5, 10, 20, 50, PACE_MAX)  # the steps of `slower` and `faster`
+PACE_STEPS = (1, 2, 5, 10, 20, 50, PACE_MAX)  # the paces that `slower` and `faster` step through
 PACE_LIMIT_S = 600.0  # default duration of slow motion, unless a client keeps renewing it
 HOLD_S = 1.0  # Slow motion that a client renews ends this long after the last renewal.
 TRANSIT_SHARE = 0.02  # a Raft message's assumed latency, as a share of the election timeout

@@ -111,5 +111,4 @@ _FILE_KEYS = {
 
 
 def _file_key(name: str) -> str:
-    """Return the cluster file's key for a field name."""
     return _FILE_KEYS.get(name, name.removesuffix("_ns"))

@@ -31,7 +31,7 @@ ALIASES_LABEL = "swarmtui.aliases"  # a container's other names on its network
 HOSTNAME_LABEL = "swarmtui.hostname"
 PORT_MAX = 65_535
 ANY_PORT = (1, PORT_MAX)
-EPHEMERAL_PORTS = (30_000, PORT_MAX)  # same start as Docker Swarm's range, below the ports of outgoing connections
+EPHEMERAL_PORTS = (30_000, PORT_MAX)  # starts as in Docker Swarm, below the OS's range for outgoing connections
 REPLICAS_MAX = 10_000  # per service
 
 ADDED = {"added": True}
@@ -287,8 +287,6 @@ class PortConfig:
 
 @attrs.frozen
 class EndpointSpec:
-    """The ports that a service publishes."""
-
     ports: tuple[PortConfig, ...] = ()
 
 
@@ -322,8 +320,6 @@ class ServiceSpec:
 
 @attrs.frozen
 class NodeSpec:
-    """The desired state of a node."""
-
     name: str = ""
     labels: Mapping[str, str] = {}
     role: NodeRole = NodeRole.WORKER

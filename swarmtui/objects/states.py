@@ -121,16 +121,12 @@ class UpdateState(enum.StrEnum):
 
 
 class FailureAction(enum.StrEnum):
-    """What an update does when its tasks fail."""
-
     PAUSE = "pause"
     CONTINUE = "continue"
     ROLLBACK = "rollback"
 
 
 class Runtime(enum.StrEnum):
-    """Whether a task runs as a process or a container."""
-
     PROCESS = "process"
     CONTAINER = "container"
 

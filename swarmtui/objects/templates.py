@@ -59,7 +59,6 @@ def check_template(text: str) -> None:
 
 
 def volumes_in(text: str) -> list[str]:
-    """Return the names of the volumes that the templates in `text` refer to."""
     return _VOLUME.findall(text) if "{{" in text else []
 
 

@@ -35,7 +35,6 @@ class Bundle:
 
     @classmethod
     def of(cls, transactions: Sequence[bytes]) -> Bundle:
-        """Build a bundle from encoded transactions."""
         head = _ARRAY_HEAD.pack(_ARRAY_32, len(transactions))
         return cls(len(transactions), b"".join((head, *transactions)))
 

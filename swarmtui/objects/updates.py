@@ -88,7 +88,6 @@ def active_update_config(service: Service) -> UpdateConfig:
 
 
 def has_open_update(service: Service) -> bool:
-    """Whether an update or a rollback is running or paused."""
     status = service.update_status
     return status is not None and (status.state.is_under_way or status.state.is_paused)
 
@@ -196,7 +195,9 @@ def apply_restart(service: Service, spec: ServiceSpec | None = None) -> Service:
     is_update = phase is not Phase.SETTLED and not service.restarted
     spec, previous = with_forced_update(spec or service.spec), service.previous_spec
     if previous is not None and tasks_digest(previous) == tasks_digest(service.spec):
-        previous = attrs.evolve(previous, task_template=spec.task_template)  # Undoing a scale must replace no task.
+        previous = attrs.evolve(
+            previous, task_template=spec.task_template
+        )  # so that rolling back a `scale` does not also replace the tasks
     service = apply_resume(with_pending_status(service))
     status = service.update_status
     if status is not None and phase is not Phase.SETTLED:
@@ -212,7 +213,6 @@ def apply_start(service: Service, spec: ServiceSpec | None = None) -> Service:
 
 
 def apply_stop(service: Service) -> Service:
-    """Apply `stop`."""
     return attrs.evolve(with_pending_status(service), stopped=True, left_out=False)
 
 

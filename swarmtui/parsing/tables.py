@@ -53,7 +53,6 @@ class InvalidClusterFile(Exception):
         self.others = others
 
     def __str__(self) -> str:
-        """Return one line per error."""
         text = f"{self.key}: {self.message}" if self.key else self.message
         text = f"line {self.line}: {text}" if self.line else text
         text = f"{self.file}: {text}" if self.file else text

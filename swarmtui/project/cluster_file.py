@@ -84,7 +84,7 @@ class ClusterFile:
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
     tables: Mapping[str, Any] = attrs.field(default={}, eq=False, repr=False)  # the normalized input
     notes: tuple[str, ...] = ()
-    compose_project: str = ""  # see `Manifest` for this field and the next two
+    compose_project: str = ""  # this field and the next two are documented in `Manifest`
     uses_compose_volumes: bool = False
     base_directory: str = ".."
 
@@ -183,7 +183,7 @@ def _default_manager_count(root: Located) -> int:
 
 
 def combine_errors(errors: list[InvalidClusterFile], root: Located, show_files: bool) -> InvalidClusterFile:
-    """Combine errors into one, sorted by file and line. File names are shown only if there are `show_files` files."""
+    """Combine errors into one, sorted by file and line. With `show_files`, each names its file."""
     every = [one for error in errors for one in (error, *error.others)]
     located = (_with_location(error, root, show_files) for error in every)
     placed = sorted(located, key=lambda error: (error.file, error.line))

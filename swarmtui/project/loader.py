@@ -191,7 +191,6 @@ class ProjectReader:
         return root.with_keys(services=root.table()["services"].with_value(extended)) if services else root
 
     def _load_extends_scope(self, name: Located, key: str) -> Scope:
-        """Load the services of the file that `extends` names."""
         path = _project_path(name.source, str(name.plain()))
         if (name.source, path) not in self._scopes:
             file = self._load_file(path, name, key)

@@ -51,7 +51,7 @@ def choose_project_name(
         if asked:
             check_name(asked, source)
         project = compose_name(wanted or directory) if is_compose else ""
-        # Override the name, or `name: ${COMPOSE_PROJECT_NAME:-shop}-dev` would be interpolated with its own result.
+        # Without an override, `name: ${COMPOSE_PROJECT_NAME:-shop}-dev` would be expanded twice, to `shop-dev-dev`.
         overrides = wanted != written or bool(asked) or any(NAME_VARIABLE in file.text for file in files)
         return Naming(wanted if overrides else "", project)
     if wanted in ("", existing.name, existing.compose_project):

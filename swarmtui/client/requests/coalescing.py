@@ -24,7 +24,6 @@ class Coalescer(Generic[T]):
         self._open: list[T] | None = None
 
     def add(self, request: T) -> None:
-        """Add a request to the open batch, or start a new batch with it."""
         if self._open is None or len(self._open) >= self._size_max:
             batch: list[T] = []
             self._nursery.start_soon(self._close_and_send, batch)

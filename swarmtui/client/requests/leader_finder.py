@@ -21,9 +21,9 @@ from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, NO_LEADER, NO_QUORUM, 
 
 DIAL_TIMEOUT_S = 1.0
 SEARCHES_MAX = 3  # the most searches for a leader in one attempt
-ANSWER_GRACE_S = 2.0  # extra wait, so that the node can report its own timeout
+ANSWER_GRACE_S = 2.0  # added to a call's timeout, so that the node can report that it timed out
 LEADER_SILENCE_MAX_S = 1.0  # a leader that has been silent for longer is checked before it gets a write
-LEADER_RECHECK_S = 5.0  # between checks of the leader; otherwise writes could keep going through a former one
+LEADER_RECHECK_S = 5.0  # how often to check who leads, so that writes stop going through a former leader
 LEADER_LOST_S = 0.3  # for this long after the leader dies, writes are sent to any manager
 
 ELSEWHERE_RULES = frozenset({NO_QUORUM, NO_LEADER, NOT_LEADER})

@@ -32,8 +32,6 @@ SKIP_S = 1.0  # how long to avoid a manager that lagged or failed
 
 @attrs.define(eq=False)
 class _Manager:
-    """A manager, and whether it is worth using for a quorum read."""
-
     id: str
     link: Link
     overdue: trio.Event | None = None  # is set when the manager finally responds to a request that timed out
@@ -66,8 +64,6 @@ class _AttestationRequest:
 
 
 class QuorumReads:
-    """Performs the quorum reads of one `Cluster`."""
-
     def __init__(self, cluster: Connections) -> None:
         self._cluster = cluster
         self._manifest: Manifest | None = None  # the manifest that `_by_name` was built from

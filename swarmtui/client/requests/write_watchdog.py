@@ -29,7 +29,6 @@ class Attempt:
     scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)
 
     def record_send(self, manager: str) -> None:
-        """Record that the call is now being sent to `manager`."""
         self.manager, self.sent_at = manager, trio.current_time()
 
 

@@ -39,7 +39,7 @@ LEADER_CHANGED = Outcome(
     Fate.UNKNOWN, rule=LOST, reason=f"sent to a manager that is no longer the leader; {CHECK_BEFORE_RETRY}"
 )
 SESSION_BITS = 63
-IN_FLIGHT_MAX = SESSION_RESULTS_MAX // 2  # limit on the newest serial minus the lowest unanswered one
+IN_FLIGHT_MAX = SESSION_RESULTS_MAX // 2  # how far a new serial may be ahead of the lowest unanswered one
 
 
 class Session:
@@ -55,7 +55,6 @@ class Session:
 
     @property
     def needs_replacing(self) -> bool:
-        """Whether the next write needs a new session."""
         return self.is_expired or self._serial - self.lowest >= IN_FLIGHT_MAX
 
     def next_serial(self) -> int:
@@ -87,8 +86,8 @@ class _Write:
     finished: trio.Event = attrs.field(factory=trio.Event)
     is_abandoned: bool = False  # the caller was cancelled
     outcome: Outcome | ClientError | None = None  # an error if the write could not be sent at all
-    last_unknown: Outcome | None = None  # from the last attempt that may have been applied
-    last_refusal: Outcome | None = None  # from the last attempt that was certainly not applied
+    last_unknown: Outcome | None = None  # the outcome of the last attempt that may have been applied
+    last_refusal: Outcome | None = None  # the outcome of the last attempt that was certainly not applied
 
     def assign_serial(self) -> None:
         """Take the session's next serial and encode the request. Raises MalformedObject."""
@@ -115,8 +114,6 @@ class _Write:
 
 
 class Writes:
-    """Delivers the writes of one `Cluster`."""
-
     def __init__(self, connections: Connections, finder: LeaderFinder) -> None:
         self._connections = connections
         self._finder = finder
@@ -275,7 +272,6 @@ def _split_into_calls(writes: list[_Write]) -> Iterator[list[_Write]]:
 
 
 def outcome_to_error(outcome: Outcome) -> ClientError:
-    """Return the error to raise for a write that was refused or whose outcome is unknown."""
     if outcome.fate is Fate.UNKNOWN:
         return Unknown(f"outcome unknown: {outcome.reason}")
     if outcome.rule == NO_QUORUM:

@@ -108,7 +108,6 @@ class Connections:
         return link
 
     def find_link(self, node: str) -> Link | None:
-        """Return the link to a node, or None if there is no such node."""
         entry = self._roster.entry(node)
         return None if entry is None else self._roster.link(entry.id)
 
@@ -202,7 +201,6 @@ class Connections:
 
     @property
     def is_deleted(self) -> bool:
-        """Whether the cluster's data has been deleted."""
         return self._roster.is_deleted
 
     @property

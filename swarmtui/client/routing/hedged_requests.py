@@ -79,7 +79,6 @@ class HedgedRequest(Generic[T]):
         return found
 
     def _ask_all_others(self, nursery: trio.Nursery) -> None:
-        """Send the request to all other managers too."""
         if self._is_hedged:
             return
         self._is_hedged = True

@@ -34,7 +34,7 @@ from swarmtui.wire.host_calls import HostReport, PowerAction
 from swarmtui.wire.node_calls import Done, Observe
 
 REPORT_TIMEOUT_S = 1.0  # the host answers from memory
-CONNECT_TIMEOUT_S = 5.0  # independent of the call's timeout, because a suspended host never accepts
+CONNECT_TIMEOUT_S = 5.0  # separate from the call's timeout, because a suspended host accepts no connection
 COMMAND_TIMEOUT_S = 60.0  # a stop waits for the tasks' grace period
 DOWN_TIMEOUT_S = 600.0
 

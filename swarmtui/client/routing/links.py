@@ -53,7 +53,7 @@ class Link:
         self.overload = ""
         """The node's message if it refused the last dial for having too many connections."""
         self.is_refused = False
-        """Whether nothing was listening at the last dial."""
+        """Whether the last dial failed because nothing was listening at the address."""
 
     @property
     def connected(self) -> bool:
@@ -65,7 +65,6 @@ class Link:
 
     @property
     def open_caller(self) -> Caller | None:
-        """The open connection's caller, or None if there is no connection."""
         caller = self._caller
         return caller if caller is not None and caller.connection.ended is None else None
 

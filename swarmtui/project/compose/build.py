@@ -26,7 +26,7 @@ class Build:
     context: str
     dockerfile: str = ""
     target: str = ""
-    args: Mapping[str, str | None] = {}  # for None, the value is in `variables` and stays off the command line
+    args: Mapping[str, str | None] = {}  # None: the value is in `variables`, to keep it off the command line
     variables: Mapping[str, str] = {}
     dockerfile_inline: str = ""
     flags: tuple[BuildFlag, ...] = ()

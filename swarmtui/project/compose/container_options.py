@@ -60,7 +60,6 @@ def with_container_options(
 
 
 def skip_container_options(table: Table) -> None:
-    """Record the container-only keys of a process service as ignored."""
     keys = (*(row.key for row in ENGINE_KEYS), *_OTHER_KEYS)
     table.problems.skipped.update(table.at(key) for key in keys if value_at(table, key) is not None)
 

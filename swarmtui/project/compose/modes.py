@@ -46,7 +46,7 @@ def read_mode(service: Table, deploy: Table) -> ServiceMode:
     replicas = deploy.integer("replicas", scale, high=REPLICAS_MAX)
     if "scale" in service and replicas != scale:
         service.refuse("scale", f"is {scale} but deploy.replicas is {replicas}; keep one")
-    schedule = service.read("schedule", _parse_schedule, "@daily")  # a placeholder, used only if the value is invalid
+    schedule = service.read("schedule", _parse_schedule, "@daily")  # the default is a placeholder for an invalid value
     for holder, key, name, value in (
         (service, "scale", "replicas", scale),
         (deploy, "replicas", "replicas", replicas),

@@ -233,7 +233,7 @@ def read_env_files(table: Table, surroundings: ServiceInputs) -> dict[str, str]:
                 table.refuse("env_file", f"{name!r} cannot be read: {error.strerror or error}")
         except ValueError as error:
             table.refuse("env_file", str(error))
-    secret = secret_variables(surroundings.sources)  # kept out of specs, which are stored unencrypted
+    secret = secret_variables(surroundings.sources)  # must not enter a spec, which is stored unencrypted
     return {key: text for key, text in variables.items() if key not in secret}
 
 

@@ -41,7 +41,6 @@ def read_mounts(table: Table) -> tuple[Mount, ...]:
 
 
 def is_path(source: str) -> bool:
-    """Whether a mount's source is a path rather than a volume name."""
     return source.startswith((".", "/", "~"))
 
 

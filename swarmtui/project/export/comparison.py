@@ -42,7 +42,7 @@ def with_docker_merge_order(tables: dict[str, Any], root: Located, translation: 
     documents = translation.reader.documents
     if len(documents) < 2 or not all(map(_docker_can_load, documents)):
         return tables
-    problems = Problems()  # discarded: one file's part of a service need not be valid
+    problems = Problems()  # ignored, because a service may be incomplete until the files are merged
     scratch = attrs.evolve(
         translation, problems=problems, reader=ProjectReader(translation.reader.environment, None, problems)
     )

@@ -26,7 +26,10 @@ class Reason(enum.StrEnum):
 
 @attrs.frozen
 class Conversion:
-    """A value that differs from Docker's. `docker` and `ours` are "" if secret; `service` is "" for a top-level key."""
+    """A key that swarmtui deploys with another value (`ours`) than `docker stack deploy` would (`docker`).
+
+    Both values are "" if they may be secret. `service` is "" for a top-level key.
+    """
 
     service: str
     key: str

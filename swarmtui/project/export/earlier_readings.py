@@ -42,7 +42,7 @@ def restore_deployed_values(
     for reading in readings:
         kind, name, *rest = reading.path
         service = str(name) if kind == "services" else ""
-        # A new service takes old variable values from the other services, so that a shared password still matches.
+        # A new service also gets a variable's 0.6 value if another service has it, so that shared passwords match.
         is_shared = not service or (service not in deployed and rest[0] == "environment" and reading.value is not None)
         specs = [spec for key, spec in deployed.items() if is_shared or key == service]
         if not any(_spec_has_reading(spec, reading) for spec in specs):

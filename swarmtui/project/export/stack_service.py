@@ -36,7 +36,7 @@ _COMMAND_ADVICE = "Docker drops comments and backslashes from a command; write i
 
 
 def translate_service(name: str, service: Located, translation: Translation) -> Located:
-    """Translate a service. `keep_supported` removes unsupported keys later. Raises InvalidClusterFile."""
+    """Translate a service. `drop_unsupported` removes unsupported keys later. Raises InvalidClusterFile."""
     key, notes = f"services.{name}", list[str]()
     service = interpolate_service(service, key, translation.reader, has_port=False)
     table = Table(service.plain(), key, _KEYS, translation.problems, MISPLACED_KEYS, IGNORED_KEYS)
@@ -152,7 +152,7 @@ def _with_ports(name: str, service: Located, translation: Translation) -> Locate
 
 
 def _split_port(item: Located) -> tuple[str, Located, Any]:
-    """Return (address, port without the address, same port with `published` defaulting to the target)."""
+    """Return a port's address, the port without it, and that port with its target as the default for `published`."""
     if isinstance(item.value, dict):
         port = item.without("host_ip")
         numbered = port.with_keys(published=item.get("published") or item.get("target"))

@@ -11,7 +11,7 @@ from swarmtui.parsing.located import Located
 
 
 def preserve_literals(service: Located, *, is_container: bool) -> Located:
-    """Escape literal braces and fill empty labels. Call this after interpolation, which may add braces."""
+    """Escape literal braces and turn null labels into "". Call this after interpolation, which may add braces."""
     split = read_container_argv if is_container else read_argv
     for path, rewrite in (
         ("command", lambda command: _escape_command(command, split)),

@@ -152,7 +152,6 @@ def _with_runtime(service: Located) -> Located:
 
 
 def _to_cluster_file_form(service: Located, key: str, root: Located, reader: ProjectReader) -> Located:
-    """Rewrite one service of the project `root` into `cluster.toml` form."""
     changed: dict[str, Any] = {}
     runtime = service.get("runtime")
     is_container = runtime is not None and runtime.value == Runtime.CONTAINER
