@@ -117,7 +117,7 @@ def _import_all() -> None:
     fork_server.prepare(fork_server.NODE_PROGRAM, fork_server.WARM)
     for name in LAZY:
         import_module(f"swarmtui.{name}")
-    import_module("swarmtui.cli.warm").prepare(Path(os.devnull))
+    import_module("swarmtui.cli.warm").preload_for_forks(Path(os.devnull))
     gc.freeze()
 
 

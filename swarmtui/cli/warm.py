@@ -44,7 +44,7 @@ def preload_for_forks(directory: Path) -> None:
     for _ in REGISTRY.values():
         pass  # the registry imports each command's module on first access
     converter.get_structure_hook(Manifest)
-    codec.build_deferred_hooks()  # The imports above registered more classes.
+    codec.prepare()  # The imports above registered more classes.
     parse(["status"])
     layout = Layout(directory)
     with contextlib.suppress(OSError, NotCertified):  # each command will report the error itself

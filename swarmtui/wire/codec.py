@@ -262,7 +262,7 @@ def prepare(*only: type) -> None:
         if cls.__name__ not in _SPECIAL_CODECS:
             converter.get_structure_hook(cls)
             converter.get_unstructure_hook(cls)
-    objects_codec.prepare()
+    objects_codec.build_deferred_hooks()
 
 
 def encode_message(message: Message) -> bytes:
