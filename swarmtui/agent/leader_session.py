@@ -76,9 +76,9 @@ class LeaderSession:
     async def request_secret_or_config(self, task_id: str, id: str) -> None:
         """Request a secret or config from the leader, if connected. The response is passed to `on_value`."""
         if self.is_open and self._current is not None:
-            session, name = self._current
+            session, session_id = self._current
             with suppress(SessionLost):
-                await session.send(ValueWanted(name, task_id, id))
+                await session.send(ValueWanted(session_id, task_id, id))
 
     def on_gap(self) -> None:
         """Restart the timeout for the leader's messages, because this process was suspended or paused."""
@@ -114,28 +114,28 @@ class LeaderSession:
         """Run one session. Return whether registration succeeded, and why the session ended."""
         try:
             async with await self._connect.open() as session:
-                name = new_id()
-                registered = await self._register(session, name)
+                session_id = new_id()
+                registered = await self._register(session, session_id)
                 self._reports.start_session()
                 self._woken.set()
                 self._echoes_heartbeats = False
                 self.on_gap()
-                self._current = (session, name)
+                self._current = (session, session_id)
                 self.is_open = True
                 text = f"{self._node.name} registered with the leader of term {registered.term}"
                 self._narrate("node", text, object=self._node.id)
                 try:
-                    return True, await self._run_loops(session, name, registered)
+                    return True, await self._run_loops(session, session_id, registered)
                 finally:
                     self.is_open = False
         except SessionLost as error:
             return False, str(error)
 
-    async def _register(self, session: AgentSession, name: str) -> Registered:
+    async def _register(self, session: AgentSession, session_id: str) -> Registered:
         with NODE_CLOCK.move_on_after(REGISTER_LIMIT_S):
-            await session.send(Register(self._node.id, name, self._description, self._node.address))
+            await session.send(Register(self._node.id, session_id, self._description, self._node.address))
             async for message in session:
-                if message.session != name:
+                if message.session != session_id:
                     continue
                 if isinstance(message, Registered):
                     return message
@@ -144,13 +144,13 @@ class LeaderSession:
             raise SessionLost("the session closed during registration")
         raise SessionLost(f"registration timed out after {REGISTER_LIMIT_S:g} s")
 
-    async def _run_loops(self, session: AgentSession, name: str, registered: Registered) -> str:
+    async def _run_loops(self, session: AgentSession, session_id: str, registered: Registered) -> str:
         """Run the heartbeat, report and receive loops until one of them ends, and return its reason."""
         reasons: list[str] = []
 
         async def run_loop(loop: Callable[[AgentSession, str, Registered], Awaitable[str]]) -> None:
             try:
-                reasons.append(await loop(session, name, registered))
+                reasons.append(await loop(session, session_id, registered))
             except SessionLost as error:
                 reasons.append(str(error))
             nursery.cancel_scope.cancel()
@@ -161,9 +161,9 @@ class LeaderSession:
             nursery.start_soon(run_loop, self._receive_messages)
         return reasons[0]
 
-    async def _receive_messages(self, session: AgentSession, name: str, _: Registered) -> str:
+    async def _receive_messages(self, session: AgentSession, session_id: str, _: Registered) -> str:
         async for message in session:
-            if message.session != name:  # a late message from an earlier session
+            if message.session != session_id:  # a late message from an earlier session
                 continue
             self._received_at = NODE_CLOCK.now()
             match message:
@@ -184,9 +184,9 @@ class LeaderSession:
                     continue
         return "the connection closed"
 
-    async def _send_heartbeats(self, session: AgentSession, name: str, registered: Registered) -> str:
+    async def _send_heartbeats(self, session: AgentSession, session_id: str, registered: Registered) -> str:
         pause_s = max(registered.heartbeat_s, HEARTBEAT_S_MIN)
-        beat = Beat(name)
+        beat = Beat(session_id)
         while True:
             due = NODE_CLOCK.now() + pause_s * NODE_CLOCK.beat_share
             with NODE_CLOCK.move_on_after(registered.node_timeout_s) as limit:
@@ -202,14 +202,14 @@ class LeaderSession:
             if self._echoes_heartbeats and silence_s > _silence_timeout_s(registered):
                 return f"the leader has been silent for {silence_s:.1f} s"
 
-    async def _send_reports(self, session: AgentSession, name: str, _: Registered) -> str:
+    async def _send_reports(self, session: AgentSession, session_id: str, _: Registered) -> str:
         while True:
             if self._leaving and self._reports.is_all_acknowledged:
-                await session.send(SessionEnded(name, self._leaving))
+                await session.send(SessionEnded(session_id, self._leaving))
                 return self._leaving
             report = self._reports.next_report(NODE_CLOCK.now())
             if report is not None:
-                await session.send(StatusReport(name, *report))
+                await session.send(StatusReport(session_id, *report))
                 continue
             with NODE_CLOCK.move_on_at(self._reports.expires_at or float("inf")):
                 await self._wait_for_status()

@@ -9,7 +9,7 @@ The life of a task, in which each step is a change to the store that triggers th
 
 Each step is a control loop (`reconciler`): a plain class with no clock, randomness, await or thread. It receives store
 changes and returns `Decision`s (atomic groups of operations) and its next deadline. `driver` turns one loop's decisions
-into transactions, and `manager` combines all loops. `loop` runs that `Manager` in trio; the simulator runs it in
+into transactions, and `manager` combines all loops. `runner` runs that `Manager` in trio; the simulator runs it in
 virtual time.
 
 - A loop can rebuild all its state from the store, so nothing is lost when the leader changes.

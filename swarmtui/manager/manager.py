@@ -1,4 +1,4 @@
-"""Combines a leader's control loops. It does no I/O: `loop` drives it in trio, and the simulator in virtual time.
+"""Combines a leader's control loops. It does no I/O: `runner` drives it in trio, and the simulator in virtual time.
 
 - `reconcile` returns the transactions to propose, and `on_outcome` receives the outcome of each.
 - `feed` receives the agents' messages, and `effects` returns the messages, probes and leadership checks now due.
@@ -59,7 +59,7 @@ class Manager:
         self._leases = LeaseKeeper(store, new_id)
         self.dispatcher = Dispatcher(store, term, self.health, self._reports)
         self.roles = RoleManager(store, new_id, members) if members is not None else None
-        self.reconcilers: tuple[ControlLoop, ...] = (
+        self.control_loops: tuple[ControlLoop, ...] = (
             self._reports,
             self.health,
             ReplicatedOrchestrator(store, new_id),
@@ -75,9 +75,9 @@ class Manager:
             self._leases,
             *((self.roles,) if self.roles is not None else ()),
         )
-        self._drivers = tuple(Driver(reconciler) for reconciler in self.reconcilers)
+        self._drivers = tuple(Driver(loop) for loop in self.control_loops)
         self._narrations: list[Narration] = []
-        tables = frozenset().union(*(reconciler.tables for reconciler in self.reconcilers))
+        tables = frozenset().union(*(loop.tables for loop in self.control_loops))
         self._watch = store.watch(tables=tables)
         self._watch.on_changes = wake
         self._needing_rescan: list[ControlLoop] = []
@@ -105,11 +105,11 @@ class Manager:
         if isinstance(changes, Resync):
             self._schedule_rescan()
             return
-        readers = [reconciler for reconciler in self.reconcilers if reconciler not in self._needing_rescan]
+        readers = [loop for loop in self.control_loops if loop not in self._needing_rescan]
         for change in changes:
-            for reconciler in readers:
-                if change.table in reconciler.tables:
-                    reconciler.on_change(change, moment)
+            for loop in readers:
+                if change.table in loop.tables:
+                    loop.on_change(change, moment)
             if change.table in self.dispatcher.tables:
                 self.dispatcher.on_change(change)
 
@@ -161,5 +161,5 @@ class Manager:
 
     def _schedule_rescan(self) -> None:
         """Make every loop rescan the store at the next `reconcile`. Until then the loops receive no changes."""
-        self._needing_rescan = list(self.reconcilers)
+        self._needing_rescan = list(self.control_loops)
         self.dispatcher.rescan()

@@ -11,7 +11,7 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.manager.loop import run_manager
+from swarmtui.manager.runner import run_manager
 from swarmtui.node.addresses import LostNodes
 from swarmtui.node.answers import ManagerParts
 from swarmtui.node.leadership import ConsensusMembers, LeadershipKeeper, NodeLeadership
@@ -136,11 +136,11 @@ class ManagerSide:
             recovered.storage,
             recovered.snapshots,
             log_worker,
-            self.consensus.feed,
-            self.consensus.feed_and_step,
-            self._load_installed_snapshot,
-            self.compaction.free_discarded,
-            self._emit_disk_event,
+            feed=self.consensus.feed,
+            written=self.consensus.feed_and_step,
+            installed=self._load_installed_snapshot,
+            discarded=self.compaction.free_discarded,
+            on_refusal=self._emit_disk_event,
         )
         self.keeper = LeadershipKeeper(self.consensus, events, election_timeout_s=raft.election_timeout_s)
         self._log_worker = log_worker
@@ -200,8 +200,8 @@ class ManagerSide:
         """Run the manager until cancelled. Raises DiskFailure or InvariantViolation, which must end the process."""
         wiring = Wiring(
             send=self._peers.send_raft,
-            disk=self.disk.enqueue,
-            begin_disk=self.disk.begin,
+            enqueue_disk=self.disk.enqueue,
+            start_disk_writes=self.disk.start_writes,
             role_changed=self._on_role_changed,
             applied=self._on_applied,
             status_changed=status_changed,

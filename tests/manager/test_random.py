@@ -260,6 +260,6 @@ def test_after_a_quiet_time_every_service_is_as_wanted(seed: int, start_first: b
     chaos.quiet()
     chaos.count()
     cluster = chaos.cluster
-    for reconciler in cluster.manager.reconcilers:
+    for reconciler in cluster.manager.control_loops:
         reconciler.rescan(cluster.moment)
     assert cluster.manager.reconcile(cluster.moment) == []

@@ -89,7 +89,7 @@ async def start_sole_leader(nursery):
         consensus.run,
         Wiring(
             send=lambda message: None,
-            disk=disk.enqueue,
+            enqueue_disk=disk.enqueue,
             role_changed=role_changed,
             applied=lambda index: None,
             status_changed=lambda: None,

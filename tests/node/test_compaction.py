@@ -176,7 +176,7 @@ async def test_discarded_files_and_entries_are_freed_off_the_log_thread(
     disk = Disk(log, files, InlineWorker(), never, never, installed, compaction.free_discarded)  # type: ignore[arg-type]
     nursery.start_soon(disk.run)
     disk.enqueue(effect)
-    assert disk.begin(lambda: True) is None
+    assert disk.start_writes(lambda: True) is None
     await trio.testing.wait_all_tasks_blocked()
     assert done == steps
 

@@ -179,13 +179,13 @@ async def test_no_step_runs_after_one_has_failed():
             consensus, disk = await start_sole_leader(nursery)
             await trio.testing.wait_all_tasks_blocked()
             wiring, before = consensus._wiring, len(disk.writes)
-            wiring.disk = fail
+            wiring.enqueue_disk = fail
             called = False
             consensus.proposals.begin(Bundle.of([encode(put("k", b"v"))]), consensus.core.term, lambda outcomes: None)
             with pytest.raises(ValueError, match="a fault"):
                 consensus.step()
             called = True
-            wiring.disk = disk.enqueue
+            wiring.enqueue_disk = disk.enqueue
             consensus.step()
             consensus.feed_and_step(Tick())
             assert len(disk.writes) == before

@@ -64,13 +64,13 @@ def disk(thread: FakeWorker, reported: list[Any]) -> Disk:
 def enqueue(disk: Disk, *sequences: int) -> Written | None:
     for sequence in sequences:
         disk.enqueue(Write(sequence, None, None, ()))
-    return disk.begin(lambda: True)
+    return disk.start_writes(lambda: True)
 
 
 async def test_a_fast_write_is_reported_synchronously(disk, thread, reported):
     assert enqueue(disk, 1, 2) == Written(2)
     assert enqueue(disk, 3) == Written(3)
-    assert disk.begin(lambda: True) is None  # nothing is queued
+    assert disk.start_writes(lambda: True) is None  # nothing is queued
     assert thread.calls == ["waits for [1, 2]", "waits for [3]"]
     assert reported == []  # they were already returned by `begin`
 
@@ -103,7 +103,7 @@ async def test_after_a_slow_write_the_loop_does_not_wait_for_a_while(disk, threa
 
 async def test_a_busy_loop_does_not_wait_for_the_write(disk, thread, reported):
     disk.enqueue(Write(1, None, None, ()))
-    assert disk.begin(lambda: False) is None
+    assert disk.start_writes(lambda: False) is None
     assert thread.calls == ["begins [1]"]
     thread.finish()
     assert reported == [Written(1)]

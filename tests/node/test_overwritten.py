@@ -48,7 +48,7 @@ def consensus(nursery) -> Consensus:
     consensus = fresh_member(FIVE)
     wiring = Wiring(
         send=lambda message: None,
-        disk=lambda effect: consensus.feed(Written(effect.sequence)),
+        enqueue_disk=lambda effect: consensus.feed(Written(effect.sequence)),
         role_changed=lambda effect: None,
         applied=lambda index: None,
         status_changed=lambda: None,

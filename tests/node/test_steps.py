@@ -30,7 +30,7 @@ async def follower(nursery, actions) -> Consensus:
     consensus = fresh_member(PAIR)
     wiring = Wiring(
         send=lambda message: actions.append(f"sends {type(message).__name__}"),
-        disk=lambda effect: actions.append(f"writes {[entry.index for entry in effect.entries]}"),
+        enqueue_disk=lambda effect: actions.append(f"writes {[entry.index for entry in effect.entries]}"),
         role_changed=lambda effect: None,
         applied=lambda index: actions.append(f"applied {index}"),
         status_changed=lambda: None,
@@ -54,8 +54,8 @@ def append(index: int, commit: int) -> Received:
 
 async def test_a_fast_write_is_acknowledged_in_the_same_step_before_applying(follower, actions):
     consensus, wiring, wanted = follower, follower._wiring, []
-    wiring.disk = wanted.append
-    wiring.begin_disk = lambda may_block: Written(wanted.pop().sequence) if wanted else None
+    wiring.enqueue_disk = wanted.append
+    wiring.start_disk_writes = lambda may_block: Written(wanted.pop().sequence) if wanted else None
     actions.clear()
     consensus.feed_and_step(append(3, commit=2))
     assert actions == ["sends AppendReply", "applied 2"]
@@ -65,7 +65,7 @@ async def test_a_fast_write_is_acknowledged_in_the_same_step_before_applying(fol
 async def test_the_loop_blocks_on_the_disk_only_with_at_most_one_pending_call(sole_leader, actions):
     consensus, disk = sole_leader
     disk.held = True
-    consensus._wiring.begin_disk = lambda may_block: actions.append(may_block())
+    consensus._wiring.start_disk_writes = lambda may_block: actions.append(may_block())
     term = consensus.status().term
     for key in ("a", "b", "c"):
         consensus.proposals.begin(Bundle.of([encode(put(key, b"v"))] * 2), term, lambda outcomes: None)
@@ -86,7 +86,7 @@ async def test_the_loop_blocks_on_the_disk_only_with_at_most_one_pending_call(so
 )
 async def test_the_loop_does_not_block_on_the_disk_shortly_after_a_read(follower, actions, autojump_clock, read):
     consensus, wiring = follower, follower._wiring
-    wiring.begin_disk = lambda may_block: actions.append(f"may wait: {may_block()}")
+    wiring.start_disk_writes = lambda may_block: actions.append(f"may wait: {may_block()}")
     for index, waits in ((3, True), (4, False), (5, True)):
         actions.clear()
         if not waits:
@@ -121,7 +121,7 @@ async def test_reads_that_are_requested_before_the_next_step_share_one_request(f
 def test_messages_are_flushed_per_peer(actions):
     wiring = Wiring(
         send=lambda message: actions.append(message),
-        disk=lambda effect: None,
+        enqueue_disk=lambda effect: None,
         role_changed=lambda effect: None,
         applied=lambda index: None,
         status_changed=lambda: None,

@@ -89,7 +89,7 @@ async def test_S53_node_stops_and_reports_nothing_as_written(
         disk.enqueue(node.make(node.run(2, 3)))
         disk.enqueue(Compact(1))
         disk.enqueue(node.make(node.run(4, 5)))
-        assert disk.begin(lambda: waits) is None
+        assert disk.start_writes(lambda: waits) is None
         with pytest.raises(DiskFailure), trio.fail_after(5):
             await disk.run()
     assert reported == []
@@ -129,12 +129,12 @@ async def test_refused_writes_are_retried_in_order_without_stopping_the_node(
         nursery.start_soon(disk.run)
         node.disk.on_step = refuse_thrice
         disk.enqueue(node.make(node.run(2, 3)))
-        assert disk.begin(lambda: True) is None
+        assert disk.start_writes(lambda: True) is None
         disk.enqueue(node.make(node.run(4, 5)))
         disk.enqueue(Compact(0))
         disk.enqueue(node.make(node.run(6, 7)))
         disk.enqueue(node.make(node.run(8, 9)))
-        assert disk.begin(lambda: True) is None
+        assert disk.start_writes(lambda: True) is None
         assert "Too many open files; this node has too many files and connections open" in disk.refusal
         with trio.fail_after(5):
             await last.wait()

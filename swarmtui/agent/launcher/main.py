@@ -239,7 +239,7 @@ class Launcher:
         limiter = Limiter(mark, limits, time.monotonic()) if limits else None
         with (
             Streams(frame.get("input"), owner) as streams,
-            limiter.apply_during_spawn() if limiter else contextlib.nullcontext() as enter,
+            limiter.apply_during_spawn() if limiter else contextlib.nullcontext() as add_to_cgroup,
         ):
             pid = spawn(
                 arguments,
@@ -248,7 +248,7 @@ class Launcher:
                 streams.theirs,
                 label_for(mark),
                 has_terminal=streams.is_terminal,
-                before_exec=enter,
+                before_exec=add_to_cgroup,
             )
             names, stdin = streams.take_launcher_ends()
         row = read_process(pid)

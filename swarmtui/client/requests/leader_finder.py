@@ -57,31 +57,33 @@ class LeaderFinder:
         A manager that refuses because it has no quorum or leader may be partitioned, so others are tried too. `on_send`
         is called with a manager's name before the call is sent to it.
         """
-        refused: tuple[Outcome, ...] = ()
+        last_refusals: tuple[Outcome, ...] = ()
         deadline = self._connections.clock.now() + call.timeout_s
         if (leader := self._confirmed_leader_caller()) is not None:
             outcomes = await self._call(leader, call, on_send)
             if outcomes is not None and not _should_try_elsewhere(outcomes):
                 return outcomes
-            refused, self._connections.leader = outcomes or (), ""
+            last_refusals = outcomes or ()
+            self._connections.leader = ""
             if self._connections.clock.now() >= deadline:
-                return refused or (NOT_ACCEPTED,) * call.count
+                return last_refusals or (NOT_ACCEPTED,) * call.count
         for _ in range(SEARCHES_MAX):
-            managers, reachable_counts = await self._rank_managers(deadline, refused=bool(refused))
+            managers, reachable_counts = await self._rank_managers(deadline, was_refused=bool(last_refusals))
             call = attrs.evolve(call, timeout_s=max(0.0, deadline - self._connections.clock.now()))
-            if refused and max(reachable_counts.values(), default=0) < refused[0].needed:
-                return refused  # no other manager can reach a quorum either
+            if last_refusals and max(reachable_counts.values(), default=0) < last_refusals[0].needed:
+                return last_refusals  # no other manager can reach a quorum either
             for manager in managers:
                 outcomes = await self._connect_and_call(manager.name, call, on_send)
                 if outcomes is None:
                     continue
                 if not _should_try_elsewhere(outcomes):
                     return outcomes
-                refused, self._connections.leader = outcomes, ""
+                last_refusals = outcomes
+                self._connections.leader = ""
                 break
             else:
                 raise self._connections.unreachable_error(len(managers))
-        return refused
+        return last_refusals
 
     async def _connect_and_call(
         self, manager: str, call: Propose, on_send: Callable[[str], None]
@@ -136,16 +138,16 @@ class LeaderFinder:
         is_fresh = now - link.heard_at < LEADER_SILENCE_MAX_S and now - self._checked_at < LEADER_RECHECK_S
         return link.open_caller if is_fresh else None
 
-    async def _rank_managers(self, deadline: float, *, refused: bool) -> tuple[list[NodeEntry], dict[str, int]]:
+    async def _rank_managers(self, deadline: float, *, was_refused: bool) -> tuple[list[NodeEntry], dict[str, int]]:
         """Return the managers in the order to try them, and the number of voters that each queried manager reaches.
 
-        The leader comes first, then the best-connected managers. `refused` means that a manager has already refused
-        this call. Raises NoHost or NoQuorum if no manager is connected by the deadline.
+        The leader comes first, then the best-connected managers. `was_refused` means that a manager has already
+        refused this call. Raises NoHost or NoQuorum if no manager is connected by the deadline.
         """
         connections = self._connections
         if await self._confirm_leader():
             return connections.managers(), {}
-        if not refused and self._has_just_lost_leader():
+        if not was_refused and self._has_just_lost_leader():
             return connections.managers(), {}  # connected managers come first
         reachable_counts = await self.search()
         if not self._is_connected():

@@ -72,8 +72,8 @@ async def run_logs(context: Context, arguments: Arguments) -> None:
 async def run_create(context: Context, arguments: Arguments) -> None:
     name = arguments.get_text("name") or random_service_name()
     spec = build_spec(arguments, name, _service_inputs(context), lambda text: context.out.show(Note(text)))
-    bind = await make_id_resolver(context, arguments)
-    service = Service(id=new_id(), spec=bind(spec))
+    with_secret_and_config_ids = await make_id_resolver(context, arguments)
+    service = Service(id=new_id(), spec=with_secret_and_config_ids(spec))
     await context.cluster.transact(Transaction((Create(service),)))
     context.out.show(Line(service.id, "ID"))
     if not arguments.get_flag("detach"):
@@ -96,10 +96,10 @@ async def run_update(context: Context, arguments: Arguments) -> None:
         await run_rollback(context, arguments)
         return
     word = arguments.value(SERVICE)
-    bind = await make_id_resolver(context, arguments)
+    with_secret_and_config_ids = await make_id_resolver(context, arguments)
 
     def change(spec: ServiceSpec) -> ServiceSpec:
-        return bind(updated_spec(spec, arguments, _service_inputs(context)))
+        return with_secret_and_config_ids(updated_spec(spec, arguments, _service_inputs(context)))
 
     if arguments.get_flag("force") or arguments.get_text("image"):
         service = await _update_with_image(context, word, change)

@@ -176,13 +176,13 @@ class ReplicatedOrchestrator(Orchestrator):
         occupied = [slot for slot in grouped.values() if slot.occupied]
         kept, surplus = yield from _split_surplus(occupied, service.mode.replicas, slots)
         steps = [slots.remove(slot) for slot in surplus[:OPERATIONS_MAX]]
-        filled = _slots_to_fill(grouped, service.mode.replicas - len(kept))
-        steps += [Step((Create(slots.next_task(slot)),)) for slot in filled.values()]
+        to_fill = _slots_to_fill(grouped, service.mode.replicas - len(kept))
+        steps += [Step((Create(slots.next_task(slot)),)) for slot in to_fill.values()]
         vacant = (slot for slot in grouped.values() if slot.tasks and not slot.occupied)
-        steps += [slots.remove(slot) for slot in vacant if slot.number not in filled]
+        steps += [slots.remove(slot) for slot in vacant if slot.number not in to_fill]
         moves = rebalance(slots, kept)
         present: list[Slot] = []  # slots that need no step so far; the rolling update may change only these
-        restarting = list(filled.values())  # slots that are being filled, restarted or moved
+        restarting = list(to_fill.values())  # slots that are being filled, restarted or moved
         operation_count = sum(len(step.operations) for step in steps)
         for number, slot in enumerate(kept, start=1):
             if operation_count >= OPERATIONS_MAX:

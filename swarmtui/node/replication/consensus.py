@@ -238,7 +238,7 @@ class Consensus:
         effects = self._drain()
         if effects:
             self._carry_out(effects, wiring)
-        while (written := wiring.begin_disk(self._may_block_on_disk)) is not None:  # the write finished while blocking
+        while (written := wiring.start_disk_writes(self._may_block_on_disk)) is not None:  # finished while blocking
             self.core.feed(written, NODE_CLOCK.now())
             self._carry_out(self._drain(), wiring)
         if self._to_apply:
@@ -266,7 +266,7 @@ class Consensus:
                 case Send():
                     continue
                 case Write():
-                    wiring.disk(effect)
+                    wiring.enqueue_disk(effect)
                 case Apply(entries):
                     self._to_apply.extend(entries)
                 case Accepted():
@@ -291,7 +291,7 @@ class Consensus:
                 case Expelled():
                     wiring.expelled(effect.reason)
                 case _:
-                    wiring.disk(effect)
+                    wiring.enqueue_disk(effect)
 
     def _apply_next_entries(self, wiring: Wiring) -> None:
         store, index, size_bytes = self.store, 0, 0

@@ -15,8 +15,8 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TypeVar, TypeVarTuple
 
+import outcome
 import trio
-from outcome import Outcome
 
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.raft.effects import Compact, InstallSnapshot, ReadChunk, Write, WriteChunk
@@ -76,10 +76,10 @@ class Disk:
         self._wakeup = Wakeup()  # wakes the task of `run`
 
     def enqueue(self, effect: DiskEffect) -> None:
-        """Add an effect to the queue. `begin` starts the queued effects in order."""
+        """Add an effect to the queue. `start_writes` starts the queued effects in order."""
         self._queue.append(effect)
 
-    def begin(self, may_block: MayBlock) -> Written | None:
+    def start_writes(self, may_block: MayBlock) -> Written | None:
         """Start the next queued effects, unless the disk is busy.
 
         If `may_block` allows it, block briefly and return the result, because a fast disk finishes sooner than the
@@ -122,7 +122,7 @@ class Disk:
         if writes:
             self._worker.begin(partial(self._on_write_done, writes), self._storage.write_many, writes)
 
-    def _handle_write_result(self, writes: list[Write], result: Outcome[None]) -> bool:
+    def _handle_write_result(self, writes: list[Write], result: outcome.Outcome[None]) -> bool:
         """Return whether the Writes are durable. After a temporary error, `run` retries them and the queue waits."""
         try:
             result.unwrap()
@@ -134,7 +134,7 @@ class Disk:
         self._busy = False
         return True
 
-    def _on_write_done(self, writes: list[Write], result: Outcome[None]) -> None:
+    def _on_write_done(self, writes: list[Write], result: outcome.Outcome[None]) -> None:
         try:
             if self._handle_write_result(writes, result):
                 self._start_queued_writes()  # keep the disk busy while the core handles the result
@@ -205,15 +205,15 @@ class Disk:
                 self._feed(ChunkRead(effect.peer, effect.mark, effect.offset, data or b"", missing=data is None))
             case WriteChunk():
                 try:
-                    outcome, next_offset = await self._worker.run(
+                    chunk_outcome, next_offset = await self._worker.run(
                         self._snapshots.receive, effect.mark, effect.offset, effect.data
                     )
                 except DiskRefuses as refusal:  # the leader resends the chunk; retrying here would delay votes
                     self._set_temporary_error(str(refusal))
-                    outcome, next_offset = ChunkOutcome.STORED, effect.offset
+                    chunk_outcome, next_offset = ChunkOutcome.STORED, effect.offset
                 else:
                     self._set_temporary_error("")
-                self._feed(ChunkWritten(effect.mark, next_offset, outcome))
+                self._feed(ChunkWritten(effect.mark, next_offset, chunk_outcome))
             case InstallSnapshot():
                 await self.run_with_retries(self._storage.install, effect.mark, effect.kept)
                 await self._installed(effect)

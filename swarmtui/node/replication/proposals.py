@@ -22,9 +22,9 @@ from swarmtui.node.wakeup import Promise, Wakeup
 from swarmtui.objects.codec import MalformedObject, encode
 from swarmtui.objects.operations import Result, Transaction, Verdict
 from swarmtui.objects.transactions import Bundle, encode_transactions
+from swarmtui.raft import inputs
 from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.entries import EntryKind
-from swarmtui.raft.inputs import Input, Proposed
 from swarmtui.store.batching import Batcher
 from swarmtui.store.validation import validate_encoded
 from swarmtui.stretched_clock import NODE_CLOCK
@@ -88,7 +88,7 @@ class Proposals:
 
     def __init__(
         self,
-        feed: Callable[[Input], None],
+        feed: Callable[[inputs.Input], None],
         on_queued: Callable[[], None],
         *,
         wall: Callable[[], float],
@@ -204,7 +204,7 @@ class Proposals:
             payloads = tuple([entry.close(time) for entry in entries])
             self._ticket += 1
             self._flushed[self._ticket] = entries
-            self._feed(Proposed(self._ticket, term, payloads, EntryKind.TRANSACTIONS))
+            self._feed(inputs.Proposed(self._ticket, term, payloads, EntryKind.TRANSACTIONS))
 
     # ---- deciding ----
 

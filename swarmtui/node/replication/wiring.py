@@ -17,13 +17,13 @@ class Wiring:
     """The callbacks that carry out the core's effects, set in `ManagerSide.run`. They never block for long."""
 
     send: Callable[[AnyMessage], None]
-    disk: Callable[[DiskEffect], None]
+    enqueue_disk: Callable[[DiskEffect], None]
     role_changed: Callable[[RoleChanged], None]
     applied: Callable[[int], None]
     status_changed: Callable[[], None]  # the Raft status that observers see may have changed
     members_changed: Callable[[], None] = lambda: None
-    # Starts the effects queued by `disk`; see `Disk.begin`.
-    begin_disk: Callable[[MayBlock], Written | None] = lambda may_block: None
+    # Starts the effects queued by `enqueue_disk`; see `Disk.start_writes`.
+    start_disk_writes: Callable[[MayBlock], Written | None] = lambda may_block: None
     expelled: Callable[[str], None] = lambda reason: None  # this member was removed from the cluster
     flush: Callable[[], None] = lambda: None  # writes the messages queued by `send` to their sockets
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
 
+import attrs
 import trio
 
 from swarmtui.node.replication.consensus import Consensus
@@ -29,6 +30,13 @@ class NotSent(Exception):
 
 class Lost(Exception):
     """The write was forwarded, but its outcome is unknown."""
+
+
+@attrs.frozen
+class _Retry:
+    """An attempt that appended nothing and can be repeated."""
+
+    reason: str
 
 
 Forward = Callable[[str, Propose, float], Awaitable[Proposed]]
@@ -61,10 +69,10 @@ class WriteRouter:
         while True:
             left_s = deadline - NODE_CLOCK.now()
             await self._wait_if_leader_reported_dead(call)
-            outcomes = await self._propose_once(call, left_s)
-            if isinstance(outcomes, tuple):
-                return Proposed(outcomes)
-            reason = outcomes or reason
+            attempt = await self._propose_once(call, left_s)
+            if not isinstance(attempt, _Retry):
+                return Proposed(attempt)
+            reason = attempt.reason or reason
             if NODE_CLOCK.now() >= leader_deadline or call.forwarded:
                 return Proposed((self._no_leader_outcome(reason),) * call.count)
             retry_at = NODE_CLOCK.now() + RETRY_INTERVAL_S if self._consensus.leader_id else leader_deadline
@@ -78,29 +86,29 @@ class WriteRouter:
                 while self._consensus.leader_id == call.lost:
                     await self._consensus.wait_for_leader_change()
 
-    async def _propose_once(self, call: Propose, timeout_s: float) -> tuple[Outcome, ...] | str:
+    async def _propose_once(self, call: Propose, timeout_s: float) -> tuple[Outcome, ...] | _Retry:
         """Propose or forward the call once. Return its outcomes, or the reason why it should be retried."""
         leader, term = self._consensus.leader_id, self._consensus.core.term
         if leader == self._node_id:
             outcomes = await self._consensus.proposals.submit_encoded(call.bundle, term, timeout_s)
-            return self._outcomes_or_retry_reason(self._with_quorum_counts(outcomes))
+            return self._outcomes_or_retry(self._with_quorum_counts(outcomes))
         if call.forwarded or not leader:
-            return "no leader is known"
+            return _Retry("no leader is known")
         try:
             proposal = Propose(call.bundle, timeout_s, forwarded=True)
             answer = await self._forward(leader, proposal, timeout_s * NODE_CLOCK.factor)  # in real seconds
         except NotSent as error:
-            return str(error)
+            return _Retry(str(error))
         except Lost as error:
             unknown = Outcome(Fate.UNKNOWN, rule=LOST, reason=f"sent to the leader, but {error}; {CHECK_BEFORE_RETRY}")
             return (unknown,) * call.count
-        return self._outcomes_or_retry_reason(answer.outcomes)
+        return self._outcomes_or_retry(answer.outcomes)
 
     @staticmethod
-    def _outcomes_or_retry_reason(outcomes: tuple[Outcome, ...]) -> tuple[Outcome, ...] | str:
+    def _outcomes_or_retry(outcomes: tuple[Outcome, ...]) -> tuple[Outcome, ...] | _Retry:
         """Return the reason for the refusal if the whole call should be retried, otherwise the outcomes."""
         if outcomes and all(outcome.fate is Fate.REFUSED and outcome.rule in RETRY_RULES for outcome in outcomes):
-            return outcomes[0].reason
+            return _Retry(outcomes[0].reason)
         return outcomes
 
     def _with_quorum_counts(self, outcomes: tuple[Outcome, ...]) -> tuple[Outcome, ...]:

@@ -436,7 +436,7 @@ def test_reconciling_again_without_changes_proposes_nothing(cluster: MiniCluster
     for _ in range(20):
         cluster.run(0.37)
         assert cluster.manager.reconcile(cluster.moment) == []
-        for reconciler in cluster.manager.reconcilers:
+        for reconciler in cluster.manager.control_loops:
             reconciler.rescan(cluster.moment)
         assert cluster.manager.reconcile(cluster.moment) == []
 

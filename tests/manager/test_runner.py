@@ -10,7 +10,7 @@ import trio
 import trio.testing
 
 from swarmtui.manager.leadership import OutcomeUnknown, ProposalRefused, SessionBroken, SessionKey
-from swarmtui.manager.loop import run_manager
+from swarmtui.manager.runner import run_manager
 from swarmtui.objects import codec
 from swarmtui.objects.dispatch import Assignment, Register, Registered, ReportReceived, StatusReport
 from swarmtui.objects.identifiers import new_id
