@@ -10,7 +10,7 @@ import attrs
 from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskState
 
-STATUSES_PER_REPORT_MAX = 100  # Each report becomes one store transaction.
+STATUSES_PER_REPORT_MAX = 100  # The leader merges the reports of all nodes into batches for the store.
 REPORTS_IN_FLIGHT_MAX = 2  # a low limit, so that many simultaneous changes are batched into few reports
 RESEND_S = 2.0
 

@@ -11,7 +11,7 @@ After any failure before GO, this process runs the command itself. A command tha
 Our open files are not sent before GO: a suspended warm process would keep our output pipe open and block its reader.
 SIGINT and SIGTSTP are forwarded to the fork. Any other signal kills this process, which also ends the fork.
 
-Every command starts here, so this module imports very little.
+Most commands pass through here first (`start`), so this module imports very little.
 """
 
 from __future__ import annotations

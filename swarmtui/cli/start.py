@@ -1,7 +1,7 @@
 """The `swarmtui` entry point, which keeps startup and exit fast.
 
-If a cluster is running, its warm process runs most commands (`handover`). Otherwise garbage collection is switched off
-during the imports and at exit, which saves a fifth of the time that `swarmtui ps` takes.
+If a cluster is running, its warm process runs the commands marked `brief` (`handover`). Otherwise garbage collection is
+switched off during the imports and at exit, which saves a fifth of the time that `swarmtui ps` takes.
 """
 
 from __future__ import annotations

@@ -66,7 +66,7 @@ class SessionBroken:
 
 
 class SessionPort(Protocol):
-    """The transport for all agent sessions, including those that other managers relay."""
+    """The interface to all agent sessions, including those that other managers relay. It is not a TCP port."""
 
     @property
     def incoming(self) -> trio.MemoryReceiveChannel[tuple[SessionKey, DispatchMessage | SessionBroken]]: ...

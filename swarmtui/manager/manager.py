@@ -1,6 +1,7 @@
 """Combines a leader's control loops. It does no I/O: `runner` drives it in trio, and the simulator in virtual time.
 
-- `reconcile` returns the transactions to propose, and `on_outcome` receives the outcome of each.
+- `reconcile` returns the transactions to propose, and `on_outcome` receives the outcome of each. `runner` calls
+  `reconcile_incrementally` instead, so that it can let other tasks run in between.
 - `feed` receives the agents' messages, and `effects` returns the messages, probes and leadership checks now due.
 - `take_membership_requests` returns changes to the Raft membership, and `on_membership_result` receives the result of
   each.

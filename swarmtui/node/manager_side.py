@@ -123,7 +123,7 @@ class ManagerSide:
             keep_entries=raft.keep_entries,
         )
         core = RaftCore(
-            node_id=node.member_id,
+            node_id=node.member_id,  # in `raft`, a node ID is a member ID, which changes with each promotion
             cluster=manifest.id,
             options=options,
             restored=recovered.storage.restored,

@@ -267,8 +267,10 @@ class Node:
             )
             self.peers.send_agent_message(peer_id, redirection)
         elif self._manager_side is None or self._connector.is_for_local_agent(peer_id, message):  # type: ignore[arg-type]
+            # From the leader to this node's agent.
             self._deliver_to_agent(peer_id, message)  # type: ignore[arg-type]
         else:
+            # From the peer's agent to the dispatcher.
             self.sessions.on_agent_message(peer_id, message)  # type: ignore[arg-type]
 
     def _on_peer_connected(self, node_id: str) -> None:

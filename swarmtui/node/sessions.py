@@ -38,7 +38,7 @@ ValueProvider = Callable[[str, ValueWanted], ValueGiven | None]
 
 @attrs.define
 class LeaderPort:
-    """The dispatcher's end of all sessions, for one term as leader."""
+    """The dispatcher's end of all sessions, for one term as leader: an in-memory `SessionPort`, not a TCP port."""
 
     incoming: trio.MemoryReceiveChannel[Delivered]
     _deliver: trio.MemorySendChannel[Delivered]
@@ -158,14 +158,14 @@ class SessionRouter:
     # ---- leader and connection changes ----
 
     def open_leader_port(self) -> LeaderPort:
-        """Open the dispatcher's port on becoming the leader. Agent messages then arrive in its `incoming`."""
+        """Create the dispatcher's end of the sessions on becoming the leader. Agent messages arrive in `incoming`."""
         deliver, incoming = trio.open_memory_channel[Delivered](INCOMING_MAX)
         self._end_relays("this manager is now the leader")
         self._port = LeaderPort(incoming, deliver, self._send_to_session, self._probe, self._provide_value)
         return self._port
 
     def close_leader_port(self) -> None:
-        """Close the dispatcher's port and end all its sessions."""
+        """Drop the dispatcher's end of the sessions, and end them all."""
         port, self._port = self._port, None
         if port is not None:
             for key in port.sessions:

@@ -48,7 +48,7 @@ class Beat:
 class StatusReport:
     """Agent to dispatcher: the statuses of all tasks at the start of a session, and then of those that changed.
 
-    A report is resent until `ReportReceived` acknowledges its `serial`.
+    If `ReportReceived` does not acknowledge `serial` in time, the statuses still current are resent under a new serial.
     """
 
     session: str

@@ -1,6 +1,7 @@
 """Encodes the most common transaction, a single Put, as a flat array that is fast to decode.
 
 Other transactions are encoded as maps (`codec`). The map form of a single Put is valid too.
+`codec.decode` turns the array back into a `Transaction`.
 """
 
 from __future__ import annotations

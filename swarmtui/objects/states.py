@@ -12,7 +12,8 @@ import enum
 class TaskState(enum.IntEnum):
     """A task's observed or desired state (swarmkit api/types.proto).
 
-    The node's agent controls a task from ASSIGNED to RUNNING. The managers control it before and after that.
+    The node's agent reports the observed states from ACCEPTED to REJECTED, including COMPLETE, SHUTDOWN and FAILED. The
+    managers set the earlier ones, ORPHANED and the desired state, and can also reject a task.
     """
 
     NEW = 0

@@ -136,7 +136,7 @@ class RaftCore(RaftState):
         if owed is not None and self.hard_state_is_durable:
             self.send(owed)
             self.ballot.owed = None
-        if not isinstance(self.role, Follower):
+        if not isinstance(self.role, Follower):  # a follower acknowledges in `Follower.flush`, at the next drain
             self.role.on_written()
 
     def _on_applied(self, event: Applied) -> None:

@@ -289,7 +289,7 @@ class Follower:
                 session=self.session,
                 accepted=True,
                 match=match,
-                previous_index=agreed,
+                previous_index=agreed,  # when accepted: the last index that matches the leader's log, durable or not
                 round=self.round,
             )
         )

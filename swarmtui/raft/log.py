@@ -65,7 +65,7 @@ class Log:
         self._record_sizes(self._entries)
         self.last = base + len(self._entries)
         self.durable = self.last
-        self.written = self.last  # the last index included in a Write
+        self.written = self.last  # the last index issued in a Write; the input `Written` advances `durable`
         self.sequence = 0  # sequence number of the latest Write
         self.completed = 0  # all Writes up to here are durable
         self._truncate_after: int | None = None

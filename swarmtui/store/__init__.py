@@ -1,7 +1,8 @@
 """The replicated state machine. Managers that apply the same log have the same store.
 
-`Store` has one table per kind of object. Only `apply` changes it: it takes a log entry and returns one Result per
-transaction. `get`, `all`, `tasks`, `keys` and `watch` read it.
+`Store` has one table per kind of object. `apply` changes it: it takes a log entry and returns one Result per
+transaction. `restore` and `adopt` replace its contents with a snapshot. `get`, `all`, `tasks`, `keys` and `watch`
+read it.
 
 Invariants:
 

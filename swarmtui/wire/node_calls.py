@@ -89,8 +89,8 @@ class NodeReport:
 class Propose:
     """Submit transactions, each of which succeeds or fails independently. Answered by Proposed.
 
-    A follower forwards the call to the leader, at most once. The bundle's bytes are forwarded and logged without being
-    decoded.
+    A follower forwards the call to the leader, at most once. The bundle's bytes are forwarded and logged unchanged:
+    the leader decodes them for validation, but does not encode them again.
 
     `lost` is the ID of a leader whose connection to the caller has just broken. A follower that still follows that
     leader waits briefly for a new one, because a write forwarded to a dying process would have an unknown outcome.
@@ -99,7 +99,7 @@ class Propose:
     bundle: Bundle
     timeout_s: float = 10.0
     forwarded: bool = False
-    lost: str = ""
+    lost: str = ""  # the node ID of a leader that seems to have died
 
     @classmethod
     def of(cls, *transactions: Transaction, timeout_s: float = 10.0) -> Propose:
@@ -115,9 +115,11 @@ class Propose:
 class Outcome:
     """The reply to one proposed transaction. `fate` says whether it took effect.
 
-    `result` is set only if the transaction reached the store, which applied or rejected it. On failure, `reason` is a
-    message for the user, and `rule` is an error code: a constant of `wire.rules`, a `Verdict`, or a label such as
-    "disk". `reachable`, `needed` and `voters` are set if the failure was a lack of quorum.
+    An Outcome and its `Fate` cover the whole request; a `Result` and its `Verdict` are the store's part of it. `result`
+    is set only if the transaction reached the store. The fate is then DONE if the verdict is DONE, and else REFUSED.
+
+    On failure, `reason` is a message for the user, and `rule` is an error code: a constant of `wire.rules`, a
+    `Verdict`, or a label such as "disk". `reachable`, `needed` and `voters` are set if there was no quorum.
     """
 
     fate: Fate

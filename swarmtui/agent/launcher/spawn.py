@@ -1,8 +1,9 @@
 """Starts a task's process with fork and exec.
 
-Between the two calls, the child joins its cgroup, starts a session, arranges to die with the launcher (Linux), resets
-the signal handlers and mask that exec would preserve, restores the user's limit on open files, and sets the task's
-label. A plain fork is safe here because the launcher never has a second thread.
+Between the two calls, the parent moves the child to its cgroup, if it has one. The child then starts a session,
+arranges to die with the launcher (Linux), resets the signal handlers and mask that exec would preserve, restores the
+user's limit on open files, and sets the task's label. A plain fork is safe here because the launcher never has a
+second thread.
 """
 
 from __future__ import annotations

@@ -161,7 +161,7 @@ class Writes:
     async def _prepare_session(self) -> None:
         """Fetch a recent log index if a new session needs one, and check for cancellation."""
         if not self._connections.index_seen:
-            await self._finder.search()
+            await self._finder.search()  # the managers' reports set `index_seen`, which becomes the session's `since`
         await trio.lowlevel.checkpoint_if_cancelled()
 
     def _new_write(self, transaction: Transaction | OnePut, timeout_s: float) -> _Write:

@@ -140,7 +140,7 @@ class Dispatcher:
             return
         before = change.before if isinstance(change.before, Task) else None
         after = change.after if isinstance(change.after, Task) else None
-        for task in (before, after):
+        for task in (before, after):  # an assigned task never changes node, so at most one session is affected
             if task is not None and (session := self._sessions.get(task.node_id)) is not None:
                 session.on_task_change(before, after)
                 self._dirty_nodes[task.node_id] = None

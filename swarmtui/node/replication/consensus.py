@@ -103,7 +103,7 @@ class Consensus:
         self.core.feed(proposed, NODE_CLOCK.now())
 
     def _on_proposal(self) -> None:
-        """Schedule a step for a new proposal, unless a disk result will trigger one anyway."""
+        """Schedule `_step`, which calls `Proposals.flush`, unless a disk result will trigger a step anyway."""
         if not self._is_writing:
             self._wakeup.set()
 

@@ -161,7 +161,7 @@ class Proposals:
             if entries is None:
                 entries = self._open[term] = [self._new_entry()]
             self._add_to_entries(call, bundle, entries)
-        self._on_queued()
+        self._on_queued()  # `Consensus._step` calls `flush` next, once no disk write is in progress
         return call
 
     def _new_entry(self) -> _OpenEntry:

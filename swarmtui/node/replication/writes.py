@@ -1,8 +1,9 @@
 """Proposes a client's write if this node is the leader, or else forwards it to the leader (one hop at most).
 
 While no leader is known, a write waits for up to two election timeouts, which hides most elections from clients. After
-that it is refused with the number of reachable managers. A write that was certainly not appended is retried with the
-next leader. One that was forwarded but not answered is *unknown*, and only its client may send it again.
+that it is refused with the number of reachable managers. A write that this node could neither append nor forward is
+retried with the next leader. If the node that it was forwarded to no longer leads, the refusal goes back to the client,
+which retries. A write that was forwarded but not answered is *unknown*, and only its client may send it again.
 """
 
 from __future__ import annotations
