@@ -46,7 +46,7 @@ def test_every_kind_of_update_verdict_occurs_and_is_correct(seeds):
     assert counts["downs"]
     assert all(
         counts[f"orders {order}"]
-        for order in ("apply_restart", "apply_start", "apply_stop", "with_forced_label", "scaled_to_zero")
+        for order in ("apply_restart", "apply_start", "apply_stop", "with_labeled_forced_update", "scaled_to_zero")
     )
     assert all(counts[f"updates {state}"] for state in UpdateState if state is not UpdateState.ROLLBACK_PAUSED)
 

@@ -22,7 +22,7 @@ pytestmark = [
 ]
 
 
-@pytest.mark.parametrize("lost", ["start", "wait", "signals"])
+@pytest.mark.parametrize("lost", ["start", "wait", "received_signals"])
 async def test_a_migration_runs_once_with_a_late_engine_clock_and_a_lost_answer(
     tmp_path: Path,
     engine: OwnEngine,
