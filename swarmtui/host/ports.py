@@ -277,7 +277,7 @@ class PublishedPorts:
                     return
                 if trio.current_time() >= deadline:
                     break
-            if published.service.wants_no_tasks or published.scope.cancel_called:
+            if published.service.wants_none or published.scope.cancel_called:
                 return
             with trio.move_on_at(min(deadline, trio.current_time() + TARGET_RETRY_S) if targets else deadline):
                 await changed.wait()

@@ -64,6 +64,7 @@ class Client:
         self._appended.setdefault((write.node, index), []).append(write)
 
     def pop_pending_writes(self, node: str, index: int) -> list[Request]:
+        """Remove and return the pending writes that `node` appended at `index`."""
         return [write for write in self._appended.pop((node, index), ()) if write.outcome is Outcome.PENDING]
 
     def requests_with_outcome(self, outcome: Outcome) -> list[Request]:

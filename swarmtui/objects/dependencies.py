@@ -44,7 +44,7 @@ class RecordLookup:
 def seconds_until_met(dependency: Dependency, lookup: RecordLookup) -> float:
     """Return the seconds until the dependency is met: 0 if it is met now, infinity if time alone will not meet it."""
     service = lookup.service(dependency.service)
-    if service is None or service.wants_no_tasks or service.schedule:
+    if service is None or service.wants_none or service.schedule:
         return 0.0
     own = [task for task in lookup.tasks(service.id) if matches_spec(task, service, lookup.node(task.node_id))]
     own = [task for task in own if not predates_start(task, service)]
@@ -71,7 +71,7 @@ def unmet_dependencies(depends_on: Iterable[Dependency], lookup: RecordLookup) -
             missing.append(dependency)
         elif dependency.condition is Condition.COMPLETED and dependency.required:
             service = lookup.service(dependency.service)
-            if service is not None and not service.wants_no_tasks and not service.schedule:
+            if service is not None and not service.wants_none and not service.schedule:
                 named = {one.service for one in needed}
                 needed += [one for one in service.spec.depends_on if one.service not in named]
     return tuple(missing)

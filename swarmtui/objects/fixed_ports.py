@@ -29,7 +29,7 @@ def fixed_target_port(port: PortConfig) -> int:
 
 def has_one_task(spec: ServiceSpec) -> bool:
     if isinstance(spec.mode, ReplicatedJobMode):
-        return spec.mode.concurrency <= 1
+        return spec.mode.at_once <= 1
     return isinstance(spec.mode, ReplicatedMode) and spec.mode.replicas <= 1
 
 

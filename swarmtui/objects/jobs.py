@@ -103,7 +103,7 @@ def desired_task_count(service: Service, run: Run) -> int:
     if run.is_over or service.stopped:
         return 0
     left = max(0, run.total - run.completed - run.failed)
-    return min(left, service.mode.concurrency) if isinstance(service.mode, ReplicatedJobMode) else left
+    return min(left, service.mode.at_once) if isinstance(service.mode, ReplicatedJobMode) else left
 
 
 def describe_job(service: Service, run: Run) -> str:

@@ -202,7 +202,7 @@ class Service(_Object):
         return self.mode.schedule if isinstance(self.mode, JobMode) else ""
 
     @property
-    def wants_no_tasks(self) -> bool:
+    def wants_none(self) -> bool:
         """Whether the service is stopped or scaled to 0."""
         return self.stopped or replicas_of(self.mode) == 0
 

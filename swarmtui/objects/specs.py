@@ -232,7 +232,8 @@ class ReplicatedJobMode(JobMode):
     max_concurrent: int = 0
 
     @property
-    def concurrency(self) -> int:
+    def at_once(self) -> int:
+        """The number of tasks that may run at the same time."""
         return min(self.max_concurrent or self.replicas, self.replicas)
 
 

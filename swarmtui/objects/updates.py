@@ -174,7 +174,7 @@ def apply_rollback(service: Service, wall: float, why: str = "") -> Service:
     if service.is_job:  # A job has no rolling update, and its `force_update` must never decrease.
         template = attrs.evolve(before.task_template, force_update=service.spec.task_template.force_update)
         return attrs.evolve(back, spec=attrs.evolve(before, task_template=template))
-    if back.wants_no_tasks and phase_of(service) is Phase.SETTLED and keeps_tasks:
+    if back.wants_none and phase_of(service) is Phase.SETTLED and keeps_tasks:
         return back  # This only undoes a `scale`, and leaves no task to monitor.
     if why and service.file_spec is not None:
         # Revert `file_spec` too. Otherwise the next `up` would take the rollback for a manual change and not retry.
@@ -185,7 +185,7 @@ def apply_rollback(service: Service, wall: float, why: str = "") -> Service:
 def apply_force(service: Service, spec: ServiceSpec) -> Service:
     """Apply `force`, along with any other changes in `spec`. New tasks resolve the image's name again."""
     changed = attrs.evolve(with_spec(service, spec), image_id="")
-    needs_status = is_plain_restart(changed) and not changed.wants_no_tasks
+    needs_status = is_plain_restart(changed) and not changed.wants_none
     return _with_update_status(changed) if needs_status else apply_resume(changed)
 
 

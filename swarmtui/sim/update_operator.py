@@ -73,9 +73,9 @@ class UpdateOperator:
             return (Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version),)
         service = self.rng.choice(store.all(Service))
         is_under_way = service.update_status is not None and service.update_status.state.is_under_way
-        if not store.tasks(service_id=service.id) and not service.wants_no_tasks:
+        if not store.tasks(service_id=service.id) and not service.wants_none:
             return ()
-        if service.wants_no_tasks and chance < 0.75:
+        if service.wants_none and chance < 0.75:
             return (Update(self._start_or_rescale(service), version=service.version),)
         if (is_under_way or updates.awaits_update(service)) and chance < 0.8:
             return ()
@@ -85,7 +85,7 @@ class UpdateOperator:
     def recovery_operations(self, store: Store) -> tuple[Update, ...]:
         """Start or scale up each service that wants no tasks. Its pending update can only finish once tasks run."""
         return tuple(
-            Update(self._start_or_rescale(one), version=one.version) for one in store.all(Service) if one.wants_no_tasks
+            Update(self._start_or_rescale(one), version=one.version) for one in store.all(Service) if one.wants_none
         )
 
     def _start_or_rescale(self, service: Service) -> Service:

@@ -98,7 +98,7 @@ class UpdateVerdicts:
         """Return why the services have not converged after recovery, or ""."""
         for service in store.all(Service):
             status = service.update_status
-            if service.wants_no_tasks:
+            if service.wants_none:
                 return f"{service.name}: a start"
             if status is not None and status.state.is_under_way:
                 return f"{service.name}: a verdict"

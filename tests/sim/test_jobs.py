@@ -40,7 +40,7 @@ def test_job_runs_complete_despite_faults(seeds):
 @pytest.mark.parametrize(
     ("place", "planted", "rule"),
     [
-        ("objects.specs.ReplicatedJobMode.concurrency", 9, "no more at once than allowed"),
+        ("objects.specs.ReplicatedJobMode.at_once", 9, "no more at once than allowed"),
         ("manager.orchestrator.timetable.FREQUENT_CORRECTION_S", 1e9, "completed, not"),
         ("manager.orchestrator.timetable.next_time", lambda schedule, zone, after: after, "a time gives one run"),
     ],

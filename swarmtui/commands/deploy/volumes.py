@@ -68,7 +68,7 @@ def _file_sizes(path: Path) -> Iterator[int]:
         for name in names:
             try:
                 yield os.lstat(os.path.join(root, name)).st_size
-            except OSError:
+            except OSError:  # the file was deleted meanwhile
                 continue
 
 

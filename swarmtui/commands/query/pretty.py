@@ -31,7 +31,7 @@ def pretty_service(service: Service, *, on_docker: bool = False) -> str:
     if (replicas := replicas_of(spec.mode)) is not None:
         lines.append((" Replicas", str(replicas)))
     if isinstance(spec.mode, ReplicatedJobMode):
-        lines.append((" Max Concurrent", str(spec.mode.concurrency)))
+        lines.append((" Max Concurrent", str(spec.mode.at_once)))
     if isinstance(spec.mode, JobMode) and spec.mode.schedule:
         lines.append((" Schedule", f"{spec.mode.schedule} {spec.mode.timezone}".strip()))
     if service.update_status is not None:

@@ -77,7 +77,7 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
     name = service.name
     if service.stopped:
         return None
-    if (update := current_update(service)) is not None and update.state.is_paused and not service.wants_no_tasks:
+    if (update := current_update(service)) is not None and update.state.is_paused and not service.wants_none:
         return paused_update_trouble(service, update.message, tasks, convergence)
     loop = find_crash_loop(service, tasks, now) if convergence.wanted else None
     if loop is not None and loop.failed:

@@ -112,7 +112,7 @@ def rollback_effect(view: View, arguments: Arguments) -> Effect:
     """Predict the effect of `service rollback`, whose previous spec may have zero replicas."""
     service = find_service(arguments.get_text("service"), view.services)
     before = service.previous_spec
-    if before is None or not attrs.evolve(service, spec=before).wants_no_tasks:
+    if before is None or not attrs.evolve(service, spec=before).wants_none:
         return Effect()
     return predict_service_stop(view, [service])
 

@@ -66,7 +66,7 @@ def _raise_if_failed(service: Service, run: Run, tables: Tables, wall: float, do
     name = service.name
     if done and run.failed:
         raise CommandFailed(f"{name}: {run}: {run.error}; see: swarmtui logs {name}")
-    if done and not run.total and not service.wants_no_tasks:
+    if done and not run.total and not service.wants_none:
         raise CommandFailed(f"{name}: no suitable node, so no task ran; see: swarmtui node ls")
     if not service.spec.task_template.restart_policy.max_attempts and (
         loop := crash_loop(list_exits(service, tables.tasks), wall)

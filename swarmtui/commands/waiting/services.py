@@ -109,7 +109,7 @@ class UpdateOutcome:
     def observe(self, service: Service, tasks: Sequence[Task], convergence: Convergence) -> None:
         """Record a poll of the service. Raises CommandFailed if the update is paused."""
         self._written_version = min(self._written_version, service.version)
-        update = None if service.wants_no_tasks else current_update(service)  # no tasks, so no update can fail
+        update = None if service.wants_none else current_update(service)  # no tasks, so no update can fail
         if update is not None and update.state.is_paused:
             raise CommandFailed(str(paused_update_trouble(service, update.message, tasks, convergence)))
         self.is_open = update is not None

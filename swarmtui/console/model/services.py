@@ -300,7 +300,7 @@ def _state_and_text(service: Service, replicas: Replicas, tasks: list[TaskRow]) 
         how = "not started by up" if service.left_out else f"stopped with swarmtui stop {service.name}"
         return ServiceState.STOPPED, how
     update = current_update(service)
-    if update is not None and not service.wants_no_tasks:
+    if update is not None and not service.wants_none:
         word = "rolling back" if update.state.is_rollback else "updating"
         return ServiceState.UPDATING, f"{word}: {shorten_error(update.message)}" if update.message else word
     if running < wanted:

@@ -145,7 +145,7 @@ def _replicated_steps(slots: Slots, grouped: Grouped, mode: ReplicatedJobMode) -
     steps = [slots.restart(slot) for slot in grouped.values() if slot.runnable]
     begun = {slot.number for slot in grouped.values() if slot.tasks}
     waiting = (number for number in range(1, mode.replicas + 1) if number not in begun)
-    for number in islice(waiting, max(0, min(mode.concurrency - len(steps), OPERATIONS_MAX))):
+    for number in islice(waiting, max(0, min(mode.at_once - len(steps), OPERATIONS_MAX))):
         slot = grouped.get((number, "")) or Slot(number, "", (), (), (), None)
         steps.append(Step((Create(slots.next_task(slot)),)))
     return steps

@@ -95,7 +95,7 @@ class Updater:
         restarted or moved. Neither includes slots that are being removed.
         """
         service = slots.service
-        if service.wants_no_tasks:
+        if service.wants_none:
             return idle_plan(service)
         rollout = _Rollout(slots, list(occupied_slots), restarting, self._finished_at.setdefault(service.id, {}))
         if slots.should_skip_monitoring:
