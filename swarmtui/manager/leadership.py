@@ -60,7 +60,7 @@ class SessionKey:
 
 @attrs.frozen
 class SessionBroken:
-    """The session's connection has closed. `reason` is human-readable."""
+    """The agent has ended the session, or its connection has closed. `reason` is human-readable."""
 
     reason: str = ""
 

@@ -325,10 +325,10 @@ class MiniCluster:
                 )
         self.break_session(name)
 
-    def break_session(self, name: str) -> None:
+    def break_session(self, name: str, reason: str = "the connection ended") -> None:
         agent = self.agents[name]
         if agent.session:
-            self.mailbox.append((agent.key, SessionBroken("the connection ended")))
+            self.mailbox.append((agent.key, SessionBroken(reason)))
             agent.lose_session()
 
     def start(self, name: str) -> None:

@@ -4,8 +4,7 @@
     Register        Registered; all the node's tasks once a quorum has confirmed this leader; then each change
     Beat            Beat
     StatusReport    ReportReceived, once `reports` has written it to the store
-    SessionEnded,   none; `node_health` probes the node, and marks it Down if the connection is refused
-    SessionBroken
+    SessionBroken   none; `node_health` probes the node, and marks it Down if the connection is refused
 
 A node's new session replaces its previous one. A message from an unknown session, such as one with an earlier leader,
 is answered with SessionEnded, and the agent then opens a new session.
@@ -43,7 +42,7 @@ ASSIGNMENT_BURST_S = 3.0  # the token bucket's capacity, in seconds of refill
 ASSIGNMENT_DELAY_S = 0.05  # how long sending pauses once the token bucket is empty
 
 STOPPING = "stopping"
-"""The prefix of `SessionEnded.reason` when the agent's node is shutting down gracefully."""
+"""The prefix of `SessionBroken.reason` when the agent's node is shutting down gracefully."""
 
 
 @attrs.frozen
@@ -109,12 +108,10 @@ class Dispatcher:
             case StatusReport():
                 self._detect_node_stopping(session, message)
                 self._reports.enqueue(key, message)
-            case SessionEnded(reason=reason):
-                self._on_session_ended(session, f"closed by the agent: {reason}", moment)
-                if reason.startswith(STOPPING):
-                    self._health.on_node_stopping(key.node_id)
             case SessionBroken(reason=reason):
                 self._on_session_ended(session, reason or "connection lost", moment)
+                if reason.startswith(STOPPING):
+                    self._health.on_node_stopping(key.node_id)
             case _:
                 return False
         return True

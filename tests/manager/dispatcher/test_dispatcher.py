@@ -261,6 +261,18 @@ def test_a_gracefully_stopping_node_gets_no_new_tasks(cluster: MiniCluster) -> N
     assert cluster.store.get(Node, "n2").status.state is NodeState.DOWN
 
 
+def test_a_node_without_tasks_gets_none_once_it_has_left_gracefully(cluster: MiniCluster) -> None:
+    cluster.edit_cluster(death_is_down=False)
+    cluster.run(1.0)
+    cluster.agents["n2"].alive = False
+    cluster.break_session("n2", "stopping: n2 was stopped gracefully")
+    cluster.run(0.1)
+    cluster.service(replicas=4)
+    cluster.run(0.5)
+    assert cluster.store.get(Node, "n2").status.state is NodeState.DISCONNECTED
+    assert cluster.spread() == {"n1": 2, "n2": 0, "n3": 2}
+
+
 def test_tasks_lost_in_a_quick_node_restart_are_replaced_at_once(cluster: MiniCluster) -> None:
     cluster.service(replicas=3)
     cluster.run(1.0)

@@ -160,7 +160,7 @@ def test_an_interrupted_update_gets_its_verdict(
         if after_s:
             cluster.run(after_s)
         change_service(cluster, pause)
-    if web(cluster).wants_no_tasks:
+    if web(cluster).wants_none:
         cluster.run(10.0)
         down_and_up(cluster)
         cluster.run(10.0)
