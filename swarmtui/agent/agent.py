@@ -149,7 +149,7 @@ class Agent:
         runner = self._runners.get(task_id)
         if runner is None or self._launcher is None:
             return TaskSurroundings(refused=f"task {task_id} is not running on {self._node.name}")
-        engine, container = runner.container
+        engine, container = runner.engine_and_container_id
         if container:
             return TaskSurroundings(engine=engine, container=container)
         try:

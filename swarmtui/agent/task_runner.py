@@ -95,9 +95,9 @@ class TaskRunner:
         self._probe_failed = False  # whether the latest probe failed
 
     @property
-    def container(self) -> tuple[str, str]:
+    def engine_and_container_id(self) -> tuple[str, str]:
         """The engine's address and the container's ID, or two empty strings if there is no container."""
-        return self._workload.container if self._workload is not None else ("", "")
+        return self._workload.engine_and_container_id if self._workload is not None else ("", "")
 
     def set_desired_state(self, desired: TaskState) -> None:
         """Advance the desired state. An earlier state than the current one is ignored."""
@@ -163,7 +163,7 @@ class TaskRunner:
         self.status = attrs.evolve(self.status, port=self._workload.port, ports=self._workload.ports)
         check = self._workload.check
         health = "" if check is None else HealthState.STARTING.value
-        self.status = attrs.evolve(self.status, container_id=self._workload.container[1], health=health)
+        self.status = attrs.evolve(self.status, container_id=self._workload.engine_and_container_id[1], health=health)
         if check is None:
             self._set_state(TaskState.RUNNING, pid=pid)
             self._healthy_from = trio.current_time() + HEALTHY_AFTER_S

@@ -108,7 +108,7 @@ def _interrupt_on_signals() -> Iterator[None]:
 
 
 async def _check_lesson(context: Context, directory: Path, lesson: Lesson, player: Player) -> None:
-    course = Course(lesson, player.figures)
+    course = Course(lesson, player.variables)
     async with connect_to(directory) as cluster, trio.open_nursery() as nursery:
         await nursery.start(player.run_client, cluster)
         while not (page := course.page).is_last:
@@ -116,10 +116,10 @@ async def _check_lesson(context: Context, directory: Path, lesson: Lesson, playe
             for step in page.steps:
                 try:
                     await player.play(step, cluster)
-                    if step.read and step.read not in player.figures:
+                    if step.read and step.read not in player.variables:
                         raise CommandFailed(f"there is no {step.read} to read")
                 except CommandFailed as error:
                     raise CommandFailed(f"{lesson.name}: line {step.line}: {error}") from None
-            course.turn_page(Turn(player.figures))
+            course.turn_page(Turn(player.variables))
         nursery.cancel_scope.cancel()
     context.out.show(Line(f"{lesson.name}: passed"))

@@ -114,7 +114,7 @@ def _run(connection: socket.socket, code_id: str) -> int:
         raise Declined
     connection.settimeout(None)
     try:
-        _adopt_files(files, keep=connection.fileno())
+        _adopt_stdio_and_cwd(files, keep_open=connection.fileno())
         _open_streams(encoding, errors)
     except OSError:
         connection.send(NOT_BEGUN)
@@ -150,13 +150,13 @@ def _receive_request(connection: socket.socket) -> list[str]:
     return os.fsdecode(data).split("\0")
 
 
-def _adopt_files(files: list[int], *, keep: int) -> None:
-    if len(files) < 4:
+def _adopt_stdio_and_cwd(descriptors: list[int], *, keep_open: int) -> None:
+    if len(descriptors) < 4:
         raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))
-    for standard, descriptor in enumerate(files[:3]):
+    for standard, descriptor in enumerate(descriptors[:3]):
         os.dup2(descriptor, standard)
-    os.fchdir(files[3])
-    close_files(keep)
+    os.fchdir(descriptors[3])
+    close_files(keep_open)
 
 
 def _adopt_environment(environment: list[str]) -> None:

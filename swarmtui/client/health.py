@@ -15,7 +15,7 @@ import trio
 
 from swarmtui.client.errors import ClientError, NoCluster, NoHost, NotHealthy, Refused, TryAgain
 from swarmtui.client.replicated_state import ReplicatedState
-from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S, accepts, silent_tasks
+from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S, is_port_listening, silent_tasks
 from swarmtui.client.tasks import Tasks
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.objects.counting import completed_slot_count, down_nodes, replica_counts
@@ -106,7 +106,9 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
         return found
     # Some programs never listen on their port, so wait only for recently started tasks.
     new = [task for task in snapshot.tasks if _is_younger(task, LISTEN_TIMEOUT_S, snapshot)]
-    silent = await silent_tasks([(one, [t for t in new if t.service_id == one.id]) for one in services], accepts)
+    silent = await silent_tasks(
+        [(one, [t for t in new if t.service_id == one.id]) for one in services], is_port_listening
+    )
     found = {one.task.service_name: f"{one.task.name} is not listening on port {one.port}" for one in silent}
     awaited = {service.name for service in services}
     return found | {

@@ -18,7 +18,7 @@ from swarmtui.objects.records import Config, Secret, Service
 from swarmtui.objects.secret_references import (
     BYTES_MAX,
     KINDS,
-    check_value_name,
+    check_secret_or_config_name,
     newest_by_name,
     service_references,
     with_references,
@@ -149,7 +149,7 @@ class Values(Generic[V]):
     def _new_record(self, name: str, data: Data, labels: Mapping[str, str]) -> V:
         value = _to_bytes(data)
         try:
-            check_value_name(name)
+            check_secret_or_config_name(name)
         except ValueError as error:
             raise Refused(Verdict.INVALID, str(error)) from None
         if len(value) > BYTES_MAX[self._kind]:

@@ -39,7 +39,7 @@ class SilentTask:
 
 
 async def silent_tasks(
-    services: Iterable[tuple[Service, Iterable[Task]]], accepts: Callable[[int], Awaitable[bool]]
+    services: Iterable[tuple[Service, Iterable[Task]]], is_listening: Callable[[int], Awaitable[bool]]
 ) -> list[SilentTask]:
     """Return the running tasks that accept no connection, among the services that publish ports."""
     probed = [one for service, tasks in services for task in tasks if (one := _ports_to_probe(service, task))][
@@ -48,7 +48,7 @@ async def silent_tasks(
     answering: set[str] = set()
 
     async def probe(task: Task, port: int) -> None:
-        if await accepts(port):
+        if await is_listening(port):
             answering.add(task.id)
 
     async with open_unwrapping_nursery() as nursery:
@@ -58,7 +58,7 @@ async def silent_tasks(
     return [silent for silent, _ in probed if silent.task.id not in answering]
 
 
-async def accepts(port: int) -> bool:
+async def is_port_listening(port: int) -> bool:
     """Whether a local port accepts a connection and keeps it open.
 
     A container engine accepts and then closes it at once if nothing is listening inside the container.

@@ -165,7 +165,7 @@ def resolve_end(argument: str, view: Names) -> End:
             return End(EndKind.SERVICE, task.service_name, Place.of(task, target.node_name).slot)
 
 
-def ends_named_by(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
+def ends_by_argument(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
     """Return the services and slots that these faults name, keyed by each way of writing them."""
     ends = [end for rule in rules if rule for side in rule.sides for end in side if end.kind is EndKind.SERVICE]
     ends += [End(EndKind.SERVICE, end.name) for end in ends]

@@ -80,7 +80,7 @@ class LessonApp(ConsoleApp):
         **options: Any,
     ) -> None:
         super().__init__(manifest, backend, **options)
-        self.course = Course(lesson, player.figures)
+        self.course = Course(lesson, player.variables)
         self.panel = LessonPanel(self.course, player, notes=notes)
         self.wants_restart = False
         self._pane = RAFT  # the pane that the lesson selected last
@@ -176,7 +176,7 @@ class LessonApp(ConsoleApp):
         self._update_answer_field()
 
     def _turn_page(self, failure: str = "") -> None:
-        self.course.turn_page(Turn(self._player.figures, self.panel.answer.value.strip(" ."), failure))
+        self.course.turn_page(Turn(self._player.variables, self.panel.answer.value.strip(" ."), failure))
         self.panel.answer.value = ""
         self._hide_distractions()
         self._show_pane()

@@ -57,7 +57,7 @@ def read_info(layout: Layout) -> HostInfo | None:
     """Read `host.json`, or return None if it is missing or damaged."""
     try:
         fields = json.loads(layout.host_info.read_bytes())
-        process = ProcessName.read(fields, layout.directory)
+        process = ProcessName.from_json(fields, layout.directory)
         info = HostInfo.for_process(
             str(fields["address"]), process, int(fields.get("lock", 0)), str(fields.get("command_socket", ""))
         )

@@ -49,15 +49,15 @@ class ProcessName:
             return None
 
     @classmethod
-    def read(cls, written: Mapping[str, Any], directory: Path) -> ProcessName:
+    def from_json(cls, fields: Mapping[str, Any], cluster_directory: Path) -> ProcessName:
         """Parse an identity from a file in this `.swarmtui/`. Raises KeyError, TypeError or ValueError."""
-        pid, boot = int(written["pid"]), str(written["boot_id"])
-        name = cls(pid, float(written["start_time"]), boot, int(written.get("start_ticks", 0)))
+        pid, boot = int(fields["pid"]), str(fields["boot_id"])
+        name = cls(pid, float(fields["start_time"]), boot, int(fields.get("start_ticks", 0)))
         if name.start_ticks or boot != boot_id():
             return name
         # An older version recorded only the wall-clock time, and the clock may have been set since.
         now = cls.of(pid)
-        return now if now is not None and now.start_ticks and _command_line_mentions(pid, directory) else name
+        return now if now is not None and now.start_ticks and _command_line_mentions(pid, cluster_directory) else name
 
     @property
     def start_sort_key(self) -> float:

@@ -170,7 +170,7 @@ class DockerSwarm:
         await self.read_nodes(builder)
         await self.read_services(builder, with_counts=False)
         if tasks:
-            await self.read_tasks(builder, None if tasks is True else tasks)
+            await self.refresh_tasks(builder, None if tasks is True else tasks)
         return builder.build(self.cluster)
 
     async def read_nodes(self, builder: SnapshotBuilder) -> bool:
@@ -180,7 +180,7 @@ class DockerSwarm:
         listing = await self._get_listing("/services", {"status": "true"} if with_counts else None)
         return builder.set_services(listing, await self.network_names(network_ids(listing)))
 
-    async def read_tasks(self, builder: SnapshotBuilder, service_ids: Collection[str] | None) -> set[str]:
+    async def refresh_tasks(self, builder: SnapshotBuilder, service_ids: Collection[str] | None) -> set[str]:
         if service_ids is not None and len(service_ids := builder.known_services(service_ids)) <= FILTERED_SERVICES_MAX:
             try:
                 listing = await self._get_listing("/tasks", filters(service=sorted(service_ids))) if service_ids else []

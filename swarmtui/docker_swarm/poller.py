@@ -112,10 +112,10 @@ class Poller:
         now = trio.current_time()
         self._active_until = {id: until for id, until in self._active_until.items() if until > now}
         if nodes_changed or now >= self._all_tasks_due:
-            changed |= await self._timed_request("tasks", swarm.read_tasks(builder, None))
+            changed |= await self._timed_request("tasks", swarm.refresh_tasks(builder, None))
             self._all_tasks_due = now + max(timing.all_tasks_min_s, timing.all_tasks_factor * self._took_s["tasks"])
         elif wanted := {*changed, *self._focus, *self._active_until}:
-            changed |= await self._timed_request("tasks", swarm.read_tasks(builder, wanted), is_typical=False)
+            changed |= await self._timed_request("tasks", swarm.refresh_tasks(builder, wanted), is_typical=False)
         if self._last.snapshot is not None:
             self._active_until |= dict.fromkeys(changed, now + timing.active_s)
         if not swarm.is_verified:

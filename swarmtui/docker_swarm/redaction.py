@@ -142,10 +142,10 @@ def _redact_field(name: str, value: Any, owner: dict[str, Any], also_hide: Colle
 
 def _redact_command(words: list[str], also_hide: Collection[str]) -> list[str]:
     own = set(credentials.find_in_command(words))
-    return [_hide_credentials(_hide_suffix(word, own), {*also_hide, *own}) for word in words]
+    return [_hide_credentials(_hide_trailing_credential(word, own), {*also_hide, *own}) for word in words]
 
 
-def _hide_suffix(word: str, values: Collection[str]) -> str:
+def _hide_trailing_credential(word: str, values: Collection[str]) -> str:
     """Hide a credential, however short, if `word` has the form `VALUE`, `-pVALUE` or `user:VALUE`."""
     for value in sorted(values, key=len, reverse=True):
         if word.endswith(value) and _BEFORE_VALUE.fullmatch(before := word.removesuffix(value)):

@@ -72,9 +72,9 @@ async def wait_for_bridge_listener(directory: Path, gateway: str, stack: str) ->
             await trio.sleep(HOST_POLL_INTERVAL_S)
 
 
-def _is_forwarding_ready(words: list[bytes], gateway: str) -> bool:
+def _is_forwarding_ready(file_words: list[bytes], gateway: str) -> bool:
     """Whether the host forwards from this gateway, or the stack has no process services to forward to."""
-    return len(words) == 1 or (len(words) > 1 and gateway.encode() in words[0].split(b","))
+    return len(file_words) == 1 or (len(file_words) > 1 and gateway.encode() in file_words[0].split(b","))
 
 
 def _read_names_file(directory: Path, stack: str) -> list[bytes]:

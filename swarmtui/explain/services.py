@@ -18,7 +18,7 @@ from swarmtui.objects.spec_merging import differing_keys
 from swarmtui.objects.specs import GlobalMode, Placement, ServiceSpec
 from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.placement.choice import best_node, spread_keys
-from swarmtui.placement.filters import refusal
+from swarmtui.placement.filters import first_failed_filter
 from swarmtui.placement.node_usage import NodeUsage, cluster_usage, is_active, service_version
 from swarmtui.placement.rebalance import plan_moves, sample_task, why_no_rebalance
 
@@ -46,7 +46,7 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
     if service.is_job and not service.stopped:
         answer = [f"{name} is a job, whose tasks run until they are done; running now: {running}."]
     if not service.stopped:
-        answer += _describe_run_or_update(service, own, running < wanted, facts.now)
+        answer += _describe_outcome_and_failures(service, own, running < wanted, facts.now)
     pending = Counter(task.status.error for task in own if is_active(task) and task.status.state is TaskState.PENDING)
     answer += [f"{count} cannot be placed: {error}." for error, count in pending.items() if error]
     behind = [task for task in own if is_active(task) and TaskState.PENDING < task.status.state < TaskState.RUNNING]
@@ -74,7 +74,7 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
     )
 
 
-def _describe_run_or_update(service: Service, tasks: Sequence[Task], lacks_tasks: bool, now: float) -> list[str]:
+def _describe_outcome_and_failures(service: Service, tasks: Sequence[Task], lacks_tasks: bool, now: float) -> list[str]:
     """Describe the last run or update, and any failures that explain missing tasks."""
     sentences = []
     update, ends = service.update_status, list_exits(service, tasks)
@@ -152,7 +152,7 @@ def _ranking_criteria(usage: NodeUsage, sample: Task, usages: Sequence[NodeUsage
 
 
 def _why_refused(usage: NodeUsage, task: Task) -> str:
-    refused, node = refusal(usage, task), usage.node
+    refused, node = first_failed_filter(usage, task), usage.node
     if refused is None:
         return ""
     match refused.name:

@@ -32,7 +32,7 @@ def read_processes(layout: Layout) -> dict[str, ProcessName]:
     """Return the nodes that were last recorded as running, or {} if the file is unreadable."""
     try:
         named = json.loads(layout.processes.read_bytes())
-        return {str(id): ProcessName.read(name, layout.directory) for id, name in named.items()}
+        return {str(id): ProcessName.from_json(name, layout.directory) for id, name in named.items()}
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         return {}
 

@@ -210,7 +210,7 @@ class NodeControl:
         now = self._now()
         self._set_table(self._table.with_pace(pace, now, for_s, stop=call.stop))
         self._pacing.set_holder(call.holder if pace > 1 else "")
-        await self._pacing.wait_reached()
+        await self._pacing.wait_for_target_pace()
         if pace == 1:
             return "pace 1: full speed"
         limit = "" if for_s is None else f" for {for_s:g} s"
@@ -347,7 +347,7 @@ class NodeControl:
         """Undo the effects of ended faults: start nodes and update links. Return the errors of failed starts."""
         powered = {name for fault in ended if fault.kind.is_power for name in fault.nodes}
         refused = await self._power_on(name for name in self.supervisors if name in powered)
-        await self._pacing.wait_reached()
+        await self._pacing.wait_for_target_pace()
         await self._wait_until_nodes_confirm()
         await self._tasks.wait_settled()
         return list(refused.values())

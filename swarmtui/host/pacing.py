@@ -48,7 +48,7 @@ class Pacing:
         self._held_until = trio.current_time() + HOLD_S
         return True
 
-    async def wait_reached(self) -> None:
+    async def wait_for_target_pace(self) -> None:
         if self.stretch != Stretch() or self._pace != 1:
             await self._reached.wait()
 

@@ -2,7 +2,7 @@
 
     lesson        the data model
     lesson_file   parses and validates a lesson file
-    figures       the variables (cluster values) that text and conditions can use
+    variables     the cluster values that text and conditions can use
     course        a lesson's pages and the student's position
     tour.toml     the lesson that `swarmtui demo` plays
     packaged/     the built-in lessons

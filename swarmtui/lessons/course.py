@@ -7,8 +7,8 @@ from itertools import zip_longest
 
 import attrs
 
-from swarmtui.lessons.figures import NONE, Figures, fill_placeholders
 from swarmtui.lessons.lesson import Lesson, Step
+from swarmtui.lessons.variables import NONE, Variables, fill_placeholders
 
 
 @attrs.frozen
@@ -49,15 +49,15 @@ class Page:
 class Turn:
     """The result of turning a page: the student's input, any failure, and the cluster's values afterwards."""
 
-    figures: Figures
+    variables: Variables
     typed: str = ""
     failure: str = ""
 
 
 class Course:
-    def __init__(self, lesson: Lesson, figures: Figures) -> None:
+    def __init__(self, lesson: Lesson, variables: Variables) -> None:
         self.lesson = lesson
-        self._figures = figures
+        self._variables = variables
         self.rewind()
 
     def rewind(self) -> None:
@@ -79,7 +79,7 @@ class Course:
 
     def turn_page(self, result: Turn) -> None:
         """Add the next page and show it. If a step failed, add a final error page instead."""
-        self._figures = result.figures
+        self._variables = result.variables
         if result.failure:
             self._seen.append(_failure_page(self._seen[-1].place, result.failure))
         else:
@@ -87,10 +87,10 @@ class Course:
         self._at = len(self._seen) - 1
 
     def _fill_in_placeholders(self, page: Page) -> Page:
-        text, notes, words = (fill_placeholders(text, self._figures) for text in (page.text, page.notes, page.filter))
+        text, notes, words = (fill_placeholders(text, self._variables) for text in (page.text, page.notes, page.filter))
         step = page.plays or Step()
-        remembered = {name: self._figures.get(figure, NONE) for name, figure in step.remember}
-        commands = fill_placeholders("; ".join(step.run), {**self._figures, **remembered})
+        remembered = {name: self._variables.get(variable, NONE) for name, variable in step.remember}
+        commands = fill_placeholders("; ".join(step.run), {**self._variables, **remembered})
         return attrs.evolve(page, text=text, notes=notes, filter=words, commands=commands)
 
     def _generate_pages(self) -> Generator[Page, Turn, None]:
@@ -104,7 +104,7 @@ class Course:
             )
             result = Page(place, step.then, step.notes, leads_to=following, filter=step.filter)
             if step.read:
-                found = turn.figures.get(step.read, NONE)
+                found = turn.variables.get(step.read, NONE)
                 yield _with_verdict(result, turn.typed, found, turn.typed == found)
             elif step.then:
                 yield result

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.lessons.figures import Condition
+from swarmtui.lessons.variables import Condition
 from swarmtui.project.cluster_file import ClusterFile
 
 PANES = ("raft", "services", "tasks", "output", "events")  # in the console's order, numbered from 1

@@ -9,8 +9,8 @@ from typing import Any, TypeVar
 
 import tomli_w
 
-from swarmtui.lessons.figures import KEYS, PLACEHOLDER, Condition, variable_names
 from swarmtui.lessons.lesson import PANES, WITHIN_S, Lesson, Prediction, Step
+from swarmtui.lessons.variables import KEYS, PLACEHOLDER, Condition, variable_names
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.parsing.tables import (
     InvalidClusterFile,
@@ -161,7 +161,7 @@ class _Reader:
         return text
 
     def _read_saved_variables(self, value: Any) -> tuple[tuple[str, str], ...]:
-        pairs = tuple((name, self._check_variable_name(figure)) for name, figure in as_pairs(value).items())
+        pairs = tuple((name, self._check_variable_name(variable)) for name, variable in as_pairs(value).items())
         for name, _ in pairs:
             if name in self._names:
                 raise ValueError(f"{name!r} is already defined; choose another name")
@@ -170,7 +170,7 @@ class _Reader:
 
     def _read_condition(self, text: str) -> Condition:
         condition = Condition.parse(self._check_text(text))
-        self._check_variable_name(condition.figure)
+        self._check_variable_name(condition.variable)
         return condition
 
     def _read_command(self, text: str) -> str:

@@ -108,7 +108,7 @@ class _ManagerRunner:
         )
 
     def _moment(self) -> Moment:
-        return Moment(self._leadership.now(), self._leadership.wall())
+        return Moment(self._leadership.now(), self._leadership.wall_time())
 
     def _wake(self) -> None:
         self._wakeup.set()

@@ -20,7 +20,7 @@ from swarmtui.objects.operations import OPERATIONS_MAX, Advance, Operation, Requ
 from swarmtui.objects.records import Cluster, Node, Task, TaskStatus
 from swarmtui.objects.states import TaskState
 from swarmtui.placement.choice import choose_nodes
-from swarmtui.placement.filters import Filter, explain, refusal
+from swarmtui.placement.filters import Filter, explain, first_failed_filter
 from swarmtui.placement.node_usage import (
     ClusterUsage,
     NodeUsage,
@@ -124,10 +124,11 @@ class Scheduler(ControlLoop):
             return []
         groups: dict[Version, list[Task]] = {}
         decisions: list[Decision] = []
+        nodes = self._usage.nodes
         for task in tasks:
             if task.node_id:
                 decisions += self._assign_to_preset_node(task, moment)
-            elif (usage := self._usage.nodes.get(preferred_node(self.store, task))) and refusal(usage, task) is None:
+            elif (usage := nodes.get(preferred_node(self.store, task))) and first_failed_filter(usage, task) is None:
                 self._usage.put(_as_assigned(task, usage.node.id))
                 decisions.append(self._assign([(task, usage)], moment))
             else:
@@ -153,7 +154,7 @@ class Scheduler(ControlLoop):
         if usage is None:
             return self._mark_unplaced([task], [], moment)
         usage.drop(task.id)
-        reason = refusal(usage, task)
+        reason = first_failed_filter(usage, task)
         usage.put(task)
         if reason is not None:
             return self._mark_unplaced([task], [reason], moment)
@@ -177,7 +178,7 @@ class Scheduler(ControlLoop):
         decisions = [self._assign(placed[first : first + TASKS_PER_DECISION], moment, task_counts) for first in starts]
         left = group[len(placed) :]
         if left:
-            reasons = [reason for usage in nodes if (reason := refusal(usage, sample)) is not None]
+            reasons = [reason for usage in nodes if (reason := first_failed_filter(usage, sample)) is not None]
             decisions += self._mark_unplaced(left, reasons, moment)
         return decisions
 

@@ -25,7 +25,7 @@ class Members(Protocol):
     """A manager's view of the Raft membership."""
 
     @property
-    def is_member(self) -> bool: ...
+    def includes_this_node(self) -> bool: ...
     def addresses(self) -> dict[str, str]: ...
 
 
@@ -61,7 +61,7 @@ class ManagerAddresses:
                 self._from_host.pop(node_id, None)
         self._from_log = logged
         members = {**logged, **{id: address for id, address in self._from_host.items() if id in logged}}
-        return members if membership.is_member else {**self._announced, **members}
+        return members if membership.includes_this_node else {**self._announced, **members}
 
 
 class LostNodes:

@@ -80,7 +80,7 @@ class NodeLeadership:
     def now(self) -> float:
         return NODE_CLOCK.now()
 
-    def wall(self) -> float:
+    def wall_time(self) -> float:
         return time.time()
 
     def new_id(self) -> str:

@@ -190,7 +190,7 @@ class ManagerSide:
         return {node_of(member.id): member.address for member in self.consensus.core.members.current.members}
 
     @property
-    def is_member(self) -> bool:
+    def includes_this_node(self) -> bool:
         """Whether this node's own log lists it as a Raft member. If so, the log also lists all its peers."""
         return self.node.member_id in self.consensus.core.members.ids
 

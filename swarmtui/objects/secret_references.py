@@ -33,7 +33,7 @@ PRIVATE_MODE = 0o600  # the default file mode
 NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?")
 
 
-def check_value_name(name: str) -> str:
+def check_secret_or_config_name(name: str) -> str:
     """Validate the name of a secret or config. Raises ValueError."""
     if len(name) > NAME_LENGTH_MAX or not NAME.fullmatch(name):
         expected = f"1 to {NAME_LENGTH_MAX} letters, digits, dots, - and _, starting and ending with a letter or digit"

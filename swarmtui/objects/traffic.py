@@ -81,7 +81,7 @@ class TrafficRule:
     def is_between_nodes(self) -> bool:
         return any(end.kind is EndKind.NODE for side in self.sides for end in side)
 
-    def side_of(self, place: Place) -> int | None:
+    def side_index(self, place: Place) -> int | None:
         """Return the index of the task's side, or None. A named slot takes precedence over its service."""
         for end in place.ends:
             if end in self.healed:
@@ -92,7 +92,7 @@ class TrafficRule:
         return len(self.sides) - 1 if self.has_rest else None
 
     def separates(self, one: Place, other: Place) -> bool:
-        sides = self.side_of(one), self.side_of(other)
+        sides = self.side_index(one), self.side_index(other)
         return None not in sides and sides[0] != sides[1]
 
 
@@ -112,7 +112,7 @@ def conditions_between(rules: Iterable[TrafficRule], caller: Place | None, targe
     """
     found = Conditions()
     for rule in rules:
-        side = rule.side_of(target)
+        side = rule.side_index(target)
         if side is None or (caller is not None and not rule.separates(caller, target)):
             continue
         if rule.delay is None:

@@ -62,9 +62,9 @@ class Located:
     def with_value(self, value: Any) -> Located:
         return Located(value, self.source, self.line, self.merge)
 
-    def with_keys(self, **keys: Any) -> Located:
-        """Return the table with these keys set, skipping None. Plain values get the table's own location."""
-        added = {key: self._wrap_with_own_location(value) for key, value in keys.items() if value is not None}
+    def with_entries(self, **entries: Any) -> Located:
+        """Return the table with these entries set, skipping None. Plain values get the table's own location."""
+        added = {key: self._wrap_with_own_location(value) for key, value in entries.items() if value is not None}
         return self.with_value({**self.table(), **added})
 
     def without(self, *keys: str) -> Located:

@@ -60,8 +60,8 @@ class InvalidClusterFile(Exception):
         return "\n".join([text, *map(str, self.others)])
 
 
-def error_at(one: Located, key: str, message: str, valid: str = "") -> InvalidClusterFile:
-    return InvalidClusterFile(key, message, valid, line=one.line, file=one.source.name)
+def error_at(location: Located, key: str, message: str, hint: str = "") -> InvalidClusterFile:
+    return InvalidClusterFile(key, message, hint, line=location.line, file=location.source.name)
 
 
 class Problems:

@@ -6,9 +6,9 @@ from collections.abc import Callable, Sequence
 
 from swarmtui.objects.constraints import node_attribute
 from swarmtui.objects.records import Task
-from swarmtui.placement.filters import refusal
+from swarmtui.placement.filters import first_failed_filter
 from swarmtui.placement.node_usage import NodeUsage, service_version
-from swarmtui.placement.spread import place
+from swarmtui.placement.spread import spread_tasks
 
 SPREAD_PREFIX = "spread="
 
@@ -23,10 +23,10 @@ def choose_nodes(
 ) -> None:
     """Choose nodes for up to `count` copies of `sample`. `on_chosen` must add a task to the chosen node's usage."""
     version = service_version(sample)
-    place(
+    spread_tasks(
         count,
         nodes,
-        fits=lambda usage: refusal(usage, sample) is None,
+        fits=lambda usage: first_failed_filter(usage, sample) is None,
         rank=lambda usage: (usage.penalty(version, now), usage.active_task_count(sample.service_id), usage.active),
         load=lambda usage: usage.active_task_count(sample.service_id),
         levels=[_node_attribute_getter(key) for key in spread_keys(sample)],

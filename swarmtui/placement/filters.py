@@ -70,7 +70,7 @@ FILTERS = (
 )
 
 
-def refusal(usage: NodeUsage, task: Task) -> Filter | None:
+def first_failed_filter(usage: NodeUsage, task: Task) -> Filter | None:
     """Return the first filter that the node fails, or None if the task fits."""
     for candidate in FILTERS:
         if not candidate.passes(usage, task):

@@ -74,7 +74,7 @@ class _Branch(Generic[N]):
         return node
 
 
-def place(
+def spread_tasks(
     count: int,
     nodes: Sequence[N],
     *,

@@ -39,7 +39,7 @@ from swarmtui.project.loader import FileText, ProjectReader, is_cluster_file
 from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_relative_source_paths
 from swarmtui.project.timing_profiles import PROFILES, Profile
 
-__all__ = ["PROFILES", "ClusterFile", "InvalidClusterFile", "NodeDefinition", "bare_cluster_file", "parse_cluster_file"]
+__all__ = ["PROFILES", "ClusterFile", "InvalidClusterFile", "NodeDefinition", "nodes_only_file", "parse_cluster_file"]
 
 ERRORS_MAX = 20  # most errors shown at once
 MANAGERS_DEFAULT = 3
@@ -137,12 +137,14 @@ def parse_project(
     with problems.collecting():
         root = reader.read(files)
         if name_override:
-            root = root.with_keys(cluster=(root.get("cluster") or root.with_value({})).with_keys(name=name_override))
+            root = root.with_entries(
+                cluster=(root.get("cluster") or root.with_value({})).with_entries(name=name_override)
+            )
         own_name = root.lookup("cluster.name").value
         services = normalize_services(
             root, own_name if isinstance(own_name, str) else image_prefix or name, profiles, named, reader, is_stack
         )
-        root = with_relative_source_paths(root).without("volumes").with_keys(services=services.table)
+        root = with_relative_source_paths(root).without("volumes").with_entries(services=services.table)
         if not services.names and not is_cluster_file(root.source.name):
             raise InvalidClusterFile("", _no_services_message(services.inactive))
         read = _read_cluster(
@@ -255,7 +257,7 @@ def _read_services(top: Table, surroundings: ServiceInputs) -> dict[str, Service
     return convert_awaited_to_jobs(services)
 
 
-def bare_cluster_file(name: str, managers: int | None, workers: int | None) -> ClusterFile:
+def nodes_only_file(name: str, managers: int | None, workers: int | None) -> ClusterFile:
     """Return a cluster with nodes and no services, for `up --managers N --workers N` without a file."""
     return parse_cluster_file("", environment={}, name=name, managers=managers, workers=workers)
 

@@ -49,6 +49,6 @@ def resolve_extends(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[
         raise error_at(reference, key, f"{base_name} must be a table")
     base = resolve_extends(base_name, base_scope, open_scope, (*seen, place))
     if (build := base.get("build")) and build.table():  # the default context is the extending project's directory
-        base = base.with_keys(build=reference.with_value(build.value))
+        base = base.with_entries(build=reference.with_value(build.value))
     base = without_overridden(base, scope.tagged.get(name, service))
     return service.with_value(merged(base, service.without("extends"), SERVICE).value)

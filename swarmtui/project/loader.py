@@ -117,7 +117,7 @@ class ProjectReader:
             return [_mark_profiles_as_override(self._interpolate_tree(read_located_toml(file.text, source), ()))]
         roots = read_yaml(file.text, source, self._unquoted)
         if only_services:
-            roots = [root.with_value({}).with_keys(services=root.get("services")) for root in roots]
+            roots = [root.with_value({}).with_entries(services=root.get("services")) for root in roots]
         return [without_duplicates(self._to_cluster_file_layout(self._interpolate_tree(root, ()))) for root in roots]
 
     def _to_cluster_file_layout(self, root: Located) -> Located:
@@ -188,7 +188,7 @@ class ProjectReader:
                 if error.message == CHAIN_TOO_LONG:  # reported once, not for each service of the chain
                     raise
                 self._unresolved.found.append(error)
-        return root.with_keys(services=root.table()["services"].with_value(extended)) if services else root
+        return root.with_entries(services=root.table()["services"].with_value(extended)) if services else root
 
     def _load_extends_scope(self, name: Located, key: str) -> Scope:
         path = _project_path(name.source, str(name.plain()))
@@ -267,7 +267,7 @@ def _section(root: Located, key: str) -> dict[str, Located]:
 
 
 def _include_entries(document: Located) -> list[Located]:
-    references = without_tags(document.with_value({}).with_keys(include=document.get("include"))).get("include")
+    references = without_tags(document.with_value({}).with_entries(include=document.get("include"))).get("include")
     if references is None or references.value is None:
         return []
     return references.value if isinstance(references.value, list) else [references]
@@ -281,13 +281,13 @@ def _is_same_definition(first: Located, second: Located) -> bool:
 def _mark_profiles_as_override(root: Located) -> Located:
     """Make a TOML file's `profiles` replace the inherited ones, since TOML has no `!override`."""
     services = {
-        name: service.with_keys(profiles=attrs.evolve(profiles, merge=Merge.REPLACE))
+        name: service.with_entries(profiles=attrs.evolve(profiles, merge=Merge.REPLACE))
         for name, service in _section(root, "services").items()
         if (profiles := service.get("profiles"))
     }
     if not services:
         return root
-    return root.with_keys(services=root.table()["services"].with_value(_section(root, "services") | services))
+    return root.with_entries(services=root.table()["services"].with_value(_section(root, "services") | services))
 
 
 def _as_strings(value: Any) -> Iterator[str]:

@@ -40,7 +40,7 @@ class Faults:
             (parameters.resets_rate, links.reset),
             (parameters.crashes_rate, power.crash_one),
             (parameters.kills_rate, power.kill_one),
-            (parameters.midway_crashes_rate, power.crash_between_effects),
+            (parameters.midway_crashes_rate, power.schedule_mid_step_crash),
             (parameters.power_cuts_rate, power.cut_power),
             (parameters.pauses_rate, power.pause_one),
             (parameters.tick_bursts_rate, power.send_early_ticks),

@@ -187,7 +187,7 @@ class _Search:
         if depth > len(self.best_order) or not self.stuck:
             self.best_order, self.best_register = list(self.order), register
             self.stuck = [closed[at] for at in candidates]
-        choices = self._placements_to_try(candidates, earliest_end, placed_unknown, register)
+        choices = self._next_operations_to_try(candidates, earliest_end, placed_unknown, register)
         return _Frame(placed_known, placed_unknown, first_unplaced, register, depth, choices)
 
     def _candidates_and_earliest_end(self, placed_known: int, first_unplaced: int) -> tuple[list[int], float]:
@@ -203,7 +203,7 @@ class _Search:
                 earliest_end = min(earliest_end, one.ended)
         return [at for at in found if self.closed[at].began <= earliest_end], earliest_end
 
-    def _placements_to_try(
+    def _next_operations_to_try(
         self, candidates: list[int], earliest_end: float, placed_unknown: int, register: Register
     ) -> list[tuple[bool, int, Register]]:
         """Return the placements to try, the most likely last. Low versions and known outcomes are more likely."""

@@ -44,7 +44,7 @@ class NodeFaults:
         """Kill a node's process. The machine stays up, so unsynced writes survive."""
         self.crash(self._choose_target(), CrashKind.KILLED)
 
-    def crash_between_effects(self) -> None:
+    def schedule_mid_step_crash(self) -> None:
         """Plan a crash between two effects, so that only some of a step's messages and writes happen."""
         self._choose_target().effects_left = self.rng.randint(1, EFFECTS_UNTIL_CRASH_MAX)
 

@@ -173,7 +173,7 @@ class RaftStorage:
         if not agrees:
             # The process died after receiving a snapshot but before resetting the log, so finish that now.
             self._append([Record(reset=mark.index)])
-            self._drop_segments_before_tail()
+            self._drop_all_but_last_segment()
             self.discarded.close()  # free the space at once: no write can be waiting yet
             self.notes.append(f"the log was reset to follow the received snapshot at index {mark.index}")
             entries = ()
@@ -218,7 +218,7 @@ class RaftStorage:
         self.snapshots.set_base(mark)
         self._with_error_guard("writing", lambda: self._append([Record(reset=mark.index, entries=tuple(kept))]))
         with suppress(DiskRefuses):  # the next compaction deletes the old segments instead
-            self._with_error_guard("compaction", self._drop_segments_before_tail)
+            self._with_error_guard("compaction", self._drop_all_but_last_segment)
 
     def compact(self, index: int) -> None:
         """Delete the segments that hold only entries up to `index`.
@@ -339,7 +339,7 @@ class RaftStorage:
         self._tail = tail
         return tail
 
-    def _drop_segments_before_tail(self) -> None:
+    def _drop_all_but_last_segment(self) -> None:
         self._drop_segments(len(self._segments) - 1)
 
     def _drop_segments(self, count: int) -> None:

@@ -143,7 +143,7 @@ def read_snapshot(chunks: Iterable[bytes], reuse_from: Frozen | None = None) -> 
     for section, data in blocks:
         try:
             if section == KV:
-                count += _read_keys(keys, leased, _unpack_keys(data), head.index, known)
+                count += _load_key_rows(keys, leased, _unpack_keys(data), head.index, known)
                 continue
             body = _unpack(data)
             if section == "end":
@@ -187,7 +187,7 @@ def _read_header(block: tuple[str, msgspec.Raw] | None) -> Frozen:
     return Frozen(index, term, level, {}, sessions)
 
 
-def _read_keys(
+def _load_key_rows(
     keys: Shards, leased: list[str], rows: list[KeyValue], index: int, reusable_rows: Mapping[str, KeyValue] | None
 ) -> int:
     newest = max(rows, key=_VERSION, default=None)

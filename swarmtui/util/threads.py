@@ -17,16 +17,16 @@ Arguments = TypeVarTuple("Arguments")
 
 async def run_in_thread(function: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
     """Like `trio.to_thread.run_sync`, but run inline if no thread can be started. Use it only for short work."""
-    began = False
+    was_called = False
 
-    def work() -> T:
-        nonlocal began
-        began = True
+    def call_function() -> T:
+        nonlocal was_called
+        was_called = True
         return function(*arguments)
 
     try:
-        return await trio.to_thread.run_sync(work)
+        return await trio.to_thread.run_sync(call_function)
     except RuntimeError:  # "can't start new thread"
-        if began:
+        if was_called:
             raise
-    return work()
+    return call_function()

@@ -88,13 +88,13 @@ class LinkFaults:
         return fault is None or not (fault.cut_in or fault.cut_out)
 
     async def wait_until_receiving(self, peer_id: str) -> None:
-        await self._wait(peer_id, self.can_receive)
+        await self._wait_until_allowed(peer_id, self.can_receive)
 
     async def wait_until_connectable(self, peer_id: str) -> None:
-        await self._wait(peer_id, self.can_connect)
+        await self._wait_until_allowed(peer_id, self.can_connect)
 
-    async def _wait(self, peer_id: str, is_open: Callable[[str], bool]) -> None:
-        while not is_open(peer_id):
+    async def _wait_until_allowed(self, peer_id: str, is_allowed: Callable[[str], bool]) -> None:
+        while not is_allowed(peer_id):
             left_s = self._deadlines.get(peer_id, math.inf) - self._monotonic()
             with trio.move_on_after(max(0.0, left_s) + 0.001):
                 await self._changed.wait()

@@ -46,7 +46,7 @@ class FakeWorkload:
         self.task, self.port, self.notes = task, 20_000, executor.notes
         self.ports: tuple[PortConfig, ...] = ()
         self.check = enabled_health_check(task.spec.container_spec)
-        self.container, self.image_id = ("", ""), ""
+        self.engine_and_container_id, self.image_id = ("", ""), ""
         self.volumes = executor.volumes
         self.actions: list[str] = []
         self.released = False

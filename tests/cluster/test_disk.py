@@ -14,7 +14,7 @@ import trio
 import swarmtui
 from swarmtui.client.errors import ClientError
 from swarmtui.host.provision.create import create_cluster
-from swarmtui.project.cluster_file import bare_cluster_file
+from swarmtui.project.cluster_file import nodes_only_file
 from tests.cluster.conftest import RealCluster
 from tests.cluster.hanging_disk import FILE
 from tests.waiting import wait_for
@@ -28,7 +28,7 @@ SLACK_S = 5.0  # for a busy machine
 @pytest.fixture
 def hanging(cluster: RealCluster) -> Iterator[RealCluster]:
     """Three managers whose disks can hang."""
-    create_cluster(bare_cluster_file("hanging", 3, 0), cluster.directory)
+    create_cluster(nodes_only_file("hanging", 3, 0), cluster.directory)
     command = [sys.executable, "-m", "tests.cluster.hanging_disk", str(cluster.data)]
     with (cluster.directory / "host").open("wb") as log:
         host = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)

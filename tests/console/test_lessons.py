@@ -24,7 +24,7 @@ from tests.console.fake_cluster import ScriptedCluster
 def test_a_lesson_is_played_to_its_end_with_keys():
     cluster, lesson, player = ScriptedCluster(), find_lesson("kill-leader", Path()), Player(AsyncMock())
     cluster.run = AsyncMock(return_value=Answer(0))
-    player.figures = {"leader": "n4", "term": "3"}
+    player.variables = {"leader": "n4", "term": "3"}
     play = AsyncMock()
     app = LessonApp(cluster.manifest, cluster, lesson, player, play, now=lambda: cluster.now, paint_interval_s=None)
 

@@ -20,7 +20,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.host.forking.forks import TITLE_ROOM
 from swarmtui.objects.manifest import Manifest
 from swarmtui.program import command as program_command
-from swarmtui.project.cluster_file import ClusterFile, bare_cluster_file
+from swarmtui.project.cluster_file import ClusterFile, nodes_only_file
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import load_credentials
 from swarmtui.wire.dial import dial
@@ -42,7 +42,7 @@ def fresh_host_command(directory: Path) -> Sequence[str]:
 
 
 def small_file(managers: int = 3, workers: int = 1) -> ClusterFile:
-    return bare_cluster_file("test", managers, workers)
+    return nodes_only_file("test", managers, workers)
 
 
 def alive(pid: int) -> bool:

@@ -10,8 +10,8 @@ import pytest
 
 from swarmtui.cli.lesson import check_command
 from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged_lessons
-from swarmtui.lessons.figures import Condition, fill_placeholders
 from swarmtui.lessons.lesson_file import parse_lesson
+from swarmtui.lessons.variables import Condition, fill_placeholders
 from swarmtui.parsing.tables import InvalidClusterFile
 
 BEGINNING = """title = "Mine"
@@ -91,7 +91,7 @@ def test_a_mistake_is_named_with_its_line(wrong, message):
         ("n3.commit == {commit}", False),
     ],
 )
-def test_conditions_are_evaluated_against_the_figures(condition, holds):
+def test_conditions_are_evaluated_against_the_variables(condition, holds):
     assert Condition.parse(condition).holds({"term": "10", "old": "2"}) is holds
 
 
@@ -101,7 +101,7 @@ def test_values_and_joined_nodes_are_not_reported_as_unknown_nodes():
     )
 
 
-def test_lesson_show_prints_the_figure_placeholders(tmp_path):
+def test_lesson_show_prints_the_variable_placeholders(tmp_path):
     script = subprocess.check_output([sys.executable, "-m", "swarmtui", "lesson", "show", "4"], cwd=tmp_path, text=True)
     assert "answer   {n1.last}" in script
     assert "keeps    {n1.last} as {row}" in script

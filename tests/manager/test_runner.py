@@ -50,7 +50,7 @@ class FakeLeadership:
         self.rounds = 0
 
     def commit(self, transaction: Transaction) -> Result:
-        data = encode_transactions([codec.encode(transaction)], self.wall())
+        data = encode_transactions([codec.encode(transaction)], self.wall_time())
         (result,) = self.store.apply(self.store.index + 1, 1, data)
         return result
 
@@ -78,7 +78,7 @@ class FakeLeadership:
     def now(self) -> float:
         return trio.current_time()
 
-    def wall(self) -> float:
+    def wall_time(self) -> float:
         return 1e9 + trio.current_time()
 
     def new_id(self) -> str:
@@ -131,7 +131,7 @@ async def test_the_manager_creates_the_cluster_runs_a_task_and_detects_a_dead_no
         leadership.commit(Transaction((Create(Service(id="web", spec=make_spec("web", 1))),)))
         await until(lambda: len(port.got(Assignment)) == 2)
         (task,) = port.got(Assignment)[1].tasks
-        status = TaskStatus(TaskState.RUNNING, leadership.wall(), "running", pid=7)
+        status = TaskStatus(TaskState.RUNNING, leadership.wall_time(), "running", pid=7)
         await port.send_in.send((key, StatusReport("s1", 1, ((task.id, status),))))
         await until(lambda: port.got(ReportReceived))
         assert leadership.store.get(Task, task.id).status.pid == 7
@@ -171,14 +171,14 @@ async def test_an_idle_manager_does_not_poll(autojump_clock: trio.testing.MockCl
         await trio.sleep(20)
         assert [node.status.state for node in leadership.store.all(Node)] == [NodeState.DOWN] * 2
         looks = 0
-        wall = leadership.wall
+        wall = leadership.wall_time
 
         def counted() -> float:
             nonlocal looks
             looks += 1
             return wall()
 
-        leadership.wall = counted  # type: ignore[method-assign]
+        leadership.wall_time = counted  # type: ignore[method-assign]
         await trio.sleep(3600)
         assert looks == 0
         nursery.cancel_scope.cancel()

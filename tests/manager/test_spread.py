@@ -6,7 +6,7 @@ import attrs
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.placement.spread import place
+from swarmtui.placement.spread import spread_tasks
 
 
 @attrs.define(eq=False)
@@ -28,7 +28,7 @@ def put_tasks(count: int, spots: list[FakeNode], depth: int) -> int:
     def put(spot: FakeNode) -> None:
         spot.placed += 1
 
-    return place(
+    return spread_tasks(
         count,
         spots,
         fits=lambda spot: spot.placed < spot.room,

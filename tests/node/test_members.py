@@ -92,8 +92,8 @@ def test_a_joining_managers_initial_configuration_has_all_managers_but_itself():
 
 
 class FakeMembers:
-    def __init__(self, addresses: dict[str, str], is_member: bool = True) -> None:
-        self._addresses, self.is_member = addresses, is_member
+    def __init__(self, addresses: dict[str, str], includes_this_node: bool = True) -> None:
+        self._addresses, self.includes_this_node = addresses, includes_this_node
 
     def addresses(self) -> dict[str, str]:
         return self._addresses
@@ -125,7 +125,11 @@ def test_a_worker_dials_the_managers_that_the_newest_leader_names():
 def test_a_member_dials_the_members_and_a_joining_node_every_known_manager():
     known = ManagerAddresses({"a": "h:1", "z": "h:9"})
     assert known.addresses_to_dial(FakeMembers({"a": "h:1", "b": "h:2"})) == {"a": "h:1", "b": "h:2"}
-    assert known.addresses_to_dial(FakeMembers({"b": "h:2"}, is_member=False)) == {"a": "h:1", "z": "h:9", "b": "h:2"}
+    assert known.addresses_to_dial(FakeMembers({"b": "h:2"}, includes_this_node=False)) == {
+        "a": "h:1",
+        "z": "h:9",
+        "b": "h:2",
+    }
 
 
 def test_the_hosts_address_is_used_until_the_log_changes_it():

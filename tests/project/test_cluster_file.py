@@ -11,7 +11,7 @@ from swarmtui.project.cluster_file import (
     PROFILES,
     ClusterFile,
     InvalidClusterFile,
-    bare_cluster_file,
+    nodes_only_file,
     parse_cluster_file,
 )
 
@@ -87,7 +87,7 @@ def test_command_line_counts_override_the_file():
 
 
 def test_a_bare_cluster_has_nodes_and_no_services():
-    file = bare_cluster_file("x", 3, 2)
+    file = nodes_only_file("x", 3, 2)
     assert (len(file.managers), len(file.nodes), len(file.services)) == (3, 5, 0)
 
 

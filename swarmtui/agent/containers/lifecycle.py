@@ -128,7 +128,7 @@ class ContainerWorkload:
         return self._plan.check
 
     @property
-    def container(self) -> tuple[str, str]:
+    def engine_and_container_id(self) -> tuple[str, str]:
         return self._engine.address, self._id
 
     @property

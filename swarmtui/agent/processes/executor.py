@@ -141,7 +141,7 @@ class ProcessWorkload:
         return self._check
 
     @property
-    def container(self) -> tuple[str, str]:
+    def engine_and_container_id(self) -> tuple[str, str]:
         return "", ""
 
     @property

@@ -118,7 +118,7 @@ class Workload(Protocol):
         ...
 
     @property
-    def container(self) -> tuple[str, str]:
+    def engine_and_container_id(self) -> tuple[str, str]:
         """The engine's address and the container's ID, or two empty strings for a process."""
         ...
 

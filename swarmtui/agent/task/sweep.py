@@ -56,14 +56,14 @@ def find_marked(cluster_id: str, node_id: str | None = None) -> list[psutil.Proc
     return found
 
 
-def _mark_prefix(cluster_id: str, node_id: str | None) -> str:
+def _task_mark_prefix(cluster_id: str, node_id: str | None) -> str:
     return f"{cluster_id}/{node_id}/" if node_id else f"{cluster_id}/"
 
 
 def _is_marked(row: ProcessRow, cluster_id: str, node_id: str) -> bool:
     if row.zombie or row.pid <= 1 or not is_same_user(row.pid):
         return False
-    prefix = _mark_prefix(cluster_id, node_id)
+    prefix = _task_mark_prefix(cluster_id, node_id)
     mark = read_mark(row.pid)
     return mark.startswith(prefix) if mark else label_belongs_to(read_label(row.pid), cluster_id, node_id)
 
@@ -86,7 +86,7 @@ def kill_marked_blocking(cluster_id: str, node_id: str | None = None, *, limit_s
         if time.monotonic() >= deadline:
             break
         time.sleep(SWEEP_PAUSE_S)
-    cgroups.remove_leftover_cgroups(_mark_prefix(cluster_id, node_id))
+    cgroups.remove_leftover_cgroups(_task_mark_prefix(cluster_id, node_id))
     return sorted(killed)
 
 

@@ -17,7 +17,7 @@ from swarmtui.client.targets import (
     NoSuchTarget,
     ServiceTarget,
     TaskTarget,
-    ends_named_by,
+    ends_by_argument,
     resolve,
     resolve_heal_target,
     resolve_sides,
@@ -190,7 +190,7 @@ class HostClient:
         if self._are_nodes(given):
             return await self._run_command(host_calls.Heal(given))
         names = await self._names()
-        named = ends_named_by(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
+        named = ends_by_argument(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
         ends = [resolve_heal_target(argument, names, named) for argument in given]
         services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
         return await self._run_command(

@@ -429,7 +429,9 @@ def _node_differences(
     lines = []
     by_name = {entry.name: entry for entry in entries}
     absent = (definition for definition in definitions if definition.name not in by_name)
-    lines += [f"node {one.name} is in the file but not in the cluster; run: {_join_command(one)}" for one in absent]
+    lines += [
+        f"node {one.name} is in the file but not in the cluster; run: {_swarm_join_command(one)}" for one in absent
+    ]
     defined_names = {definition.name for definition in definitions}
     lines += [
         f"node {name} is in the cluster but not in the file; run: swarmtui swarm leave {_leave_flags(known)}{name}"
@@ -469,7 +471,7 @@ def _leave_flags(entry: NodeEntry) -> str:
     return "--force " if entry.role is NodeRole.MANAGER else ""
 
 
-def _join_command(definition: NodeDefinition) -> str:
+def _swarm_join_command(definition: NodeDefinition) -> str:
     words = ["swarmtui swarm join", f"--role {definition.role}", f"--name {definition.name}"]
     words += [f"--availability {definition.availability}"] if definition.availability is not Availability.ACTIVE else []
     words += [f"--address {definition.address}"] if definition.address is not None else []

@@ -27,7 +27,7 @@ from swarmtui.commands.selection.project import Selection, select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import NAME_LENGTH_MAX, ServiceSpec
-from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, bare_cluster_file, parse_cluster_file
+from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, nodes_only_file, parse_cluster_file
 
 if TYPE_CHECKING:
     from swarmtui.host.provision.restore import Backup
@@ -174,7 +174,7 @@ def _plan_selected_project(context: Context, options: UpOptions) -> UpPlan:
     if is_new:
         try:
             name = wanted.name or _default_name(context, base)
-            return UpPlan(base, bare_cluster_file(name, options.managers, options.workers))
+            return UpPlan(base, nodes_only_file(name, options.managers, options.workers))
         except InvalidClusterFile as error:
             raise to_command_error(error, "") from None
     if unused := project_file_in(base):

@@ -27,7 +27,7 @@ from swarmtui.engine.networks import network_name, without_empty_values
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS, DEFAULT_NETWORK, AddressPool, NetworkSpec
 from swarmtui.objects.records import Service
-from swarmtui.objects.secret_references import check_value_name
+from swarmtui.objects.secret_references import check_secret_or_config_name
 from swarmtui.objects.specs import TaskSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
 
@@ -134,7 +134,7 @@ def find_network(name_or_id: str, networks: Sequence[Network]) -> Network:
 
 def _parse_network(fields: Json) -> Network:
     """Build a network from the fields of `network create`. Raises ValueError."""
-    name, labels = check_value_name(fields.get("Name", "")), fields.get("Labels", {})
+    name, labels = check_secret_or_config_name(fields.get("Name", "")), fields.get("Labels", {})
     stack = stack_of(labels) if name.startswith(prefix_of(stack_of(labels))) else ""
     pools = tuple(map(_parse_address_pool, fields.get("IPAM", {}).get("Config", ())))
     spec = NetworkSpec(name.removeprefix(prefix_of(stack)), internal="Internal" in fields, pools=pools)

@@ -18,8 +18,8 @@ from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.teaching.player import Player
 from swarmtui.commands.temporary.directory import temporary_directory
 from swarmtui.datadir.user_state import state_directory
-from swarmtui.lessons.figures import Condition
 from swarmtui.lessons.lesson import Lesson, Step
+from swarmtui.lessons.variables import Condition
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.project.cluster_file import ClusterFile
 

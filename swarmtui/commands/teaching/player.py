@@ -12,8 +12,8 @@ from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.teaching.node_values import NodeValues
-from swarmtui.lessons.figures import NONE, OUTCOME, Condition, Figures, collect_variables, fill_placeholders
 from swarmtui.lessons.lesson import Step
+from swarmtui.lessons.variables import NONE, OUTCOME, Condition, Variables, collect_variables, fill_placeholders
 from swarmtui.wire.node_calls import Consistency, ListRecords
 
 POLL_INTERVAL_S = 0.1
@@ -26,10 +26,10 @@ RunCommand = Callable[[Cluster, Sequence[str], RequestLog], Awaitable[str]]
 
 
 class Player:
-    """Plays lesson steps. `figures` holds the lesson's variables, and `doing` describes the current activity."""
+    """Plays lesson steps. `variables` holds the lesson's variables, and `doing` describes the current activity."""
 
     def __init__(self, run_command: RunCommand) -> None:
-        self.figures: Figures = {}
+        self.variables: Variables = {}
         self.doing = ""
         self.request_log = RequestLog()
         self.values = NodeValues(self.request_log)
@@ -46,27 +46,29 @@ class Player:
             finally:
                 self.request_log.nursery = None
 
-    async def poll(self, cluster: Cluster) -> Figures:
+    async def poll(self, cluster: Cluster) -> Variables:
         """Refresh the lesson's variables from the most up-to-date manager. This needs no quorum."""
         reports = await cluster.reports(timeout_s=REPORT_TIMEOUT_S)
         best = max(reports, key=lambda report: report.applied, default=None)
         found = await cluster.read_one(best.name, EVERYTHING) if best is not None else None
         faults = (await cluster.host.report()).faults
         records = found.records if found is not None else ()
-        self.figures = {**collect_variables(reports, records, faults), **self._remembered}
+        self.variables = {**collect_variables(reports, records, faults), **self._remembered}
         if self.request_log.requests:
-            self.figures = {**self.figures, OUTCOME: self.request_log.requests[-1].outcome}
-        return self.figures
+            self.variables = {**self.variables, OUTCOME: self.request_log.requests[-1].outcome}
+        return self.variables
 
     async def play(self, step: Step, cluster: Cluster) -> None:
         """Play one step. Its time limit is extended when the cluster runs in slow motion. Raises CommandFailed."""
         self.doing = "checking the cluster"
         try:
             with cluster.clock.move_on_after(step.within_s):
-                figures = await self._assert_conditions(step.requires, cluster)
-                self._remembered |= {name: figures.get(figure, NONE) for name, figure in step.remember}
+                variables = await self._assert_conditions(step.requires, cluster)
+                self._remembered |= {name: variables.get(variable, NONE) for name, variable in step.remember}
                 for command in step.run:
-                    words = [fill_placeholders(word, {**figures, **self._remembered}) for word in shlex.split(command)]
+                    words = [
+                        fill_placeholders(word, {**variables, **self._remembered}) for word in shlex.split(command)
+                    ]
                     self.doing = f"running {shlex.join(words)}"
                     if why := await self._run_command(cluster, words, self.request_log):
                         raise CommandFailed(why)
@@ -79,18 +81,18 @@ class Player:
 
     async def _wait_for_conditions(self, step: Step, cluster: Cluster) -> None:
         while True:
-            figures = await self.poll(cluster)
-            unmet = next((condition for condition in step.until if not condition.holds(figures)), None)
+            variables = await self.poll(cluster)
+            unmet = next((condition for condition in step.until if not condition.holds(variables)), None)
             if unmet is None:
                 return
-            self.doing = f"waiting for {unmet.describe(figures)}"
+            self.doing = f"waiting for {unmet.describe(variables)}"
             await trio.sleep(POLL_INTERVAL_S)
 
-    async def _assert_conditions(self, conditions: Sequence[Condition], cluster: Cluster) -> Figures:
+    async def _assert_conditions(self, conditions: Sequence[Condition], cluster: Cluster) -> Variables:
         for _ in range(REQUIRE_ATTEMPTS):
-            figures = await self.poll(cluster)
-            unmet = [condition for condition in conditions if not condition.holds(figures)]
+            variables = await self.poll(cluster)
+            unmet = [condition for condition in conditions if not condition.holds(variables)]
             if not unmet:
-                return figures
+                return variables
             await trio.sleep(POLL_INTERVAL_S)
-        raise CommandFailed(f"expected {unmet[0].describe(figures)}")
+        raise CommandFailed(f"expected {unmet[0].describe(variables)}")

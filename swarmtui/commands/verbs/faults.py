@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 import attrs
 
 from swarmtui.client.errors import ClientError
-from swarmtui.client.targets import argument_for, ends_named_by, refers_to_node, resolve_heal_target, resolve_sides
+from swarmtui.client.targets import argument_for, ends_by_argument, refers_to_node, resolve_heal_target, resolve_sides
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -209,7 +209,9 @@ async def run_heal(context: Context, arguments: Arguments) -> None:
     words = arguments.get_texts("nodes")
     names: list[str] = []
     if words:
-        named = ends_named_by(fault.traffic for fault in (await context.cluster.host.report(REPORT_TIMEOUT_S)).faults)
+        named = ends_by_argument(
+            fault.traffic for fault in (await context.cluster.host.report(REPORT_TIMEOUT_S)).faults
+        )
         view = await _fetch_view_for_targets(context, [word for word in words if word not in named])
         names = [argument_for(resolve_heal_target(word, view, named)) for word in words]
     text = await context.cluster.host.heal(names) or "healed"

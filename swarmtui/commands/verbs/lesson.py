@@ -40,7 +40,7 @@ async def run_show(context: Context, arguments: Arguments) -> None:
             *(
                 {
                     f"Step {at}": step.text,
-                    "keeps": ", ".join(f"{{{figure}}} as {{{name}}}" for name, figure in step.remember),
+                    "keeps": ", ".join(f"{{{variable}}} as {{{name}}}" for name, variable in step.remember),
                     "runs": "; ".join(step.run),
                     "answer": step.read and f"{{{step.read}}}",
                     "then": step.then,

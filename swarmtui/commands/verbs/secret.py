@@ -29,7 +29,7 @@ from swarmtui.objects.secret_references import (
     BYTES_MAX,
     KINDS,
     SECRET,
-    check_value_name,
+    check_secret_or_config_name,
     newest_by_name,
     service_references,
 )
@@ -156,7 +156,7 @@ def _make_commands(kind: str) -> tuple[Command, ...]:
             summary=f"Create a {kind} from a file or standard input",
             parameters=(
                 attrs.evolve(LABEL, help=f"Set a {kind} label"),
-                positional("name", reader=check_value_name),
+                positional("name", reader=check_secret_or_config_name),
                 FILE,
             ),
             run=partial(run_create, kind),

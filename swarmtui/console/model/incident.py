@@ -95,7 +95,7 @@ class Incident:
         ink = "good"
         if (minority_leader := situation.minority_leader) is not None and not quorum.held:
             parts = [f"{self._heading()} → {minority_leader.description}", minority_leader.election_forecast]
-        elif (writes := self._write_outage_text(now, quorum)) is not None:
+        elif (writes := self._outage_text(now, quorum)) is not None:
             parts.append(writes)
         if quorum.health is QuorumHealth.NO_QUORUM:
             missing = quorum.needed - quorum.up
@@ -129,7 +129,7 @@ class Incident:
             return "no leader yet"
         return f"{leadership.name} still leads term {leadership.term}" if leadership.name else "no leader"
 
-    def _write_outage_text(self, now: float, quorum: Quorum) -> str | None:
+    def _outage_text(self, now: float, quorum: Quorum) -> str | None:
         if quorum.health.stops_writes:
             since = self.began if self.writes_after_s is None else self.last_fault_at
             return f"no writes for {format_duration(now - since)}"

@@ -47,7 +47,7 @@ def _rule_label(rule: TrafficRule) -> str:
 
 def _should_label_task(place: Place, rule: TrafficRule, *, is_partition: bool) -> bool:
     """Whether the task gets the rule's label. In a partition, only the tasks that were split off get it."""
-    side = rule.side_of(place)
+    side = rule.side_index(place)
     if side is None or not is_partition:
         return side is not None
     if rule.is_between_nodes:

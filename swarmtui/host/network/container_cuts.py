@@ -44,7 +44,7 @@ def blocked_addresses(
     rules: Iterable[TrafficRule], place: Place, networks: Iterable[str], owners: Mapping[Address, Place]
 ) -> frozenset[str]:
     """Return the addresses on these networks to which the task at `place` may not send."""
-    sending = [rule for rule in rules if (side := rule.side_of(place)) is not None and not (rule.one_way and side)]
+    sending = [rule for rule in rules if (side := rule.side_index(place)) is not None and not (rule.one_way and side)]
     own = set(networks)
     on_own_networks = ((address.ip, owner) for address, owner in owners.items() if address.network in own)
     return frozenset(ip for ip, owner in on_own_networks if any(rule.separates(place, owner) for rule in sending))

@@ -80,7 +80,7 @@ class Coverage:
     def _separated_service_pairs(self, rule: TrafficRule, places: Iterable[Place]) -> list[tuple[Service, Service]]:
         """Return the pairs of services that have tasks on different sides, in both orders."""
         known = (place for place in places if place.service in self.services)
-        sides = {(place.service, side) for place in known if (side := rule.side_of(place)) is not None}
+        sides = {(place.service, side) for place in known if (side := rule.side_index(place)) is not None}
         names = {(one, other) for (one, side), (other, other_side) in permutations(sides, 2) if side != other_side}
         return [(self.services[one], self.services[other]) for one, other in sorted(names)]
 
@@ -98,7 +98,7 @@ class Coverage:
         """Yield a warning for each container service that the cut misses because it has no network of its own."""
 
         def service_sides(name: str) -> set[int | None]:
-            return {rule.side_of(place) for place in places if place.service == name}
+            return {rule.side_index(place) for place in places if place.service == name}
 
         pairs = self._separated_service_pairs(rule, places)
         for name in sorted({one.name for one, other in pairs if _is_container(one) and _is_container(other)}):

@@ -104,7 +104,7 @@ class Proxy:
 
     def _is_affected(self, connection: Connection) -> bool:
         places = [self._get_place(task) for task in connection.targets]
-        return any(rule.side_of(place) is not None for rule in self._rules for place in places)
+        return any(rule.side_index(place) is not None for rule in self._rules for place in places)
 
     async def _identify_callers(self, connections: Collection[Connection]) -> None:
         """Look up the callers of these connections. Concurrent requests share one lookup."""

@@ -53,7 +53,7 @@ class TaskIndex:
         for generation in range(ANCESTORS_MAX):
             if pid in self._node_pids:  # a node's child is the launcher, whose descendants are tasks
                 return NoTask.UNKNOWN if generation > 1 else NoTask.OUTSIDER
-            found = self._task_by_mark_or_label(pid)
+            found = self._task_of_process(pid)
             process = read_process(pid)  # after the lookup above, which is unreliable if the process has exited
             if process is not None and process.session in self._by_session:
                 return self._by_session[process.session]
@@ -65,7 +65,7 @@ class TaskIndex:
                 break
         return NoTask.OUTSIDER
 
-    def _task_by_mark_or_label(self, pid: int) -> Task | NoTask | None:
+    def _task_of_process(self, pid: int) -> Task | NoTask | None:
         mark = read_mark(pid)
         if mark.startswith(f"{self._cluster_id}/"):
             return self._by_mark.get(mark.removesuffix(".health"), NoTask.UNKNOWN)

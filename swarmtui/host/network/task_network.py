@@ -154,7 +154,7 @@ class TaskNetwork:
         index = self._build_task_index()
         places = [index.places[id] for id in index.live]
         separating = {
-            id for id, fault in self._faults.items() if len(set(map(fault.rule.side_of, places)) - {None}) > 1
+            id for id, fault in self._faults.items() if len(set(map(fault.rule.side_index, places)) - {None}) > 1
         }
         found = await self._scan_sockets(index) if separating else Survey()
         coverage, listening = self._build_coverage(index), {place.service for place in found.listening}
@@ -164,7 +164,7 @@ class TaskNetwork:
             gaps = list(coverage.gap_warnings(rule, places, listening))
             gaps += [LOSS_NOT_APPLIED] if fault.has_loss and id in separating else []
             problem = "has a process that this user cannot inspect, so this fault may miss its connections"
-            gaps += sorted(f"{place} {problem}" for place in found.hidden if rule.side_of(place) is not None)
+            gaps += sorted(f"{place} {problem}" for place in found.hidden if rule.side_index(place) is not None)
             self._faults[id] = attrs.evolve(
                 fault,
                 direct=tuple(dict.fromkeys(direct))[:BYPASSES_MAX],

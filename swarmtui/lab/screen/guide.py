@@ -24,7 +24,7 @@ def draw_guide(view: View, width: int, rows_max: int) -> Block:
         rows = caption[: max(0, rows_max - len(news))] + news
     total = f" of {len(run.steps)}" if run.position < len(run.steps) else ""
     move = [] if view.is_paging else [(f" move {run.position}{total} ", "quiet")]
-    return Block(width, caption_frame(rows[:rows_max], width, title, _rule_badge(run), _next_key_hint(view), move))
+    return Block(width, caption_frame(rows[:rows_max], width, title, _on_off_badge(run), _next_key_hint(view), move))
 
 
 def _title(run: Run) -> str:
@@ -36,7 +36,7 @@ def _title(run: Run) -> str:
     return f"Page {page}/{len(run.page_start_positions)}" if page else "Scene"
 
 
-def _rule_badge(run: Run) -> list[Span]:
+def _on_off_badge(run: Run) -> list[Span]:
     script = run.script
     if not (name := script.without or script.rule):
         return []

@@ -100,12 +100,12 @@ class Releaser(Reconciler):
             return None
         if get_cluster(self.store).shutting_down:
             return None
-        others = self._non_runnable_slot_tasks(task)
-        first_seen, not_before = self._first_seen_and_release_times(task, others, moment)
-        if moment.now < not_before:
-            self.requeue_at(key, not_before)
+        old_tasks = self._non_runnable_slot_tasks(task)
+        first_seen, delay_ends_at = self._first_seen_and_release_times(task, old_tasks, moment)
+        if moment.now < delay_ends_at:
+            self.requeue_at(key, delay_ends_at)
             return None
-        stopping = [other for other in others if not is_stopped(other, self._lost_its_node(other))]
+        stopping = [other for other in old_tasks if not is_stopped(other, self._lost_its_node(other))]
         grace_s = max((other.spec.container_spec.stop_grace_period_ns / SECOND_NS for other in stopping), default=0.0)
         timeout_at = first_seen + STOP_WAIT_S + grace_s
         if stopping and moment.now < timeout_at:

@@ -60,7 +60,7 @@ def read_build(service: Located, key: str, image: str, reader: ProjectReader, ro
     written = service.table()["build"]
     settings = written if isinstance(written.value, dict) else written.with_value({"context": written})
     if platform := service.get("platform"):
-        settings = settings.with_keys(platforms=platform)
+        settings = settings.with_entries(platforms=platform)
     references = References(root, lambda name: default_image(project, name))
     values: dict[str, Any] = {}
     flags: list[BuildFlag] = []

@@ -184,7 +184,7 @@ def normalize_ports(ports: Located, key: str, is_container: bool, reader: Projec
     for port in ports.value if isinstance(ports.value, list) else [ports]:
         if isinstance(port.value, dict):
             is_complete = is_container or port.get("published")
-            found.append(port if is_complete else port.with_keys(published=port.get("target")))
+            found.append(port if is_complete else port.with_entries(published=port.get("target")))
             continue
         written = str(port.value)
         text = completed = with_published_port(written)

@@ -14,7 +14,7 @@ from swarmtui.objects.secret_references import (
     KINDS,
     OWNER_MAX,
     SECRET,
-    check_value_name,
+    check_secret_or_config_name,
     parse_mode,
     service_references,
     with_references,
@@ -68,7 +68,7 @@ def read_source(kind: str, key: str, table: Table, environment: Mapping[str, str
     is_old_form = isinstance(table.raw("external"), dict)  # the older `external: {name: NAME}`
     name = (table.table("external", ("name",)) if is_old_form else table).text("name", "")
     try:
-        check_value_name(name or key)
+        check_secret_or_config_name(name or key)
     except ValueError as error:
         table.problems.add(table.path, str(error))
     variable = table.text("environment", "")

@@ -46,7 +46,7 @@ def with_environment(name: str, service: Located, table: Table, translation: Tra
         # swarmtui 0.6 treated any braces as a template, even those in a password.
         elif isinstance(value, str) and not mentions_template_field(value):
             translation.record_earlier_reading(path, value, as_template(value))
-    return service.without("env_file").with_keys(environment=variables)
+    return service.without("env_file").with_entries(environment=variables)
 
 
 def _env_file_variables(name: str, table: Table, own: Located, translation: Translation) -> dict[str, str]:

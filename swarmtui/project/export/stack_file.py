@@ -163,7 +163,7 @@ def _resolve_unquoted(value: Any, path: Path, translation: Translation) -> Any:
     if isinstance(value, list):
         return [_resolve_unquoted(item, (*path, index), translation) for index, item in enumerate(value)]
     if isinstance(value, Unquoted) and len(path) > 3 and path[-2] in TEXT_TABLES:
-        return translation.choose_reading(path, value.as_docker_prints(), str(value), _NUMBER_ADVICE)
+        return translation.docker_or_written(path, value.as_docker_prints(), str(value), _NUMBER_ADVICE)
     return str(value) if isinstance(value, Unquoted) else value
 
 
@@ -191,7 +191,7 @@ def _as_container(service: Located, built_image: str) -> Located | None:
         return service.without("runtime") if service.plain().get("runtime") == Runtime.CONTAINER else None
     if service.plain().get("image"):
         return service
-    return service.with_keys(image=built_image) if service.get("build") else None
+    return service.with_entries(image=built_image) if service.get("build") else None
 
 
 def _used_names(kind: str, services: Mapping[str, Any], declared: Collection[str]) -> Iterator[str]:
@@ -215,14 +215,14 @@ def _translate_declaration(kind: str, name: str, root: Located, translation: Tra
         translation.notes.append(
             f"networks.{name}: changed from bridge to overlay, because a bridge network cannot span nodes"
         )
-        return one.without("driver_opts").with_keys(driver="overlay")
+        return one.without("driver_opts").with_entries(driver="overlay")
     if kind in ("networks", "volumes") or _is_external(one) or one.get("driver"):
         return one
     path, variable = one.get("file"), one.get("environment")
     if path is None and variable is None and one.get("content") is None:
         raise error_at(one, f"{kind}.{name}", "needs one of file, environment, external")
     if path:
-        one = one.with_keys(file=translation.absolute_path(str(path.value), path))
+        one = one.with_entries(file=translation.absolute_path(str(path.value), path))
     if translation.to_deploy:
         table = Table(one.plain(), f"{kind}.{name}", tuple(one.table()), translation.problems)
         translation.sources.append(
@@ -236,7 +236,7 @@ def _translate_declaration(kind: str, name: str, root: Located, translation: Tra
     translation.notes.append(
         f"{kind}.{name} is marked external, because Docker Swarm reads only files; create it first: {way}"
     )
-    return one.without("environment", "content", "labels").with_keys(external=True)
+    return one.without("environment", "content", "labels").with_entries(external=True)
 
 
 def _is_external(declaration: Located) -> bool:

@@ -62,7 +62,7 @@ def read_argv(value: Any) -> list[str]:
     return list(read_container_argv(value))
 
 
-def read_strings(value: Any) -> Any:
+def read_as_text(value: Any) -> Any:
     """Read a string, or a list or table of strings, keeping its form."""
     if isinstance(value, dict):
         return {key: item or "" for key, item in _read_variables(value).items()}
@@ -89,7 +89,7 @@ def choice_reader(choices: Any) -> Callable[[Any], str]:
 
 def _read_hosts(value: Any) -> Any:
     """Read `extra_hosts`, converting Compose's `name=address` to `name:address`."""
-    return [text(item).replace("=", ":", 1) for item in value] if isinstance(value, list) else read_strings(value)
+    return [text(item).replace("=", ":", 1) for item in value] if isinstance(value, list) else read_as_text(value)
 
 
 def _read_ulimit(value: Any) -> Any:
@@ -99,7 +99,7 @@ def _read_ulimit(value: Any) -> Any:
 
 
 def _read_external(value: Any) -> Any:
-    return read_strings(value) if isinstance(value, dict) else read_flag(value)
+    return read_as_text(value) if isinstance(value, dict) else read_flag(value)
 
 
 _UPDATE = {
@@ -114,7 +114,7 @@ _DEPLOY = {
     "mode": check_mode,
     "replicas": read_integer,
     "endpoint_mode": text,
-    "labels": read_strings,
+    "labels": read_as_text,
     "update_config": _UPDATE,
     "rollback_config": _UPDATE,
     "restart_policy": {
@@ -144,7 +144,7 @@ _MOUNT = {
 SERVICE: dict[str, Any] = {
     **dict.fromkeys(("image", "hostname", "isolation", "stop_signal", "user", "working_dir"), text),
     **dict.fromkeys(("init", "read_only", "stdin_open", "tty"), read_flag),
-    **dict.fromkeys(("labels", "sysctls", "credential_spec"), read_strings),
+    **dict.fromkeys(("labels", "sysctls", "credential_spec"), read_as_text),
     "environment": _read_variables,
     **{key: [text] for key in ("cap_add", "cap_drop", "dns", "dns_search")},
     "command": read_argv,
@@ -153,13 +153,13 @@ SERVICE: dict[str, Any] = {
     "stop_grace_period": read_duration,
     "oom_score_adj": read_integer,
     "healthcheck": {
-        "test": read_strings,
+        "test": read_as_text,
         "disable": read_flag,
         "retries": read_integer,
         **dict.fromkeys(("interval", "timeout", "start_period", "start_interval"), read_duration),
     },
-    "logging": {"driver": text, "options": read_strings},
-    "networks": {"*": {"aliases": [text], "driver_opts": read_strings}},
+    "logging": {"driver": text, "options": read_as_text},
+    "networks": {"*": {"aliases": [text], "driver_opts": read_as_text}},
     "ports": [{"target": read_integer, "published": read_integer, "protocol": text, "mode": text}],
     "ulimits": {"*": _read_ulimit},
     "volumes": [_MOUNT],
@@ -170,8 +170,8 @@ SERVICE: dict[str, Any] = {
 SHORT_FORMS = ("ports", "volumes", "secrets", "configs")
 """Lists whose items may be strings instead of tables."""
 
-_NAMED = {"name": text, "external": _read_external, "labels": read_strings}
-_DRIVEN = {**_NAMED, "driver": text, "driver_opts": read_strings}
+_NAMED = {"name": text, "external": _read_external, "labels": read_as_text}
+_DRIVEN = {**_NAMED, "driver": text, "driver_opts": read_as_text}
 DECLARED: dict[str, dict[str, Any]] = {
     "networks": {
         **_DRIVEN,

@@ -48,7 +48,7 @@ def translate_service(name: str, service: Located, translation: Translation) -> 
     service = _move_keys_under_deploy(service, table, name in translation.awaited, notes)
     service = _with_ports(name, _with_mounts(name, service, translation), translation)
     if networks := service.get("networks"):
-        service = service.with_keys(networks=as_table(networks, "networks"))
+        service = service.with_entries(networks=as_table(networks, "networks"))
     if (health := service.get("healthcheck")) and any(check in health.table() for check in _OWN_CHECKS):
         notes.append("healthcheck is left out: Docker supports only healthcheck.test")
         service = service.without("healthcheck")
@@ -72,8 +72,8 @@ def _with_commands(name: str, service: Located, translation: Translation) -> Loc
                 dockers = as_written = split_command(command.value)
                 with suppress(ValueError):  # fails if a shell comment contains an unmatched quote
                     as_written = list(shell_split(command.value))
-                words = translation.choose_reading(("services", name, key), dockers, as_written, _COMMAND_ADVICE)
-                service = service.with_keys(**{key: words})
+                words = translation.docker_or_written(("services", name, key), dockers, as_written, _COMMAND_ADVICE)
+                service = service.with_entries(**{key: words})
     return service
 
 
@@ -90,18 +90,18 @@ def _move_keys_under_deploy(service: Located, table: Table, is_awaited: bool, no
     restart = deploy.get("restart_policy") or deploy.with_value({})
     if condition := restart.get("condition"):
         with suppress(ValueError):  # reported when the result is checked against Docker's schema
-            restart = restart.with_keys(condition=read_condition(condition.plain()).value)
-            deploy = deploy.with_keys(restart_policy=restart)
+            restart = restart.with_entries(condition=read_condition(condition.plain()).value)
+            deploy = deploy.with_entries(restart_policy=restart)
     has_schedule = service.get("schedule") or (service.get(OWN_KEY) or service).get("schedule")
     if (is_awaited or has_schedule) and (restart.get("condition") or restart.with_value("any")).value == "any":
-        deploy = deploy.with_keys(restart_policy=restart.with_keys(condition="on-failure"))
+        deploy = deploy.with_entries(restart_policy=restart.with_entries(condition="on-failure"))
     if has_schedule:  # use replicated mode: a job deployed with 0 replicas runs no task when scaled up
         notes.append("Docker has no schedules: the job is exported with 0 replicas; scale it to 1 to run it once")
-        deploy = deploy.with_keys(mode="replicated", replicas=0)
+        deploy = deploy.with_entries(mode="replicated", replicas=0)
     if (mode := deploy.get("mode")) and str(mode.value).endswith("-job") and deploy.get("update_config"):
         notes.append("update_config is left out: Docker does not allow it for a job")
         deploy = deploy.without("update_config")
-    return service.without("scale", "restart", *_RESOURCES).with_keys(deploy=deploy)
+    return service.without("scale", "restart", *_RESOURCES).with_entries(deploy=deploy)
 
 
 def _with_mounts(name: str, service: Located, translation: Translation) -> Located:
@@ -113,18 +113,18 @@ def _with_mounts(name: str, service: Located, translation: Translation) -> Locat
         translation.conversions.append(
             Conversion(name, "tmpfs", Reason.TMPFS, "none", mount_target(mounts[-1].plain()))
         )
-    return service.without("tmpfs").with_keys(volumes=service.with_value(mounts))
+    return service.without("tmpfs").with_entries(volumes=service.with_value(mounts))
 
 
 def _translate_mount(name: str, item: Located, translation: Translation) -> Located:
     text, place = mount_source(item.plain()), item.get("source") or item
     if not (text and is_bind(item.plain())):
-        return item.with_keys(type="volume") if item.table() and not item.get("type") else item
+        return item.with_entries(type="volume") if item.table() and not item.get("type") else item
     source, target = translation.bind_source(text, place), mount_target(item.plain())
     translation.record_earlier_reading(
         ("services", name, "volumes", target), source, translation.absolute_path(text, place)
     )
-    return item.with_keys(source=source) if item.table() else item.with_value(with_source(item.value, source))
+    return item.with_entries(source=source) if item.table() else item.with_value(with_source(item.value, source))
 
 
 def _tmpfs_mount(item: Located) -> Located:
@@ -132,7 +132,7 @@ def _tmpfs_mount(item: Located) -> Located:
     target, _, text = str(item.value).partition(":")
     options = dict(option.partition("=")[::2] for option in text.split(",") if option)
     read_only = True if options.pop("ro", None) is not None else None
-    return item.with_value({}).with_keys(type="tmpfs", target=target, read_only=read_only, tmpfs=options or None)
+    return item.with_value({}).with_entries(type="tmpfs", target=target, read_only=read_only, tmpfs=options or None)
 
 
 def _with_ports(name: str, service: Located, translation: Translation) -> Located:
@@ -148,14 +148,14 @@ def _with_ports(name: str, service: Located, translation: Translation) -> Locate
         else:
             translation.record_earlier_reading(("services", name, "ports", len(ports)), port.plain(), numbered)
             ports.append(port)
-    return service.with_keys(ports=service.with_value(ports))
+    return service.with_entries(ports=service.with_value(ports))
 
 
 def _split_port(item: Located) -> tuple[str, Located, Any]:
     """Return a port's address, the port without it, and that port with its target as the default for `published`."""
     if isinstance(item.value, dict):
         port = item.without("host_ip")
-        numbered = port.with_keys(published=item.get("published") or item.get("target"))
+        numbered = port.with_entries(published=item.get("published") or item.get("target"))
         return str(item.plain().get("host_ip", "")), port, numbered.plain()
     if not isinstance(item.value, str | int):
         return "", item, item.plain()

@@ -82,7 +82,7 @@ class Translation:
         if value != earlier:
             self.earlier.append(EarlierReading(path, earlier))
 
-    def choose_reading(self, path: Path, as_docker: Any, as_written: Any, advice: str) -> Any:
+    def docker_or_written(self, path: Path, as_docker: Any, as_written: Any, advice: str) -> Any:
         """Return `as_written` for an export, or Docker's reading of the value (`as_docker`) for a deploy.
 
         A deploy also records `as_written`, so that running services that already have that value can keep it.

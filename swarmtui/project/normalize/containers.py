@@ -33,8 +33,8 @@ def _normalize_mount(item: Located, top: dict[str, Located]) -> Located:
             return item
         kind = item.get("type")
         if kind is not None and kind.value == MountType.BIND:
-            return item.with_keys(source=_relative_to_project(source.value, source))
-        return item.with_keys(**_volume_settings(top.get(source.value)))
+            return item.with_entries(source=_relative_to_project(source.value, source))
+        return item.with_entries(**_volume_settings(top.get(source.value)))
     if not isinstance(item.value, str):
         return item
     source_text, colon, rest = item.value.partition(":")
@@ -47,7 +47,7 @@ def _normalize_mount(item: Located, top: dict[str, Located]) -> Located:
         return item
     target, _, options = rest.partition(":")
     long: dict[str, Any] = {"type": "volume", "source": source_text, "target": target, **declared}
-    return item.with_value({}).with_keys(**long, **to_long_options(options, MountType.VOLUME))
+    return item.with_value({}).with_entries(**long, **to_long_options(options, MountType.VOLUME))
 
 
 def _volume_settings(volume: Located | None) -> dict[str, Located]:
@@ -62,11 +62,11 @@ def _volume_settings(volume: Located | None) -> dict[str, Located]:
     if options := keys.get("driver_opts"):
         texts = {key: str(item.value or "") for key, item in options.table().items()}
         if device := volume_bind_source(volume.plain().get("driver", ""), texts):
-            keys["driver_opts"] = options.with_keys(device=_relative_to_project(device, options.table()["device"]))
+            keys["driver_opts"] = options.with_entries(device=_relative_to_project(device, options.table()["device"]))
     return keys
 
 
-def container_only_volume_settings(service: Located, root: Located) -> set[str]:
+def volume_keys_needing_engine(service: Located, root: Located) -> set[str]:
     """Return the settings of a service's named volumes that only a container engine can apply."""
     mounts = as_items(normalize_mounts(service, root))
     return {key for mount in mounts for key in ("external", "driver_opts") if mount.get(key)}
@@ -89,7 +89,7 @@ def with_name_aliases(service: Located) -> Located:
     if not names or not isinstance(labels.value, dict | None):  # invalid labels are rejected later
         return service
     added = {ALIASES_LABEL: " ".join(dict.fromkeys(names)), HOSTNAME_LABEL: hostname}
-    return service.without("container_name", "hostname").with_keys(labels=labels.with_keys(**added))
+    return service.without("container_name", "hostname").with_entries(labels=labels.with_entries(**added))
 
 
 def normalize_networks(service: Located) -> Located | None:

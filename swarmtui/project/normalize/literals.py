@@ -31,7 +31,7 @@ def _rewrite_at(table: Located, path: str, rewrite: Callable[[Located], Located]
     key, _, rest = path.partition(".")
     if (item := table.get(key)) is None:
         return table
-    return table.with_keys(**{key: _rewrite_at(item, rest, rewrite) if rest else rewrite(item)})
+    return table.with_entries(**{key: _rewrite_at(item, rest, rewrite) if rest else rewrite(item)})
 
 
 def _escape(item: Located) -> Located:

@@ -22,9 +22,9 @@ from swarmtui.project.compose.build import Build, default_image, read_build
 from swarmtui.project.compose.ports import normalize_ports
 from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.containers import (
-    container_only_volume_settings,
     normalize_mounts,
     normalize_networks,
+    volume_keys_needing_engine,
     with_name_aliases,
 )
 from swarmtui.project.normalize.literals import preserve_literals
@@ -83,12 +83,12 @@ def normalize_services(
                 image = service.get("image")
                 image_name = str(image.value) if image is not None else default_image(project, name)
                 builds[name] = read_build(service, f"services.{name}.build", image_name, reader, root, project)
-                service = service.without("build").with_keys(image=image_name)
+                service = service.without("build").with_entries(image=image_name)
             if not is_stack:
                 service = with_compose_label(service)
             service = _with_runtime(service)
             if is_stack and not service.get("restart"):
-                service = service.with_keys(restart="always")
+                service = service.with_entries(restart="always")
         table[name] = _to_cluster_file_form(service, f"services.{name}", root, reader)
     for name, service in table.items():
         if depends_on := service.get("depends_on"):
@@ -102,10 +102,10 @@ def with_relative_source_paths(root: Located) -> Located:
     for key in ("secrets", "configs"):
         if (sources := root.get(key)) and sources.table():
             moved = {
-                name: one.with_keys(file=_relative_to_project(path)) if (path := one.get("file")) else one
+                name: one.with_entries(file=_relative_to_project(path)) if (path := one.get("file")) else one
                 for name, one in sources.table().items()
             }
-            root = root.with_keys(**{key: sources.with_value(moved)})
+            root = root.with_entries(**{key: sources.with_value(moved)})
     return root
 
 
@@ -147,8 +147,8 @@ def _merge_x_swarmtui(service: Located) -> Located:
 
 def _with_runtime(service: Located) -> Located:
     """Mark a service with an image as a container, and rename Compose's own `runtime` key to `oci_runtime`."""
-    service = service.without("runtime").with_keys(oci_runtime=service.get("runtime"))
-    return with_name_aliases(service).with_keys(runtime=Runtime.CONTAINER.value) if service.get("image") else service
+    service = service.without("runtime").with_entries(oci_runtime=service.get("runtime"))
+    return with_name_aliases(service).with_entries(runtime=Runtime.CONTAINER.value) if service.get("image") else service
 
 
 def _to_cluster_file_form(service: Located, key: str, root: Located, reader: ProjectReader) -> Located:
@@ -164,8 +164,8 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
         changed["environment"] = _fill_valueless_variables(environment, reader.environment, has_file=has_env_file)
     if (develop := service.get("develop")) and (watch := develop.get("watch")) and isinstance(watch.value, list):
         relative_rules = [_relative_to_project(rule) for rule in watch.value]
-        changed["develop"] = develop.with_keys(watch=watch.with_value(relative_rules))
-    for ignored in () if is_container else container_only_volume_settings(service, root):
+        changed["develop"] = develop.with_entries(watch=watch.with_value(relative_rules))
+    for ignored in () if is_container else volume_keys_needing_engine(service, root):
         reader.record_ignored_key(f"{key}.volumes.{ignored}")
     if is_container:
         changed["volumes"] = normalize_mounts(service, root)
@@ -179,8 +179,8 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
             changed["ports"] = ports.with_value(normalize_ports(ports, f"{key}.ports", is_container, reader))
         if "restart" not in service.table() and not (service.get("deploy") or service).get("restart_policy"):
             changed["restart"] = "no"
-        return preserve_literals(service.with_keys(**changed), is_container=is_container)
-    return service.with_keys(**changed)
+        return preserve_literals(service.with_entries(**changed), is_container=is_container)
+    return service.with_entries(**changed)
 
 
 def _has_auto_port(service: Located) -> bool:
@@ -199,12 +199,12 @@ def interpolate_service(service: Located, key: str, reader: ProjectReader, *, ha
             changed[name] = _interpolate_command(command, f"{key}.{name}", has_port, reader)
     if (health := service.get("healthcheck")) and (test := health.get("test")):
         test = _interpolate_command(test, f"{key}.healthcheck.test", has_port, reader)
-        changed["healthcheck"] = health.with_keys(test=test)
+        changed["healthcheck"] = health.with_entries(test=test)
     for name in ("env_file", "label_file"):
         if files := service.get(name):
             items = files.value if isinstance(files.value, list) else [files]
             changed[name] = files.with_value([_relative_to_project(item) for item in items])
-    return service.with_keys(**changed)
+    return service.with_entries(**changed)
 
 
 def _interpolate_command(command: Located, key: str, has_port: bool, reader: ProjectReader) -> Located:
@@ -246,7 +246,7 @@ def _as_entry(name: str, item: Located) -> Located:
 def _relative_to_project(path: Located) -> Located:
     """Make a path, or the `path` key of an env file or watch rule, relative to the project's directory."""
     if isinstance(path.value, dict) and (own := path.get("path")):
-        return path.with_keys(path=_relative_to_project(own))
+        return path.with_entries(path=_relative_to_project(own))
     return path.with_value(path.source.path(path.value)) if isinstance(path.value, str) else path
 
 
@@ -256,4 +256,4 @@ def with_compose_label(service: Located) -> Located:
     if not service.get("image") or not isinstance(labels.value, dict | None):  # invalid labels are rejected later
         return service
     added = {COMPOSE_LABEL: labels.get(COMPOSE_LABEL) or "true", NAME_LABEL: service.get("container_name")}
-    return service.with_keys(labels=labels.with_keys(**added))
+    return service.with_entries(labels=labels.with_entries(**added))

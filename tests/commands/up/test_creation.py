@@ -10,7 +10,7 @@ import pytest
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.machine.machine import ThisMachine
-from swarmtui.project.cluster_file import bare_cluster_file
+from swarmtui.project.cluster_file import nodes_only_file
 from tests.commands.fake_machine import FakeMachine
 
 FILE = '[cluster]\nname = "dev"\nmanagers = 3\nworkers = 1\n'
@@ -55,7 +55,7 @@ async def test_only_one_of_two_concurrent_ups_reports_creating_the_cluster(
 
 
 def test_creating_a_cluster_twice_keeps_the_first(tmp_path):
-    file = bare_cluster_file("dev", 1, 0)
+    file = nodes_only_file("dev", 1, 0)
     made = ThisMachine().create(file, tmp_path, ())
     assert made is not None
     assert ThisMachine().create(file, tmp_path, ()) is None
@@ -65,7 +65,7 @@ def test_creating_a_cluster_twice_keeps_the_first(tmp_path):
 def test_connect_fails_if_the_directory_has_no_host(tmp_path):
     """A copy in a container that shares the network has the same addresses and certificates as the original."""
     machine = ThisMachine()
-    machine.create(bare_cluster_file("dev", 1, 0), tmp_path, ())
+    machine.create(nodes_only_file("dev", 1, 0), tmp_path, ())
     with pytest.raises(TryLater, match="the cluster dev is not running; start it with: swarmtui up"):
         machine.connect(tmp_path / ".swarmtui")
     way = tmp_path / "task" / "cluster"  # a task's view of the directory has no host

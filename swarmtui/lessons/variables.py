@@ -1,4 +1,4 @@
-"""Defines the variables that a lesson can show or test, such as `leader` and `n2.term`. The code calls them figures."""
+"""Defines the variables that a lesson can show or test, such as `leader` and `n2.term`."""
 
 from __future__ import annotations
 
@@ -19,33 +19,33 @@ from swarmtui.wire.node_calls import NodeReport
 NONE = "none"  # a variable's value if it is missing or its node is not responding
 KEYS = "kv."
 OUTCOME = "client.outcome"
-CLUSTER_FIGURES = ("leader", "leaders", "term", "commit", "faults", "raft.voters", "raft.quorum", OUTCOME)
-LOG_FIGURES = ("term", "first", "last", "commit", "snapshot")
-NODE_FIGURES = ("role", *LOG_FIGURES, "status", "tasks")
-SERVICE_FIGURES = ("running", "failed", "update", "version")
+CLUSTER_VARIABLES = ("leader", "leaders", "term", "commit", "faults", "raft.voters", "raft.quorum", OUTCOME)
+LOG_VARIABLES = ("term", "first", "last", "commit", "snapshot")
+NODE_VARIABLES = ("role", *LOG_VARIABLES, "status", "tasks")
+SERVICE_VARIABLES = ("running", "failed", "update", "version")
 PLACEHOLDER = re.compile(r"(?<![${])\{([A-Za-z][\w./-]*)\}")  # excludes ${VARIABLE} and {{.Template}}
 _COMPARISONS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 _SIGN_WORDS = {"==": "", "!=": "other than ", "<": "below ", "<=": "at most ", ">": "above ", ">=": "at least "}
 
-Figures = Mapping[str, str]
+Variables = Mapping[str, str]
 
 
 def variable_names(cluster: ClusterFile) -> list[str]:
     """Return the names of all variables that a lesson can use, except those under `kv.`."""
     return [
-        *CLUSTER_FIGURES,
-        *(f"{node.name}.{what}" for node in cluster.nodes for what in NODE_FIGURES),
-        *(f"{service}.{what}" for service in cluster.services for what in SERVICE_FIGURES),
+        *CLUSTER_VARIABLES,
+        *(f"{node.name}.{what}" for node in cluster.nodes for what in NODE_VARIABLES),
+        *(f"{service}.{what}" for service in cluster.services for what in SERVICE_VARIABLES),
     ]
 
 
 def collect_variables(
     reports: Sequence[NodeReport], records: Sequence[AnyRecord], faults: Sequence[FaultReport]
-) -> Figures:
+) -> Variables:
     found: dict[str, object] = {"leaders": sum(report.raft_role == "leader" for report in reports)}
     found["faults"] = sum(fault.kind != "pace" for fault in faults)
     for report in sorted(reports, key=lambda report: report.term):
-        found |= {f"{report.name}.{what}": getattr(report, what) for what in LOG_FIGURES}
+        found |= {f"{report.name}.{what}": getattr(report, what) for what in LOG_VARIABLES}
         found |= {f"{report.name}.role": report.raft_role, "term": report.term}
         if report.holds_quorum:
             found |= {"leader": report.name, "commit": report.commit}
@@ -70,13 +70,13 @@ def _count_running(tasks: Iterable[Task]) -> int:
     return sum(task.status.state is task.desired_state is TaskState.RUNNING for task in tasks)
 
 
-def fill_placeholders(text: str, figures: Figures) -> str:
-    return PLACEHOLDER.sub(lambda found: figures.get(found[1], NONE), text)
+def fill_placeholders(text: str, variables: Variables) -> str:
+    return PLACEHOLDER.sub(lambda found: variables.get(found[1], NONE), text)
 
 
 @attrs.frozen
 class Condition:
-    figure: str
+    variable: str
     sign: str
     value: str
 
@@ -92,20 +92,20 @@ class Condition:
             raise ValueError(f"{words[1]} compares numbers; for a figure write {{{words[2]}}}")
         return cls(*words)
 
-    def holds(self, figures: Figures) -> bool:
+    def holds(self, variables: Variables) -> bool:
         """Whether the condition is true. With no leader, `leader == none` is true, but `leader != n1` is false."""
-        found, wanted = figures.get(self.figure, NONE), fill_placeholders(self.value, figures)
+        found, wanted = variables.get(self.variable, NONE), fill_placeholders(self.value, variables)
         if NONE in (found, wanted) and self.value != NONE:
             return False
         if self.sign in _COMPARISONS:
             return found.isdecimal() and wanted.isdecimal() and _COMPARISONS[self.sign](float(found), float(wanted))
         return (found == wanted) == (self.sign == "==")
 
-    def describe(self, figures: Figures) -> str:
+    def describe(self, variables: Variables) -> str:
         """Describe the condition as a phrase that can follow "waiting for" or "expected"."""
-        found, wanted = figures.get(self.figure, NONE), fill_placeholders(self.value, figures)
-        if (self.figure, self.sign) == ("leader", "!="):
+        found, wanted = variables.get(self.variable, NONE), fill_placeholders(self.value, variables)
+        if (self.variable, self.sign) == ("leader", "!="):
             return "a leader" if wanted == NONE else f"a leader other than {wanted}"
-        if (self.figure, self.sign) == ("faults", "=="):
+        if (self.variable, self.sign) == ("faults", "=="):
             return f"{wanted} active {'fault' if wanted == '1' else 'faults'} (found {found})"
-        return f"{self.figure} to be {_SIGN_WORDS[self.sign]}{wanted} (it is {found})"
+        return f"{self.variable} to be {_SIGN_WORDS[self.sign]}{wanted} (it is {found})"
