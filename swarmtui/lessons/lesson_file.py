@@ -147,9 +147,8 @@ class _Reader:
         name = as_text(value)
         if name not in self._names and not name.startswith(KEYS):
             kin = [known for known in self._names if known.rpartition(".")[0] == name.rpartition(".")[0]]
-            raise ValueError(
-                f"unknown figure {name!r}; {typo_hint(name, kin) if kin else 'the lesson has no such node or service'}"
-            )
+            hint = typo_hint(name, kin) if kin else "the lesson has no such node or service"
+            raise ValueError(f"unknown variable {name!r}; {hint}")
         return name
 
     def _check_text(self, value: Any) -> str:

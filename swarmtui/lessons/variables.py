@@ -86,10 +86,10 @@ class Condition:
         words = text.split(maxsplit=2)
         if len(words) != 3 or words[1] not in ("==", "!=", *_COMPARISONS):
             raise ValueError(
-                f'invalid condition {text!r}: expected a figure, one of == != < <= > >=, and a value: "term > 2"'
+                f'invalid condition {text!r}: expected a variable, one of == != < <= > >=, and a value: "term > 2"'
             )
         if words[1] in _COMPARISONS and not PLACEHOLDER.sub("0", words[2]).isdecimal():
-            raise ValueError(f"{words[1]} compares numbers; for a figure write {{{words[2]}}}")
+            raise ValueError(f"{words[1]} compares numbers; for a variable write {{{words[2]}}}")
         return cls(*words)
 
     def holds(self, variables: Variables) -> bool:
