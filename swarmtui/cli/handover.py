@@ -146,7 +146,8 @@ def _run_in_fork(connection: socket, pid: int) -> int | None:
         return None
     status = int(answer)
     if status < 0:
-        if -status != signal.SIGKILL:  # Resetting SIGKILL raises OSError, and the caller would run the command again.
+        # Setting a handler for SIGKILL raises OSError. The caller would take that to mean that the command never began.
+        if -status != signal.SIGKILL:
             signal.signal(-status, signal.SIG_DFL)
         os.kill(os.getpid(), -status)
     return status

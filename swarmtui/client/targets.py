@@ -20,7 +20,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.objects.traffic import NODE_ROLES, End, EndKind, Place, TrafficRule
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
-LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # the states in `status` of a voter that responds
+LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # what `status` shows for a voting manager that responds
 DISTINCT_PREFIX_MIN = 4  # shortest ID prefix that selects a node in a fault; `db` could match an ID by chance
 KIND_SEPARATOR = "/"  # cannot occur in a name
 

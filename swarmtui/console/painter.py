@@ -28,7 +28,7 @@ class Painter:
     def paint_unless_flooded(self) -> None:
         if len(self._state.buffer) > FLOOD:
             self._flooded_ticks += 1
-        else:  # paint now, but throttle again at once if the next tick is flooded
+        else:  # This tick paints. After throttling, the count stays at the limit, so a new flood is throttled at once.
             self._flooded_ticks = FLOOD_TICKS if self._flooded_ticks > FLOOD_TICKS else 0
         if self._flooded_ticks > FLOOD_TICKS and self._flooded_ticks % FLOOD_TICKS:  # a short burst is not throttled
             self._state.drain_buffer()

@@ -76,7 +76,7 @@ class HeldView:
         self.log: LogBook = model.log.copy()
 
     def add_log_entries(self, node: str, answer: LogLines) -> None:
-        """Add log entries that arrived after the view was held. A past view takes only those committed in its time."""
+        """Add log entries that were fetched later. A view of the past skips those that were not yet committed then."""
         if (log := self.log.nodes.get(node)) is not None:
             certain = tuple(line for line in answer.lines if line.index <= log.commit or not self.is_past)
             self.log.add_entries(node, attrs.evolve(answer, lines=certain))

@@ -51,7 +51,7 @@ def transactions_to_hold(directory: Path, services: Collection[Service]) -> list
 
 
 def unwanted_services(directory: Path, services: Collection[Service]) -> list[Service]:
-    """Return the services that must not start after `down`."""
+    """Return the services that must stay stopped: those that `up` did not select or that left the project's files."""
     names = {*(_read(directory / LEFT_OUT_NAME) or ()), *(one.name for one in removed_services(directory, services))}
     return [service for service in services if service.name in names]
 

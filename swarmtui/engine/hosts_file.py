@@ -73,7 +73,10 @@ async def wait_for_bridge_listener(directory: Path, gateway: str, stack: str) ->
 
 
 def _is_forwarding_ready(file_words: list[bytes], gateway: str) -> bool:
-    """Whether the host forwards from this gateway, or the stack has no process services to forward to."""
+    """Whether the host forwards from this gateway, or the stack has no process services to forward to.
+
+    The names file's first word lists the gateways, separated by commas. The other words are the services' names.
+    """
     return len(file_words) == 1 or (len(file_words) > 1 and gateway.encode() in file_words[0].split(b","))
 
 

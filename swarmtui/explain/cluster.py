@@ -56,7 +56,7 @@ def _describe_quorum(facts: Facts) -> str:
 
 
 def _describe_displaced_tasks(facts: Facts, recent: list[Event]) -> str:
-    """Describe where the tasks of lost and drained nodes were replaced, or what they are waiting for."""
+    """Describe each task of a lost or drained node: where its replacement runs, or why it has none yet."""
     left = {event.object for event in recent if event.data.get("cause") in ("lost", "drained")}
     away = {
         node.id

@@ -20,8 +20,9 @@ CHANGES_SHOWN = 5
 class Copy:
     """One manager's copy of a log entry.
 
-    If that manager committed it as leader, `holders` are the nodes that formed the majority. `counted_index` and
-    `counted_term` name the entry whose copies it counted: this one, or a later one whose commit included this one.
+    The last three fields are set if that manager committed the entry as leader. It did so when a majority (`holders`)
+    had the entry at `counted_index` and `counted_term`. That is this entry or a later one, because committing an entry
+    also commits all earlier ones.
     """
 
     term: int

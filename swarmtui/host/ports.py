@@ -1,4 +1,4 @@
-"""Published ports: the host listens on 127.0.0.1 and forwards each connection to a running task on any node.
+"""Serves published ports. The host listens on 127.0.0.1, and forwards each connection to a running task on any node.
 
    connection --> the service that publishes the port --> its running tasks, round robin --> the first that accepts
 

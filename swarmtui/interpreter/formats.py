@@ -46,11 +46,11 @@ class Field(NamedTuple):
 
 
 class Format(NamedTuple):
-    """A parsed `--format`. `parts` are a template's texts and fields; `headings` is set for `table TEMPLATE`."""
+    """The parsed value of `--format`."""
 
     style: Style = Style.TABLE
-    parts: tuple[str | Field, ...] = ()
-    headings: bool = False
+    parts: tuple[str | Field, ...] = ()  # the template, split into literal text and `{{…}}` tags
+    headings: bool = False  # print column headings, as `table TEMPLATE` asks
     ascii_only: bool = False  # the stream is not UTF-8, so JSON escapes non-ASCII characters
 
 

@@ -66,7 +66,7 @@ class Script:
         return attrs.evolve(script, without=rule)
 
     def caption_at(self, position: int) -> str:
-        """Return a step's caption as it is shown with the present rules."""
+        """Return a step's caption. It has the `[on]` lines if all rules are on, and the `[off]` lines otherwise."""
         own, other = ("[off]", "[on]") if self.without else ("[on]", "[off]")
         lines = self.steps[position].caption.splitlines()
         return "\n".join(line.removeprefix(own).strip() for line in lines if not line.startswith(other))

@@ -30,7 +30,7 @@ class Page:
     is_last: bool = False
     leads_to: Step | None = None
     filter: str = ""
-    commands: str = ""  # the commands of the step in `plays`, with placeholders filled in
+    commands: str = ""  # the commands that run when the page is turned, with placeholders filled in
 
     @property
     def is_failure(self) -> bool:

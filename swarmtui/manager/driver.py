@@ -42,7 +42,7 @@ class Driver:
     def step(self, moment: Moment) -> Iterator[Batch | None]:
         """Yield the batches to propose now, and None wherever the caller may pause."""
         if self._in_flight >= IN_FLIGHT_MAX:
-            return  # the next outcome triggers another step, which handles the waiting keys
+            return  # No work is lost: `step` is called again as soon as a batch finishes.
         decisions: list[Decision] = []
         for decision in self.reconciler.step(moment):
             if decision is None:

@@ -1,7 +1,7 @@
-"""Maps between Raft members and nodes.
+"""Translates between Raft's member IDs and the node IDs that all other code uses.
 
-Raft knows only members, and a node that is promoted again becomes a new member (`objects.membership`). All other code
-uses node IDs. This module converts Raft's status to node IDs, and the role manager's requests to members.
+The two differ because a node gets a new member ID each time it is promoted (`objects.membership`). Raft's status is
+translated to node IDs. The role manager's requests are translated to member IDs.
 """
 
 from __future__ import annotations

@@ -90,7 +90,7 @@ def find_changed_programs(services: Mapping[str, ServiceSpec], old_path: str, ne
 
 
 def changed_program(args: Sequence[str], old_path: str, new_path: str) -> str:
-    """Return the program that the command runs if PATH changes from `old_path` to `new_path`, or "" if unchanged.
+    """Check whether the command runs a different program under the new PATH. Return that program's path, or "".
 
     For `sh -c`, every word of the script that names a program is checked.
     """

@@ -89,7 +89,7 @@ def decode_transactions(data: bytes) -> tuple[float, list[bytes]]:
 
 
 def _split_entry(data: bytes) -> tuple[float, memoryview]:
-    """Validate an entry's header, and return the leader's time and the array. Raises MalformedObject."""
+    """Split a log entry into its timestamp and its encoded transactions. Raises MalformedObject for a bad header."""
     if len(data) < _ENTRY_HEAD.size:
         raise MalformedObject(f"a transaction entry needs at least {_ENTRY_HEAD.size} bytes, not {len(data)}")
     version, time = _ENTRY_HEAD.unpack_from(data)

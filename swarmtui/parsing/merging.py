@@ -164,7 +164,7 @@ def _merge_logging(base: Located, later: Located, path: KeyPath) -> Located:
 
 
 def _merge_address_pools(base: Located, later: Located, path: KeyPath) -> Located:
-    """Keep only the later subnets, each merged over its earlier settings."""
+    """Return the pools of `later`. A pool whose subnet is also in `base` inherits that pool's settings."""
     if not isinstance(later.value, list):
         return later
     before = {repr(_plain_value_at(pool, "subnet")): pool for pool in _as_list(base).value}

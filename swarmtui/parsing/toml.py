@@ -99,7 +99,10 @@ def _syntax_error(why: str, text: str) -> InvalidClusterFile:
 
 
 def _mark_prefixed_integers(value: Any, quoted: Any) -> Any:
-    """Mark integers written in another base, such as `0o755`. `quoted` is the same data with those as strings."""
+    """Wrap each integer that was not written in decimal, such as `0o755`, in `WrittenInteger`.
+
+    `quoted` is the same document, parsed with those integers in quotes. It shows how each was written.
+    """
     if isinstance(value, dict):
         return {key: _mark_prefixed_integers(item, quoted[key]) for key, item in value.items()}
     if isinstance(value, list):

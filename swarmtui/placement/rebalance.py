@@ -94,7 +94,7 @@ class _Balance:
             self._counts[group] += delta
 
     def task_counts(self, node_id: str) -> list[int]:
-        """Return the task count of each group that contains the node, largest group first, then the node's count."""
+        """Return the task counts from the node's outermost group down to the node, such as [zone, rack, node]."""
         return [self._counts[group] for group in self._groups[node_id]]
 
     def move(self, task: Task) -> Move | None:

@@ -53,7 +53,7 @@ class _Branch(Generic[N]):
     total: int
 
     def best_rank(self, fits: Callable[[N], bool]) -> Rank | None:
-        """Return the rank of the node that `take_best_node` would choose, or None. Full branches are dropped."""
+        """Return the rank of the next node to be chosen, or None if no node fits. Delete children where none fits."""
         child = self._choose_child(fits)
         return None if child is None else child.best_rank(fits)
 

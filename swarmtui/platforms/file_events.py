@@ -1,4 +1,4 @@
-"""Tells how this system watches directories for changes."""
+"""Describes how file watching differs between Linux and macOS."""
 
 from __future__ import annotations
 

@@ -27,7 +27,7 @@ def set_packets_ignored(connected: _Socket, is_ignored: bool) -> None:
     if sys.platform == "linux":
         is_ipv6 = connected.family == socket.AF_INET6
         level, option = (socket.IPPROTO_IPV6, IPV6_MINHOPCOUNT) if is_ipv6 else (socket.IPPROTO_IP, IP_MINTTL)
-        with suppress(OSError):  # on failure packets still arrive, but `relay` does not forward their data
+        with suppress(OSError):  # If this fails, packets keep arriving. `relay` still holds back their data.
             connected.setsockopt(level, option, TTL_MAX if is_ignored else 0)
             connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, PROBE_S)
             connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, not is_ignored)

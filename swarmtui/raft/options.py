@@ -31,7 +31,7 @@ class RaftOptions:
     keep_bytes_max: int = 64 * 1024 * 1024  # limit on the size of the entries kept for followers
     transfer_timeout_s: float = 1.0
     catch_up_rounds_max: int = 10  # rounds before a learner's promotion is paused (dissertation 4.2.1)
-    catch_up_pause_s: float = 5.0  # length of that pause, and the timeout for a silent learner
+    catch_up_pause_s: float = 5.0  # how long a promotion is paused; a learner that is silent this long is paused too
 
     @property
     def silence_s(self) -> float:

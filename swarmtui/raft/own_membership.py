@@ -53,7 +53,7 @@ def on_committed(core: RaftState) -> None:
 
 
 def enforce_removals(core: RaftState) -> None:
-    """Ignore messages from members whose removal is committed. If this node is one of them, expel it."""
+    """Bar the members whose removal is committed, so their messages are ignored. Expel this node if it is barred."""
     members, commit = core.members, core.log.commit
     index, configuration = members.entry_at(commit)
     core.own_membership.settles_at = next((at for at in (members.previous_index, members.index) if at > commit), NEVER)

@@ -98,7 +98,8 @@ class Healing:
         current = core.members.current
         lost = [member.id for member in current.members if self.cluster.nodes[member.id].lost]
         coming = {promotion.id for promotion in current.promotions}
-        lost.sort(key=lambda id: id not in coming)  # lost learners first: their promotions can never finish
+        # Remove lost learners first. They can never catch up, so their promotions would stay pending forever.
+        lost.sort(key=lambda id: id not in coming)
         if not lost or core.members.index > core.log.commit or current.is_joint:
             return bool(lost)
         leaving: tuple[Change, ...] = (Remove(lost[0]),)

@@ -37,7 +37,8 @@ class Discarded:
         unlinked: list[tuple[File, int]] = []
         try:
             for path in [directory / name for name in names]:
-                with suppress(OSError):  # a file that cannot be opened is freed at once
+                # An open file keeps its space until `free`. If opening fails, `unlink` frees the space at once.
+                with suppress(OSError):
                     unlinked.append((self.files.open(path), self.files.size(path)))
                 self.files.unlink(path)
             self.files.sync_directory(directory)

@@ -59,9 +59,10 @@ def progress_path(node_directory: Path) -> Path:
 def check_not_restored(
     node_directory: Path, raft_dir: Path, recovered: Seen, last_index: int, files: FileOps = REAL
 ) -> int:
-    """Return the manager's start count, or raise OlderDirectory if its directory was restored. May raise OSError.
+    """Raise OlderDirectory if the directory was restored from a backup. Otherwise return the manager's start count.
 
     `recovered` has the term and commit index of the recovered log, and `last_index` is the index of its last entry.
+    Raises OSError if a marker file cannot be read.
     """
     inner = _read_marker(raft_dir / SEEN_FILE, recovered.member, files)
     outer = _read_marker(outer_marker_path(node_directory), recovered.member, files)

@@ -43,7 +43,10 @@ def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
 
 
 def describe(transaction: Transaction, store: Store | None = None, omitted_operations: int = 0) -> str:
-    """Describe a transaction's writes, or else its preconditions. `omitted_operations` were not decoded."""
+    """Describe a transaction's writes. If it has none, describe its preconditions.
+
+    `omitted_operations` is the number of further operations that the caller did not decode.
+    """
     writes: list[Operation] = [operation for operation in transaction.operations if not isinstance(operation, Require)]
     shown = writes or list(transaction.operations)
     try:

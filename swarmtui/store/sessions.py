@@ -34,7 +34,7 @@ Kept = int | Result
 """A stored result. A plain success is stored as just its index."""
 
 Row = tuple[int, int, float, int, list[tuple[int, Any]]]
-"""A session in a snapshot: ID, since, used, lowest, and (serial, encoded result) pairs."""
+"""A `ClientSession` as a snapshot stores it: (id, since, used, lowest, [(serial, encoded result), ...])."""
 
 
 @attrs.define(eq=False)
@@ -153,7 +153,7 @@ class Sessions:
 
 @attrs.frozen
 class FrozenSessions:
-    """A copy of the table: (ID, since, used, lowest, results) for each session, least recently used first."""
+    """A copy of `Sessions` for a snapshot. Each tuple holds one `ClientSession`'s fields, least recently used first."""
 
     clock: float = 0.0
     floor: int = 0

@@ -29,9 +29,9 @@ def addresses_to_dial(bound: str) -> tuple[str, ...]:
 
 
 async def stays_open(stream: trio.SocketStream, for_s: float) -> bool:
-    """Return False if the peer closes the connection within `for_s` without sending anything. No data is consumed.
+    """Whether the peer sends data or keeps the connection open for `for_s` seconds. No data is consumed.
 
-    A container engine does that when nothing listens inside the container.
+    A container engine closes the connection at once when nothing listens inside the container.
     """
     with trio.move_on_after(for_s):
         try:

@@ -122,7 +122,7 @@ class HostReport:
     published: tuple[PublishedPort, ...]
     directory: str
     version: str = ""  # the host's version; "" from a host that predates this field
-    started_at: float = 0.0  # when the cluster last started, in seconds since the epoch; 0 from older hosts
+    started_at: float = 0.0  # Unix time of the cluster's last start; 0 if the host predates this field
 
 
 @attrs.frozen

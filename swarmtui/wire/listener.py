@@ -58,19 +58,19 @@ class ListenerLimits:
 
 @attrs.define(eq=False)
 class _Acceptor:
-    """One listener's state. `handshakes` has the pending handshakes, oldest first. `wall` is the clock for expiry."""
+    """The state of one listener."""
 
     credentials: Credentials
     handler: Handler
     limits: ListenerLimits
     faults: LinkFaults | None
     on_refused: Callable[[Refusal], None] | None
-    wall: Callable[[], float]
+    wall: Callable[[], float]  # the wall clock, to check whether a certificate has expired
     admin_pem: Path | None
     slots: ConnectionSlots = attrs.field(init=False)
     handshakes_max: int = attrs.field(init=False)
     handshake_lock: trio.Lock = attrs.field(factory=trio.Lock)
-    handshakes: dict[int, trio.CancelScope] = attrs.field(factory=dict)
+    handshakes: dict[int, trio.CancelScope] = attrs.field(factory=dict)  # those in progress, oldest first
     arrivals: int = 0
     throttle: Throttle = attrs.field(factory=Throttle)
     client_budget: Budget = attrs.field(factory=lambda: Budget(WAITING_BYTES_MAX))

@@ -58,7 +58,7 @@ def hidden_directories_exist(container: Json) -> bool:
 
 
 async def _resolve_bind_mount(engine: Engine, mount: Json) -> _Bind | None:
-    """Return the host directory that the mount exposes, or None if there is none or nothing in it can be hidden."""
+    """Return the host directory that the mount exposes. Return None if it has none, or if hiding there is unsafe."""
     options, source = mount.get("BindOptions", {}), mount["Source"]
     if options.get("Propagation") in ("shared", "rshared"):
         return None  # The tmpfs would propagate to the host and hide the directory from the cluster too.

@@ -12,8 +12,8 @@ import contextlib
 import errno
 import os
 
-POLL_INTERVAL_S = 2.0  # between test forks, while tasks run
-RETRY_INTERVAL_S = 0.5  # between test forks, once one has failed
+POLL_INTERVAL_S = 2.0  # While tasks run, the launcher checks this often that it can still fork.
+RETRY_INTERVAL_S = 0.5  # After a failed fork, it checks this often.
 NEW_S = 60.0  # A process counts as new if it started at most this long before the system's newest process.
 SUSPECT_THREADS_MIN = 100  # A task that started fewer processes and threads is never killed.
 SUSPECT_THREAD_SECONDS = 1000  # A task with 100 new threads is killed after 10 s of shortage, one with 1,000 after 1 s.

@@ -26,7 +26,7 @@ RunCommand = Callable[[Cluster, Sequence[str], RequestLog], Awaitable[str]]
 
 
 class Player:
-    """Plays lesson steps. `variables` holds the lesson's variables, and `doing` describes the current activity."""
+    """Plays lesson steps. `variables` holds the latest values, and `doing` describes the current activity."""
 
     def __init__(self, run_command: RunCommand) -> None:
         self.variables: Variables = {}

@@ -103,7 +103,7 @@ def read_copy(directory: Path) -> Backup:
     known = [one for one in survey_managers(directory) if one.last_index]
     for one in sorted(known, key=lambda one: one.rank, reverse=True):
         node = manifest.node(one.name)
-        assert node is not None  # the survey used the same manifest
+        assert node is not None  # `survey_managers` returns only nodes of this manifest
         try:
             storage = RaftStorage.open(layout.node(node.name).raft_path(node), node.member_id)
             storage.close()

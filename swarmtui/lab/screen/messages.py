@@ -73,7 +73,7 @@ def _event_row(event: Event, width: int) -> Row:
 
 
 def _message_row(message: AnyMessage, width: int) -> Row:
-    """Return a message's row, with the names of Figure 2 in a wide pane and a short summary in a narrow one."""
+    """Return a message's row. A wide pane shows its fields, named as in the Raft paper. A narrow one summarises it."""
     name, fields = name_and_fields(message) if width >= FIELDS_FROM_WIDTH else (summary(message), "")
     return Row(message.source, message.target, name, " ".join(fields.split()[:DIAGRAM_FIELDS]), term_ink(message.term))
 

@@ -95,6 +95,7 @@ class Releaser(Reconciler):
                 self.mark_dirty([task.id])
 
     def decide(self, key: str, moment: Moment) -> Decision | None:
+        """Start the task whose ID is `key`, unless it still has to wait."""
         task = self.store.get(Task, key)
         if task is None or not _is_waiting(task):
             return None

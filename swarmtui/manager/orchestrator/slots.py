@@ -47,7 +47,7 @@ MONITOR_MIN_S = 0.1  # the shortest monitor period for a task with a health chec
 
 @attrs.frozen(eq=False)
 class Slot:
-    """One slot's tasks, oldest first. Those marked for removal are in `leaving` instead of `tasks`.
+    """The tasks of one slot, oldest first. `leaving` holds those marked for removal, and `tasks` holds the rest.
 
     `finished` is set when no task is runnable and the restart policy allows no restart. It holds the newest task, which
     occupies the slot until an update replaces it.

@@ -80,7 +80,9 @@ class _OpenEntry:
 
 
 class Proposals:
-    """Batches calls into log entries, tracks the entries by index and term, and decides the calls as they are applied.
+    """Batches calls into log entries, and gives each call its result when its entry is applied.
+
+    Entries are tracked by index and term.
 
     `on_queued` is called when there is something to `flush`. `wall` is the clock for the entries' timestamps. The
     simulator has no trio, and uses only the synchronous methods.

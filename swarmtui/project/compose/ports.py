@@ -252,7 +252,7 @@ def port_conflicts(services: Mapping[str, ServiceSpec]) -> list[str]:
 
 
 def shared_port_notes(services: Mapping[str, ServiceSpec]) -> list[str]:
-    """Return a warning for each service whose tasks all listen on the same port, which few programs can share."""
+    """Return a warning for each service whose tasks would all listen on one port. Few programs can share a port."""
     return [
         (
             f"{name}: all its tasks listen on port {port.target_port}, which most programs cannot share; "

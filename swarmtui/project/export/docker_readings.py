@@ -21,7 +21,7 @@ _TOKEN = re.compile(rf"[ \t\r\n]+|#[^\n]*|((?:{_WORD_PART})++)|(.)", re.DOTALL)
 
 
 class Unquoted(str):
-    """An unquoted YAML number or date as written, such as `1.10`. Docker parses it and reprints it as a string."""
+    """The original text of an unquoted YAML number or date. Docker reformats these: `1.10` becomes `1.1`."""
 
     def number(self) -> int | float | None:
         """Return the number that Docker parses, or None for a date or a number that is too large."""
