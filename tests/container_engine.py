@@ -132,10 +132,8 @@ class OwnEngine:
         self._process.kill()
         self._process.wait(STOP_TIMEOUT_S)
         self._process = None
-        for (
-            child
-            # Reap containerd if the test process adopted it, or the next engine would take the zombie for a live one.
-        ) in own:
+        # Reap containerd if the test process adopted it, or the next engine would take the zombie for a live one.
+        for child in own:
             with suppress(ChildProcessError):
                 os.waitpid(child.pid, 0)
 
@@ -157,8 +155,10 @@ class OwnEngine:
         """Remove the engine with all its containers, processes, mounts and its bridge."""
         if self._process is None:
             self.start()
-        if ids := self.docker("ps", "--all", "--quiet").stdout.decode().split():
-            self.docker("rm", "--force", *ids)
+        deadline = time.monotonic() + STOP_TIMEOUT_S
+        while ids := self.docker("ps", "--all", "--quiet").stdout.decode().split():
+            # `rm` fails for a container whose removal is already in progress.
+            self.docker("rm", "--force", *ids, check=time.monotonic() > deadline)
         self.docker("network", "prune", "--force")
         below = psutil.Process(self._process.pid).children(recursive=True) if self._process else []
         self.stop()
