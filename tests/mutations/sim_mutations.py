@@ -11,6 +11,7 @@ from tests.mutations import membership_mutations, raft_mutations, storage_mutati
 from tests.mutations.mutation import Mutation
 
 SIMULATOR = ("tests/sim/test_seeds.py::test_fresh_seeds",)
+ROLE_CHANGES = ("tests/sim/test_scheduling.py::test_promotions_and_demotions_complete_despite_faults",)
 
 MEMBERSHIP = ("removal-waits-for-the-change-behind-it",)
 """The bugs from membership_mutations.py that the simulator also finds."""
@@ -95,7 +96,7 @@ MUTATIONS = (
         file="swarmtui/manager/roles.py",
         old="        if own:\n            self._remove_member(node.id, own, moment)\n            return None\n",
         new="",
-        tests=("tests/sim/test_scheduling.py",),
+        tests=ROLE_CHANGES,
     ),
     Mutation(
         name="simulated-promoted-without-a-membership",
@@ -103,7 +104,7 @@ MUTATIONS = (
         file="swarmtui/manager/roles.py",
         old="            self._request(node.id, AddMember(membership), moment)",
         new="            self._log_wait(node, str(membership), moment)",
-        tests=("tests/sim/test_scheduling.py",),
+        tests=ROLE_CHANGES,
     ),
     Mutation(
         name="simulated-session-forgets-results",
