@@ -28,7 +28,7 @@ from swarmtui.host.network.relay import BROKEN
 from swarmtui.host.port_targets import Target, is_forwarded, select_targets
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import PortConfig
-from swarmtui.objects.states import PublishMode
+from swarmtui.objects.states import PublishMode, TaskState
 from swarmtui.platforms.ports import check_before_bind
 from swarmtui.util import descriptors, loopback
 from swarmtui.wire.calls import PeerRole
@@ -306,13 +306,20 @@ class PublishedPorts:
     async def _is_listening(self, target: Target, backend: trio.SocketStream) -> bool:
         """Check that a starting container really listens, by waiting to see whether one connection stays open.
 
-        An engine accepts connections for a container that does not listen yet, and then closes them.
+        An engine accepts connections for a container that does not listen yet, and then closes them. If the task has
+        started meanwhile, return False, because dialling it again is faster than waiting.
         """
-        if target.is_starting and _task_key(target) not in self._listening:
-            if not await loopback.stays_open(backend, LISTENING_AFTER_S):
-                return False
-            self._listening.add(_task_key(target))
+        key = _task_key(target)
+        if target.is_starting and key not in self._listening:
+            for _ in range(round(LISTENING_AFTER_S / TARGET_RETRY_S)):
+                if not await loopback.stays_open(backend, TARGET_RETRY_S) or self._is_running(target.task.id):
+                    return False
+            self._listening.add(key)
         return True
+
+    def _is_running(self, task_id: str) -> bool:
+        task = self._view().tasks.get(task_id)
+        return task is not None and task.status.state is TaskState.RUNNING
 
     def _notify_closed(self) -> None:
         self._connection_closed.set()

@@ -250,6 +250,33 @@ async def test_a_request_is_answered_after_its_port_is_no_longer_published() -> 
         assert await stream.receive_some() == b"1"
 
 
+async def test_a_waiting_connection_is_forwarded_as_soon_as_its_container_runs(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ports_module, "LISTENING_AFTER_S", 1000)
+    dialled = trio.Event()
+
+    async def engine(stream: trio.SocketStream) -> None:
+        dialled.set()
+        await named(b"1")(stream)
+
+    def set_state(state: TaskState) -> None:
+        status = TaskStatus(state, ports=(PortConfig(task.status.port),))
+        web.view.tasks["t1"] = attrs.evolve(task, spec=COMPOSE, status=status)
+        web.ports.on_change()
+
+    async def finish_starting() -> None:
+        await dialled.wait()
+        set_state(TaskState.RUNNING)
+
+    async with published_service() as web:
+        await web.task(1, engine)
+        await web.listening()
+        task = web.view.tasks["t1"]
+        set_state(TaskState.STARTING)
+        web.nursery.start_soon(finish_starting)
+        with trio.fail_after(10):
+            assert await web.get() == b"1"
+
+
 async def test_a_connection_waits_until_a_starting_container_listens() -> None:
     attempts = 0
 
