@@ -31,7 +31,8 @@ from tests.ports import free_port
 
 
 class LightWorkload:
-    port, ports, check, notes, container, volumes, image_id = 0, (), None, (), ("", ""), (), ""
+    port, ports, check, notes, volumes, image_id = 0, (), None, (), (), ""
+    engine_and_container_id = ("", "")
 
     def __init__(self) -> None:
         self._stopped = trio.Event()
@@ -59,7 +60,7 @@ class LightExecutor:
 
 
 class LightAgent(Agent):
-    async def _save(self, *_: object) -> None:
+    async def _persist_status(self, *_: object) -> None:
         """Skip saving, because all these nodes share one disk."""
 
 
