@@ -202,6 +202,7 @@ class Host:
             directory=str(self.layout.directory),
             version=__version__,
             started_at=self._started_at,
+            is_shutting_down=self.is_shutting_down,
         )
 
     @property

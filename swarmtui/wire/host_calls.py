@@ -123,6 +123,7 @@ class HostReport:
     directory: str
     version: str = ""  # the host's version; "" from a host that predates this field
     started_at: float = 0.0  # Unix time of the cluster's last start; 0 if the host predates this field
+    is_shutting_down: bool = False
 
 
 @attrs.frozen

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
@@ -226,12 +227,16 @@ class RealCluster:
         return list(filter(is_alive, (found | descendants).values()))
 
     def kill_everything(self) -> None:
-        """Send SIGKILL to all processes of this cluster, like a power failure."""
-        for process in self.everything():
-            try:
-                process.send_signal(signal.SIGKILL)
-            except psutil.Error:
-                continue
+        """Send SIGKILL to all processes of this cluster, like a power failure, and wait until they have exited."""
+
+        def kill_remaining() -> list[psutil.Process]:
+            remaining = self.everything()
+            for process in remaining:
+                with suppress(psutil.Error):
+                    process.send_signal(signal.SIGKILL)
+            return remaining
+
+        wait_for("nothing left running", lambda: not kill_remaining())
 
 
 FILE = """

@@ -19,7 +19,6 @@ def test_after_a_power_cut_the_same_cluster_is_back_with_every_acknowledged_writ
     cluster.wait_running("web", 4)
     cluster.write_many([(f"key-{number}", str(number)) for number in range(30)])
     cluster.kill_everything()
-    wait_for("nothing left running", lambda: not cluster.everything())
 
     cluster.run("up", "-d")
     after = cluster.status()
@@ -35,7 +34,6 @@ def test_a_manager_whose_directory_is_gone_is_refused_and_the_others_start(clust
     cluster.up(managers=3)
     cluster.run("kv", "put", "kept", "yes")
     cluster.kill_everything()
-    wait_for("nothing left running", lambda: not cluster.everything())
     shutil.rmtree(cluster.data / "nodes" / "n2")
 
     cluster.run("up", "-d", "--wait-timeout", "15s", expect=None)

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 import attrs
+import trio
 
 from swarmtui.commands.deploy.file_choice import plan_with_chosen_files
 from swarmtui.commands.deploy.network_check import check_declared_networks
@@ -19,9 +20,10 @@ from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.timing import with_timing_profile
 from swarmtui.commands.deploy.volume_check import check_declared_volumes
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.waiting.polling import POLL_S
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.objects.dependencies import dependency_graph
 from swarmtui.objects.manifest import Manifest
@@ -29,7 +31,9 @@ from swarmtui.objects.shell_variables import find_changed_programs
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import join_names, typo_hint
 from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.util.errors import ExpectedError
 
+HOST_ANSWER_TIMEOUT_S = 5.0
 HOSTS = Path("/etc/hosts")
 _HOST_BEFORE_PORT = re.compile(r"(?<![\w.-])([\w.-]+)(?=:\d)")
 VENV_NAMES = (".venv", "venv")
@@ -43,6 +47,7 @@ async def prepare_project(context: Context, options: UpOptions) -> UpPlan:
 
 async def prepare_plan(context: Context, options: UpOptions, plan: UpPlan) -> UpPlan:
     """Check a project that has been read, and build or pull its images."""
+    await _check_host(context, plan)
     existing = context.machine.manifest(plan.directory) if plan.cluster_exists else None
     file = with_timing_profile(plan.file, options.timing, existing)
     running = is_running(context, plan)
@@ -71,6 +76,25 @@ async def prepare_plan(context: Context, options: UpOptions, plan: UpPlan) -> Up
         context.out.show(Note(note))
     _check_service_names(plan, options)
     return plan
+
+
+async def _check_host(context: Context, plan: UpPlan) -> None:
+    """Wait until the cluster's host, if any, has answered or exited. Raises TryLater if it is shutting down.
+
+    A killed process can take a while to exit, so only an answer shows that the cluster is still running. A host that
+    does neither is reported by the next step that needs it.
+    """
+    with trio.move_on_after(HOST_ANSWER_TIMEOUT_S):
+        while is_running(context, plan):
+            try:
+                async with context.machine.connect(plan.directory) as cluster:
+                    report = await cluster.host.report()
+            except ExpectedError:
+                await trio.sleep(POLL_S)
+                continue
+            if report.is_shutting_down:
+                raise TryLater(f"the cluster {report.name} is stopping; try again when it is down")
+            return
 
 
 async def _plan_volume_adoption(

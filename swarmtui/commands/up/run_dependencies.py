@@ -7,6 +7,7 @@ the last one to finish shuts the cluster down. `up` deletes the file, so the clu
 from __future__ import annotations
 
 import fcntl
+import itertools
 import signal
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import ExitStack, asynccontextmanager, suppress
@@ -31,7 +32,7 @@ from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.commands.up.create import create_deployment
 from swarmtui.commands.up.prepare import prepare_project
-from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
+from swarmtui.commands.waiting.polling import POLL_S, STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_dependencies
@@ -59,7 +60,7 @@ async def running_dependencies(context: Context, options: UpOptions, name: str, 
     needs = _Dependencies(context, options, plan, name)
     try:
         with ExitStack() as locks:
-            _try_lock(marker, fcntl.LOCK_SH, locks)
+            await _wait_for_shared_lock(context, marker, locks)
             if not await needs.are_met():
                 await _run_until_signal(needs.start)
                 _try_lock(marker, fcntl.LOCK_SH, locks)  # `start` may have just created the marker
@@ -93,6 +94,19 @@ async def _run_until_signal(step: Callable[[], Awaitable[None]]) -> None:
         listening.cancel()
 
     await gather(raise_on_signal, run_step)
+
+
+async def _wait_for_shared_lock(context: Context, marker: Path, exit_stack: ExitStack) -> None:
+    """Lock the marker if it exists. Another `run` holds an exclusive lock on it while it shuts the cluster down."""
+    with suppress(OSError):
+        file = exit_stack.enter_context(marker.open("r+b"))
+        for attempt in itertools.count():
+            with suppress(BlockingIOError):
+                fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+                return
+            if attempt == 0:
+                context.out.show(Note("waiting for an earlier run to stop the cluster"))
+            await trio.sleep(POLL_S)
 
 
 def _try_lock(path: Path, lock_mode: int, exit_stack: ExitStack) -> bool:

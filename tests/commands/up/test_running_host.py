@@ -1,4 +1,4 @@
-"""`up` on a cluster that runs another version, and its message after Ctrl-C."""
+"""`up` on a cluster whose host runs another version or has just been killed, and its message after Ctrl-C."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from swarmtui.client.errors import NotReached
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note, Recorder
@@ -75,6 +76,37 @@ async def test_up_refuses_to_change_a_newer_cluster(up, host, machine, tmp_path,
     expected = f"dev runs swarmtui 99.10, and this is {__version__}: use the newer one; nothing was changed"
     assert str(refused.value) == expected
     assert len(machine.cluster.transactions) == written
+
+
+@pytest.mark.parametrize("failed_calls", [1, 3])
+async def test_up_starts_a_new_host_if_the_old_one_exits_without_answering(
+    up, host, machine, autojump_clock, failed_calls
+):
+    """A killed process can take a while to exit, for example if it was writing to a slow disk."""
+    await up()
+    calls = []
+
+    async def report_of_killed_host():
+        calls.append("report")
+        if len(calls) == failed_calls:
+            machine.cluster.running = False
+            del host().report  # the next host answers again
+        raise NotReached("the host", "connection reset")
+
+    host().report = report_of_killed_host
+    assert (await up())[-1].startswith("dev is up")
+    assert machine.cluster.running
+
+
+async def test_up_reports_a_host_that_neither_answers_nor_exits(up, host, autojump_clock):
+    await up()
+
+    async def report_of_suspended_host():
+        raise NotReached("the host", "connection timed out")
+
+    host().report = report_of_suspended_host
+    with pytest.raises(NotReached, match="connection timed out"):
+        await up()
 
 
 def test_versions_are_compared_by_their_numbers():
