@@ -44,6 +44,7 @@ RESPONSE_TIMEOUT_S = 60.0  # for ordinary requests; generous, because a removal 
 CONNECT_LIMIT_S = 5.0
 REMOVAL_TIMEOUT_S = 10.0  # how long to wait for a removal that is already in progress
 EVENTS_TIMEOUT_S = 3.0  # how long to wait for past events, which the engine may have discarded
+OOM_EVENT_TIMEOUT_S = 1.0  # on a busy machine, the `oom` event comes about 0.1 s after the exit
 NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # rarely typed; Docker's default would delay every Ctrl-P
 PIECE_BYTES = 64 * 1024
 CONNECTIONS_MAX = 4096  # each running container uses two
@@ -169,13 +170,9 @@ class Engine:
 
         This reads up to the `die` event instead of up to a time, because the engine's clock may be minutes off ours.
         """
-        query = {"since": _unix_time(started_at), "filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
         found = []
         with trio.move_on_after(EVENTS_TIMEOUT_S), suppress(EngineRefused):
-            async with (
-                self._open_response("GET", "/events", query) as response,
-                aclosing(read_lines(response)) as lines,
-            ):
+            async with self._events(id, started_at, "kill", "die") as lines:
                 async for line in lines:
                     event = parse_json_object(line)
                     if event.get("Action") == "die":
@@ -183,6 +180,22 @@ class Engine:
                     if signal := ((event.get("Actor") or {}).get("Attributes") or {}).get("signal"):
                         found.append(str(signal))
         return found
+
+    async def wait_for_oom_event(self, id: str, started_at: str) -> bool:
+        """Wait briefly for the engine to report an out-of-memory kill since `started_at`. Return whether it did."""
+        with trio.move_on_after(OOM_EVENT_TIMEOUT_S), suppress(EngineRefused, EngineAway):
+            async with self._events(id, started_at, "oom") as lines:
+                async for line in lines:
+                    if parse_json_object(line).get("Action") == "oom":
+                        return True
+        return False
+
+    @asynccontextmanager
+    async def _events(self, id: str, since: str, *actions: str) -> AsyncIterator[AsyncIterator[bytes]]:
+        """Yield a container's past and future events of these kinds, as lines of JSON."""
+        query = {"since": _unix_time(since), "filters": json.dumps({"container": [id], "event": actions})}
+        async with self._open_response("GET", "/events", query) as response, aclosing(read_lines(response)) as lines:
+            yield lines
 
     async def rename(self, id: str, name: str) -> None:
         await self._request("POST", f"/containers/{id}/rename", {"name": name})

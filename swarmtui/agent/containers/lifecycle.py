@@ -328,7 +328,20 @@ class ContainerWorkload:
         if self._failure:
             return Exit(code or CANNOT_RUN, reason=self._failure)
         limit = self._plan.task.spec.resources.limits.memory_bytes
-        return Exit(code, cause=out_of_memory_text(limit) if state.get("OOMKilled") else "")
+        return Exit(code, cause=out_of_memory_text(limit) if await self._ran_out_of_memory(code, state) else "")
+
+    async def _ran_out_of_memory(self, code: int, state: dict[str, Any]) -> bool:
+        """Whether the kernel killed the container for its memory use.
+
+        The engine learns of the kill and of the exit in either order. If the exit comes first, `OOMKilled` is false and
+        only an event reports the kill.
+        """
+        if state.get("OOMKilled"):
+            return True
+        has_limit = self._plan.task.spec.resources.limits.memory_bytes > 0
+        if code != 128 + signals.SIGKILL or not has_limit or self._stop_requested:
+            return False
+        return await self._engine.wait_for_oom_event(self._id, state.get("StartedAt", ""))
 
     async def _wait_for_restart(self, state: dict[str, Any]) -> _Restarted | None:
         """Wait for a container that was signalled from outside to start again. Return None if it stays stopped.

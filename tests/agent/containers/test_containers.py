@@ -18,6 +18,7 @@ from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected, ignore_progress
 from swarmtui.agent.task.output import OutputReader
 from swarmtui.agent.task.ports import Ports
+from swarmtui.engine.api import Engine
 from swarmtui.engine.leftovers import remove_all_containers
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Task
@@ -99,23 +100,51 @@ async def test_a_container_runs_with_its_spec_and_is_removed_on_exit(tmp_path: P
     assert not (tmp_path / "data" / "x").exists()
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("program", "error"),
-    [
-        ("echo noise >&2; x=x; " + "x=$x$x; " * 26, "task: non-zero exit (137): out of memory (limit 32 MB)"),
-        ("sleep 9 & " * 30 + "true", "can't fork"),
-    ],
-    ids=["memory", "pids"],
-)
-async def test_the_engine_enforces_resource_limits(tmp_path: Path, engine: OwnEngine, program: str, error: str) -> None:
-    task, limits = container(program), ResourceRequirements(Resources(memory_bytes=2**25, pids=20))
-    async with executor(tmp_path, engine) as runner:
+USE_64_MB = "echo noise >&2; x=x; " + "x=$x$x; " * 26
+OUT_OF_MEMORY = "task: non-zero exit (137): out of memory (limit 32 MB)"
+
+
+async def run_with_limits(root: Path, engine: OwnEngine, program: str) -> Exit:
+    """Run `program` once the container has started, because the engine watches for out-of-memory kills only then."""
+    task = container(
+        f"until [ -e /in/go ]; do sleep 0.05; done; {program}", mounts=(Mount(MountType.BIND, "in", "/in"),)
+    )
+    limits = ResourceRequirements(Resources(memory_bytes=2**25, pids=20))
+    async with executor(root, engine) as runner:
         workload = await runner.prepare(
             attrs.evolve(task, spec=attrs.evolve(task.spec, resources=limits)), {}, ignore_progress
         )
         await workload.start()
-        assert error in (await workload.wait()).error
+        (root / "in" / "go").touch()
+        return await workload.wait()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("program", "error"),
+    [
+        (USE_64_MB, OUT_OF_MEMORY),
+        ("sleep 9 & " * 30 + "true", "can't fork"),
+        ("exit 137", "task: non-zero exit (137): killed by SIGKILL"),
+    ],
+    ids=["memory", "pids", "within the limits"],
+)
+async def test_the_engine_enforces_resource_limits(tmp_path: Path, engine: OwnEngine, program: str, error: str) -> None:
+    assert error in (await run_with_limits(tmp_path, engine, program)).error
+
+
+@pytest.mark.slow
+async def test_an_out_of_memory_kill_is_reported_if_the_engine_notices_it_only_after_the_exit(
+    tmp_path: Path, engine: OwnEngine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    inspect = Engine.inspect
+
+    async def inspect_without_flag(self: Engine, id: str) -> dict[str, object]:
+        found = await inspect(self, id)
+        return {**found, "State": {**found["State"], "OOMKilled": False}}
+
+    monkeypatch.setattr(Engine, "inspect", inspect_without_flag)
+    assert (await run_with_limits(tmp_path, engine, USE_64_MB)).error == OUT_OF_MEMORY
 
 
 async def test_stop_sends_the_stop_signal_and_kills_after_the_grace_period(tmp_path: Path, engine: OwnEngine) -> None:
