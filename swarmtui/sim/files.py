@@ -68,14 +68,14 @@ class StoredDisk(SimulatedDisk):
         self.segment_bytes = segment_bytes
         self._chunk_results: dict[int, tuple[ChunkOutcome, int]] = {}  # the storage's results, by id of the WriteChunk
         self._is_writing_log = False  # true while log writes are being stored
-        self.files = simulated.SimulatedDisk()
+        self.files = simulated.SimulatedFileSystem()
         self.files.draw = rng.random
         first = None if genesis is None else configuration
         RaftStorage.create(PATH, node_id, first, file_ops=self.files, segment_bytes=segment_bytes)
         self.storage = self._open()
         self.counts_starts = counts_starts
         self.seen = self.started = Seen(member=node_id)  # the start count, term and commit index known to be durable
-        self.copy: tuple[Seen, int, simulated.SimulatedDisk] | None = None
+        self.copy: tuple[Seen, int, simulated.SimulatedFileSystem] | None = None
         self.is_older = False
 
     def _open(self) -> RaftStorage:

@@ -71,7 +71,7 @@ NameChange = tuple[Path, Content | None]
 class SimulatedFile:
     """An open file. It becomes unusable when the power fails or the process is killed."""
 
-    def __init__(self, disk: SimulatedDisk, path: Path, content: Content) -> None:
+    def __init__(self, disk: SimulatedFileSystem, path: Path, content: Content) -> None:
         self._disk, self._path, self._content = disk, path, content
         self._generation = disk.generation
 
@@ -117,7 +117,7 @@ class SimulatedFile:
         self._disk.begin_operation(operation, self._path, length)
 
 
-class SimulatedDisk:
+class SimulatedFileSystem:
     """An in-memory implementation of `FileOps`.
 
     `on_step(operation, path, length)` is called before every operation, and may raise OSError or any exception that
@@ -215,9 +215,9 @@ class SimulatedDisk:
     def read(self, path: Path) -> bytes:
         return bytes(self._find(path).seen)
 
-    def copy(self) -> SimulatedDisk:
+    def copy(self) -> SimulatedFileSystem:
         """Return an independent disk with the same visible, durable and unsynced content."""
-        other = SimulatedDisk(self.capacity_bytes)
+        other = SimulatedFileSystem(self.capacity_bytes)
         known = {*self._seen.values(), *self._durable.values(), *(c for _, c in self._unsynced if c is not None)}
         twins = {
             id(content): Content(bytearray(content.seen), bytearray(content.durable), list(content.unsynced))
@@ -229,7 +229,7 @@ class SimulatedDisk:
         other._directories = set(self._directories)
         return other
 
-    def restore_from(self, copy: SimulatedDisk, directory: Path) -> None:
+    def restore_from(self, copy: SimulatedFileSystem, directory: Path) -> None:
         """Durably replace everything below `directory` with the copy's visible state, and invalidate open files."""
         self.generation += 1
         for names in (self._seen, self._durable):

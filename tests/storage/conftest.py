@@ -10,7 +10,7 @@ import pytest
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import HardState, Write
 from swarmtui.raft.entries import Entry, EntryKind
-from swarmtui.sim.simulated_files import SimulatedDisk
+from swarmtui.sim.simulated_files import SimulatedFileSystem
 from swarmtui.storage.log import RaftStorage
 
 DIRECTORY = Path("/node/raft")
@@ -24,8 +24,8 @@ class Node:
     directory = DIRECTORY
     configuration = CONFIGURATION
 
-    def __init__(self, disk: SimulatedDisk | None = None) -> None:
-        self.disk = disk or SimulatedDisk()
+    def __init__(self, disk: SimulatedFileSystem | None = None) -> None:
+        self.disk = disk or SimulatedFileSystem()
         self.sequence = 0
         self.storage: RaftStorage
         if disk is None:

@@ -4,14 +4,14 @@ import errno
 import os
 from pathlib import Path
 
-from swarmtui.sim.simulated_files import SimulatedDisk
+from swarmtui.sim.simulated_files import SimulatedFileSystem
 
 
 class PowerCutError(BaseException):
     """Aborts the code under test. It is a BaseException, so that no error handler runs."""
 
 
-def cut_at(disk: SimulatedDisk, step: int) -> None:
+def cut_at(disk: SimulatedFileSystem, step: int) -> None:
     """Raise PowerCutError at disk operation number `step`, counted from now."""
     count = 0
 
@@ -24,7 +24,7 @@ def cut_at(disk: SimulatedDisk, step: int) -> None:
     disk.on_step = on_step
 
 
-def fail_once(disk: SimulatedDisk, what: str, number: int = errno.EIO) -> None:
+def fail_once(disk: SimulatedFileSystem, what: str, number: int = errno.EIO) -> None:
     """Make the next operation of this kind fail, once."""
 
     def on_step(step: str, path: Path, length: int) -> None:
@@ -35,7 +35,7 @@ def fail_once(disk: SimulatedDisk, what: str, number: int = errno.EIO) -> None:
     disk.on_step = on_step
 
 
-def fail_always(disk: SimulatedDisk, what: str, number: int = errno.EMFILE) -> None:
+def fail_always(disk: SimulatedFileSystem, what: str, number: int = errno.EMFILE) -> None:
     """Make every operation of this kind fail."""
 
     def on_step(step: str, path: Path, length: int) -> None:

@@ -14,7 +14,7 @@ import psutil
 import pytest
 
 from swarmtui.raft.effects import HardState
-from swarmtui.sim.simulated_files import SimulatedDisk
+from swarmtui.sim.simulated_files import SimulatedFileSystem
 from swarmtui.storage import deletion as discarded_module
 from swarmtui.storage.deletion import Discarded
 from swarmtui.storage.errors import DiskFailure
@@ -89,7 +89,7 @@ def test_a_concurrent_thread_truncates_nothing_before_the_unlink_is_durable(node
     assert node.open().restored.entries[-1].index == 120
 
 
-def files_of(disk: SimulatedDisk, count: int) -> list[str]:
+def files_of(disk: SimulatedFileSystem, count: int) -> list[str]:
     disk.make_directory(Path("/d"))
     names = [f"{number:03d}" for number in range(count)]
     for name in names:
@@ -100,7 +100,7 @@ def files_of(disk: SimulatedDisk, count: int) -> list[str]:
 
 def test_the_number_of_open_unlinked_files_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(discarded_module, "UNLINKED_MAX", 4)
-    disk = SimulatedDisk()
+    disk = SimulatedFileSystem()
     deletion = Discarded(disk)
     deletion.unlink_all(Path("/d"), files_of(disk, 10))
     assert len(deletion) == 4
@@ -110,7 +110,7 @@ def test_the_number_of_open_unlinked_files_is_bounded(monkeypatch: pytest.Monkey
 
 
 def test_a_file_that_cannot_be_opened_is_freed_at_once() -> None:
-    disk = SimulatedDisk()
+    disk = SimulatedFileSystem()
     names = files_of(disk, 3)
     fail_always(disk, "open")
     deletion = Discarded(disk)
@@ -120,7 +120,7 @@ def test_a_file_that_cannot_be_opened_is_freed_at_once() -> None:
 
 
 def test_a_file_that_cannot_be_truncated_is_freed_at_once() -> None:
-    disk = SimulatedDisk()
+    disk = SimulatedFileSystem()
     deletion = Discarded(disk)
     deletion.unlink_all(Path("/d"), files_of(disk, 3))
     fail_always(disk, "truncate")

@@ -21,7 +21,7 @@ import pytest
 from swarmtui.raft.effects import HardState
 from swarmtui.raft.inputs import ChunkOutcome
 from swarmtui.raft.messages import SnapshotMark
-from swarmtui.sim.simulated_files import SimulatedDisk
+from swarmtui.sim.simulated_files import SimulatedFileSystem
 from swarmtui.storage.errors import DiskFailure, DiskRefuses
 from swarmtui.storage.log import RaftStorage
 from tests.storage.faults import fail_always
@@ -40,11 +40,11 @@ class Refusing:
     sync.
     """
 
-    def __init__(self, disk: SimulatedDisk, at: int, number: int) -> None:
+    def __init__(self, disk: SimulatedFileSystem, at: int, number: int) -> None:
         self.disk, self.at, self.number = disk, at, number
         self.steps = 0
         self.what = ""
-        self.halfway: SimulatedDisk | None = None
+        self.halfway: SimulatedFileSystem | None = None
         disk.on_step = self.step
 
     def step(self, what: str, path: Path, length: int) -> None:

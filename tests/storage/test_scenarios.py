@@ -30,7 +30,7 @@ from swarmtui.raft.effects import Compact, HardState, Send, Write
 from swarmtui.raft.inputs import CampaignAsked, Input, Proposed, Received, Tick, Written
 from swarmtui.raft.log import Restored
 from swarmtui.raft.options import RaftOptions
-from swarmtui.sim.simulated_files import SimulatedDisk
+from swarmtui.sim.simulated_files import SimulatedFileSystem
 from swarmtui.storage.directory import BIRTH_FILE, open_node_directory
 from swarmtui.storage.directory_age import OlderDirectory, Seen, outer_marker_path, record_progress, record_start
 from swarmtui.storage.errors import DamagedLog, DirectoryInUse, DiskFailure, DiskRefuses, ForeignDirectory
@@ -232,9 +232,9 @@ class RealDisks:
         self.random = random.Random(seed)
         self.now = 0.0
         configuration = make_node.configuration
-        self.disks: dict[str, SimulatedDisk] = {}
+        self.disks: dict[str, SimulatedFileSystem] = {}
         for member in configuration.voters:
-            self.disks[member.id] = disk = SimulatedDisk()
+            self.disks[member.id] = disk = SimulatedFileSystem()
             RaftStorage.create(RAFT, member.id, configuration, file_ops=disk, segment_bytes=4096)
         self.start()
 
@@ -313,11 +313,11 @@ def test_S56_power_cut_of_everybody_at_once_loses_nothing_acknowledged(make_node
 # ---- S57 ----
 
 
-def started(disk: SimulatedDisk, term: int = 1, commit: int = 1, last: int = 1, member: str = "n1") -> Seen:
+def started(disk: SimulatedFileSystem, term: int = 1, commit: int = 1, last: int = 1, member: str = "n1") -> Seen:
     return record_start(NODE, RAFT, Seen(member=member, term=term, commit=commit), last, disk)
 
 
-def save_directory(disk: SimulatedDisk) -> Callable[[], None]:
+def save_directory(disk: SimulatedFileSystem) -> Callable[[], None]:
     """Copy the directory's files, and return a function that restores them."""
     inside = {name: disk.read(RAFT / name) for name in disk.names(RAFT)}
 
