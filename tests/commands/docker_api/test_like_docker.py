@@ -55,6 +55,7 @@ def same_with_sdk(steps, ours, real):
         return same(steps, ours.sdk, client)
 
 
+@pytest.mark.timeout(300)
 def test_the_tutorial_prints_the_same(ours, real):
     def run(client):
         script = ["bash", Path(__file__).with_name("tutorial.sh"), *client]
