@@ -31,7 +31,8 @@ from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.agent.task.volume_claims import VolumeClaims
 from swarmtui.agent.task_runner import MESSAGES, TaskRunner
 from swarmtui.agent.task_secrets import TaskSecrets
-from swarmtui.engine.leftovers import keeps_stopped_containers, remove_node_containers
+from swarmtui.datadir.markers.exited import keeps_stopped_containers
+from swarmtui.engine.leftovers import remove_node_containers
 from swarmtui.objects.dispatch import Assignment
 from swarmtui.objects.events import Narrate
 from swarmtui.objects.manifest import NodeEntry

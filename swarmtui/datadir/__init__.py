@@ -7,6 +7,6 @@ directory_identity           whether the directory was moved or copied
 credentials, certificates    loading and renewing certificates
 secrets_keys                 the key that encrypts secrets
 members                      whether a manager was removed from the cluster
-kept_files, left_out         which project files and services the next start uses
+markers/                     decisions that pass between commands, the host and agents outside Raft
 output_directory, scratch    where task output and temporary files go; user_state is the per-user directory
 """

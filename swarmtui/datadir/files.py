@@ -1,4 +1,4 @@
-"""File helpers: creates private files, syncs directory trees and reads the last line of a log."""
+"""File helpers: creates private files, syncs directory trees, and reads files that may be missing."""
 
 from __future__ import annotations
 
@@ -38,3 +38,10 @@ def last_line(path: Path) -> str:
         return ""
     last = next((line.strip() for line in reversed(lines) if line.strip()), "")
     return last if len(last) <= LAST_LINE_MAX else last[: LAST_LINE_MAX - 1] + "…"
+
+
+def read_text_or_empty(file: Path) -> str:
+    try:
+        return file.read_text(encoding="utf-8")
+    except (OSError, ValueError):
+        return ""

@@ -50,11 +50,6 @@ class Layout:
         return self.directory / "processes.json"
 
     @property
-    def run_marker(self) -> Path:
-        """A marker file that exists if `swarmtui run` started the cluster and `up` has not been used since."""
-        return self.directory / "for-run"
-
-    @property
     def faults(self) -> Path:
         return self.directory / "faults.json"
 

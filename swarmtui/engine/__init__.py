@@ -5,8 +5,8 @@ api, responses                      the Engine API's requests and responses
 image_platform, image_pull          an image's platform, and the progress of a pull
 labels                              the labels and names of a cluster's containers, networks and volumes
 networks, named_volumes             finding or creating a project's networks and volumes
-adopted_volumes, kept_volumes,
-volume_engines, recreate            records about volumes and containers in the cluster's directory
+adopted_volumes                     keeping the anonymous volumes of 0.5.0
+synced_archive                      the files that `watch` copies into a container
 hosts_file, blocked_peers           the processes that a container can reach, and the peers that it cannot
 leftovers, removal                  removing the containers of stopped nodes
 """

@@ -6,18 +6,15 @@ of its volumes is therefore recorded in the cluster's directory, in a file named
 
 from __future__ import annotations
 
-import contextlib
 import re
 from collections.abc import Mapping
 from pathlib import Path
 
+from swarmtui.datadir.markers.adopted_volumes import record_adopted_volume
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, slot_volume_key
 from swarmtui.engine.responses import Json
-from swarmtui.engine.volume_engines import record_volume_engine
-from swarmtui.storage.files import replace_file
 
-DIRECTORY_NAME = "adopted-volumes"
 RANDOM_NAME = re.compile("[0-9a-f]{64}")
 
 
@@ -31,7 +28,9 @@ async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, st
         try:
             volumes = await _anonymous_volumes(engine, container)
             for target, name in volumes.items():
-                _record_volume(directory, engine.address, slot_volume_key(_parse_slot_name(container), target), name)
+                record_adopted_volume(
+                    directory, engine.address, slot_volume_key(_parse_slot_name(container), target), name
+                )
             if volumes and hold:
                 await engine.create(
                     f"swarmtui-volumes-{container['Id'][:12]}", _volume_holder_config(container, volumes)
@@ -67,24 +66,3 @@ def _volume_holder_config(container: Json, volumes: Mapping[str, str]) -> Json:
         "Labels": {CLUSTER: container["Labels"][CLUSTER]},
         "HostConfig": {"Mounts": mounts, "NetworkMode": "none"},
     }
-
-
-def _record_volume(directory: Path, address: str, key: str, name: str) -> None:
-    record_volume_engine(directory, address)
-    (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
-    replace_file(directory / DIRECTORY_NAME / key, name.encode())
-
-
-def claim_volume(directory: Path, key: str, name: str) -> str:
-    """Return the name of the 0.5.0 volume to mount instead of `name`, or "" if there is none. Raises OSError.
-
-    The first use renames the record, so that a later service of the same name does not inherit the volume.
-    """
-    record = directory / DIRECTORY_NAME / name
-    with contextlib.suppress(FileNotFoundError):
-        record.with_name(key).rename(record)
-    return record.read_text("utf-8") if record.exists() else ""
-
-
-def adopted_volumes(directory: Path) -> set[str]:
-    return {record.read_text("utf-8") for record in (directory / DIRECTORY_NAME).glob("*")}

@@ -6,24 +6,11 @@ from collections.abc import Callable, Iterable
 from contextlib import aclosing, suppress
 from pathlib import Path
 
+from swarmtui.datadir.files import read_text_or_empty
+from swarmtui.datadir.markers.exited import keeps_stopped_containers
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 
 ENGINE_NAME = "engine"  # a file in the node's directory that holds the engine's address
-# This marker file exists from the end of a foreground `up` until the next `down` or start.
-EXITED_NAME = "exited"
-
-
-def keeps_stopped_containers(directory: Path) -> bool:
-    """Whether the cluster in this directory leaves its stopped containers behind when it shuts down."""
-    return (directory / EXITED_NAME).exists()
-
-
-def clear_exited_marker(directory: Path) -> bool:
-    """Delete the marker that protects stopped containers from removal. Return False if there was none."""
-    with suppress(OSError):
-        (directory / EXITED_NAME).unlink()
-        return True
-    return False
 
 
 def node_engines(directory: Path) -> list[str]:
@@ -94,10 +81,3 @@ async def _remove(
     if count:
         report(f"removed {count} container{'' if count == 1 else 's'} left by earlier tasks")
     return True
-
-
-def read_text_or_empty(file: Path) -> str:
-    try:
-        return file.read_text(encoding="utf-8")
-    except (OSError, ValueError):
-        return ""

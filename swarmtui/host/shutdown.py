@@ -12,7 +12,8 @@ import trio
 
 from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.left_out import transactions_to_hold, transactions_to_stop
+from swarmtui.datadir.markers.left_out import transactions_to_hold, transactions_to_stop
+from swarmtui.datadir.markers.synced_files import SYNCED_NAME
 from swarmtui.engine.leftovers import remove_all_containers, remove_exited_containers
 from swarmtui.host.ending_order import stop_dependents
 from swarmtui.host.events import EventRing
@@ -23,7 +24,6 @@ from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.supervisor import NotReached
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction, Update
-from swarmtui.objects.synced_files import SYNCED_NAME
 from swarmtui.objects.updates import apply_start
 
 COMMIT_TIMEOUT_S = 1.0  # how long to try to commit the shutdown flag before continuing without it

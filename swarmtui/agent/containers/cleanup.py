@@ -13,10 +13,11 @@ from typing import Any
 
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.environment import TaskEnvironment
+from swarmtui.datadir.files import read_text_or_empty
+from swarmtui.datadir.markers.volume_engines import record_volume_engine
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, NODE, RUN
-from swarmtui.engine.leftovers import ENGINE_NAME, read_text_or_empty
-from swarmtui.engine.volume_engines import record_volume_engine
+from swarmtui.engine.leftovers import ENGINE_NAME
 from swarmtui.program import command
 from swarmtui.storage.files import replace_file
 

@@ -32,12 +32,13 @@ from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, La
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed
 from swarmtui.agent.task.volume_claims import WritableVolume
+from swarmtui.datadir.markers.synced_files import load_sync_list
 from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
 from swarmtui.engine.labels import RUN, TASK
+from swarmtui.engine.synced_archive import files_outside_binds, pack_tar
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import HealthConfig, Hook, PortConfig
-from swarmtui.objects.synced_files import files_outside_binds, load_sync_list, pack_tar
 from swarmtui.util.threads import run_in_thread
 
 T = TypeVar("T")

@@ -18,9 +18,9 @@ from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.ports import is_free
+from swarmtui.datadir.markers.recreate import recreate_token
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, SLOT, slot_key
-from swarmtui.engine.recreate import recreate_token
 from swarmtui.engine.responses import Json
 from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.records import Task

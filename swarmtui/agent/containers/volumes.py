@@ -20,14 +20,14 @@ from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.agent.task.volume_claims import WritableVolume, has_path_per_slot, read_claims
-from swarmtui.engine.adopted_volumes import claim_volume
+from swarmtui.datadir.markers.adopted_volumes import claim_volume
+from swarmtui.datadir.markers.kept_volumes import keep_volume
+from swarmtui.datadir.markers.recreate import new_volumes_token
+from swarmtui.datadir.markers.volume_engines import record_volume_engine
 from swarmtui.engine.api import Engine, EngineRefused
-from swarmtui.engine.kept_volumes import keep_volume
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, Owner, name_with_id, slot_name, slot_volume_key
 from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_volume, refuse_if_in_use, volume_labels
-from swarmtui.engine.recreate import new_volumes_token
 from swarmtui.engine.responses import Json
-from swarmtui.engine.volume_engines import record_volume_engine
 from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import rewrite_mount, volume_bind_source

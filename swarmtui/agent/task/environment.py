@@ -18,16 +18,17 @@ import attrs
 
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.other_user import account_variables, can_switch_user, chown_volumes, find_account, run_as
+from swarmtui.agent.task.programs import runs_swarmtui_module
 from swarmtui.agent.task.secret_files import SECRETS_NAME, chown_secrets, with_real_paths
 from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.agent.task.volumes import Volumes, writable_volumes
+from swarmtui.datadir.markers.shell_variables import with_saved_shell, withheld_names
 from swarmtui.objects.health import Kind, enabled_health_check
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_VARIABLE
-from swarmtui.objects.shell_variables import runs_swarmtui_module, with_saved_shell, withheld_names
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.objects.stacks import service_aliases, stack_of
 from swarmtui.objects.templates import check_template, fill_template

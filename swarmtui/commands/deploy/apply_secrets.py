@@ -16,8 +16,8 @@ import attrs
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.datadir.markers.shell_variables import record_withheld_names
 from swarmtui.objects.secret_references import BYTES_MAX, SECRET, TaskFile, service_references, task_files
-from swarmtui.objects.shell_variables import record_withheld_names
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.compose.secrets import ValueSource, secret_variables, sources_used_by

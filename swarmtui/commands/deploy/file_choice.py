@@ -18,7 +18,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.datadir.kept_files import KeptFiles, read_kept_files, write_kept_files
+from swarmtui.datadir.markers.kept_files import KeptFiles, read_kept_files, write_kept_files
 
 
 def plan_with_chosen_files(context: Context, options: UpOptions) -> UpPlan:

@@ -11,7 +11,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.stop_start import wait_until_stopped
-from swarmtui.datadir.left_out import mark_left_out, removed_services, unwanted_services
+from swarmtui.datadir.markers.left_out import mark_left_out, removed_services, unwanted_services
 from swarmtui.project.cluster_file import ClusterFile
 
 

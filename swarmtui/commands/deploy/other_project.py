@@ -16,7 +16,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.files import COMPOSE_FILE
 from swarmtui.commands.selection.project import Selection, select
 from swarmtui.commands.selection.scopes import Scope
-from swarmtui.datadir.kept_files import read_kept_files
+from swarmtui.datadir.markers.kept_files import read_kept_files
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.naming import choose_project_name
 

@@ -27,7 +27,7 @@ from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.commands.waiting.stop_start import start_or_report_stopped
-from swarmtui.datadir.kept_files import read_kept_files
+from swarmtui.datadir.markers.kept_files import read_kept_files
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.file_labels import DEPLOYED_LABEL
 from swarmtui.objects.project_paths import rebase_paths

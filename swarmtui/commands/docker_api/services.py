@@ -19,7 +19,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import SERVICE_FILTERS
 from swarmtui.commands.query.inspect_json import with_defaults
 from swarmtui.commands.query.views import Tables
-from swarmtui.engine.recreate import request_recreate
+from swarmtui.datadir.markers.recreate import request_recreate
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.identifiers import random_service_name

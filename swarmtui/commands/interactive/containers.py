@@ -16,15 +16,15 @@ import trio
 
 from swarmtui.agent.processes.usage import Usage
 from swarmtui.commands.interactive.attach import NotReached, relay_terminal
+from swarmtui.datadir.markers.adopted_volumes import adopted_volumes
+from swarmtui.datadir.markers.kept_volumes import kept_volumes
+from swarmtui.datadir.markers.volume_engines import VOLUME_ENGINES_NAME, volume_engines
 from swarmtui.engine.address import unreachable_text
-from swarmtui.engine.adopted_volumes import adopted_volumes
 from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import BRIDGE_NAME, stack_file_path
-from swarmtui.engine.kept_volumes import kept_volumes
 from swarmtui.engine.labels import CLUSTER, network_labels
 from swarmtui.engine.leftovers import node_engines
 from swarmtui.engine.named_volumes import compose_volumes
-from swarmtui.engine.volume_engines import VOLUME_ENGINES_NAME, volume_engines
 from swarmtui.objects.manifest import Manifest
 
 USAGE_TIMEOUT_S = 5.0

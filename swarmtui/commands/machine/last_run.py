@@ -20,7 +20,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.datadir.layout import Layout
-from swarmtui.engine.leftovers import EXITED_NAME
+from swarmtui.datadir.markers.exited import EXITED_NAME
 from swarmtui.objects.codec import MalformedObject, decode, encode
 from swarmtui.objects.records import AnyRecord, Node, Task, TaskStatus
 from swarmtui.objects.states import TaskState

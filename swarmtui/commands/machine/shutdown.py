@@ -13,8 +13,9 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.progress.stopping import DownProgress
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
+from swarmtui.datadir.markers.exited import clear_exited_marker
 from swarmtui.engine.labels import CLUSTER
-from swarmtui.engine.leftovers import clear_exited_marker, node_engines
+from swarmtui.engine.leftovers import node_engines
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.version import rank

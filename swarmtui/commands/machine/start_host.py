@@ -14,7 +14,7 @@ from swarmtui.datadir.files import PRIVATE_FILE, last_line
 from swarmtui.datadir.host_info import HostInfo, is_locked, is_same_directory, read_info, running_host, served_directory
 from swarmtui.datadir.host_lock import LOCKED_STATUS
 from swarmtui.datadir.layout import Layout, locate
-from swarmtui.engine.leftovers import clear_exited_marker
+from swarmtui.datadir.markers.exited import clear_exited_marker
 from swarmtui.host.forking.forks import TITLE_ROOM
 from swarmtui.program import command as program_command
 

@@ -13,8 +13,8 @@ from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.selection import files
 from swarmtui.commands.selection.files import PIPED_NAME, FoundFiles, walk_upward
 from swarmtui.commands.selection.variables import EnvFiles
-from swarmtui.datadir.kept_files import read_kept_files
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME
+from swarmtui.datadir.markers.kept_files import read_kept_files
 
 
 class Surroundings:

@@ -22,8 +22,8 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.machine.shutdown import shut_down
+from swarmtui.datadir.markers.volume_engines import volume_engines
 from swarmtui.datadir.output_directory import remove_output
-from swarmtui.engine.volume_engines import volume_engines
 
 LOCK_NAME = "lesson.lock"  # must match swarmtui 0.6.0, or its running lessons would look abandoned
 

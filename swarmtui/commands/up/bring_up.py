@@ -28,7 +28,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment, create_deployment
 from swarmtui.commands.up.prepare import prepare_project
-from swarmtui.engine.recreate import request_new_volumes
+from swarmtui.datadir.markers.recreate import request_new_volumes
 from swarmtui.version import __version__, rank
 
 STILL_RUNNING = "the cluster is still running; check it with: swarmtui status"  # shown after Ctrl-C

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
-from contextlib import suppress
-from pathlib import Path
 
 import attrs
 
+from swarmtui.agent.task.programs import find_changed_programs
 from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
 from swarmtui.commands.deploy.file_choice import remember_project_files
 from swarmtui.commands.deploy.plan import UpPlan
@@ -18,11 +17,11 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.prepare import is_running
-from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.left_out import record_expected_digests, record_left_out
+from swarmtui.datadir.markers.for_run import update_run_marker
+from swarmtui.datadir.markers.left_out import record_expected_digests, record_left_out
+from swarmtui.datadir.markers.shell_variables import save_shell_variables, with_saved_shell
 from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.shell_variables import find_changed_programs, save_shell_variables, with_saved_shell
 
 
 @attrs.frozen
@@ -42,7 +41,7 @@ def create_deployment(context: Context, options: UpOptions, plan: UpPlan) -> Dep
     manifest = _ensure_cluster(context, plan)
     remember_project_files(context, options, plan, is_new=is_new)
     _record_skipped_services(options, plan, running, existed=not is_new)
-    _update_run_marker(plan.directory, options.for_run, is_new=not running)
+    update_run_marker(plan.directory, for_run=options.for_run, is_new=not running)
     return Deployment(options, plan, manifest, running, _save_shell_path(context, plan))
 
 
@@ -65,14 +64,6 @@ def _record_skipped_services(options: UpOptions, plan: UpPlan, running: bool, *,
         )
     else:
         record_expected_digests(plan.directory, None)
-
-
-def _update_run_marker(directory: Path, for_run: bool, is_new: bool) -> None:
-    with suppress(OSError):  # `bring_up` reports an unwritable directory later
-        if not for_run:
-            Layout(directory).run_marker.unlink()
-        elif is_new:
-            Layout(directory).run_marker.touch()
 
 
 def _ensure_cluster(context: Context, plan: UpPlan) -> Manifest:

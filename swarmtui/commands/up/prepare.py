@@ -12,6 +12,7 @@ from pathlib import Path
 import attrs
 import trio
 
+from swarmtui.agent.task.programs import find_changed_programs
 from swarmtui.commands.deploy.file_choice import plan_with_chosen_files
 from swarmtui.commands.deploy.network_check import check_declared_networks
 from swarmtui.commands.deploy.other_project import refuse_other_project_files
@@ -27,7 +28,6 @@ from swarmtui.commands.waiting.polling import POLL_S
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.objects.dependencies import dependency_graph
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.shell_variables import find_changed_programs
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import join_names, typo_hint
 from swarmtui.project.cluster_file import ClusterFile

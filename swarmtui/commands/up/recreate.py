@@ -9,7 +9,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.images.newer_images import newer_images
 from swarmtui.commands.query.views import fetch
-from swarmtui.engine.recreate import request_recreate
+from swarmtui.datadir.markers.recreate import request_recreate
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.records import Service

@@ -34,7 +34,7 @@ from swarmtui.commands.up.create import create_deployment
 from swarmtui.commands.up.prepare import prepare_project
 from swarmtui.commands.waiting.polling import POLL_S, STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import report_stopped
-from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.markers.for_run import run_marker
 from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Dependency
@@ -55,7 +55,7 @@ class _StderrOutput:
 async def running_dependencies(context: Context, options: UpOptions, name: str, plan: UpPlan) -> AsyncIterator[None]:
     """Keep the dependencies of the service `name` running. Raises CommandFailed if a required one does not start."""
     directory = plan.directory
-    marker = Layout(directory).run_marker
+    marker = run_marker(directory)
     context = attrs.evolve(context, out=_StderrOutput(context.out))
     needs = _Dependencies(context, options, plan, name)
     try:

@@ -10,7 +10,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.compose import REMOVE_ORPHANS, TIMEOUT
 from swarmtui.commands.selection.project import ProjectNotStarted, select
 from swarmtui.commands.selection.scopes import SCOPES
-from swarmtui.engine.leftovers import clear_exited_marker
+from swarmtui.datadir.markers.exited import clear_exited_marker
 
 
 async def run_down(context: Context, arguments: Arguments) -> None:

@@ -37,7 +37,7 @@ from swarmtui.commands.query.targets import Kind, find_service
 from swarmtui.commands.query.views import fetch, fetch_for_listing
 from swarmtui.commands.verbs.service_listings import SERVICES
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
-from swarmtui.engine.recreate import request_recreate
+from swarmtui.datadir.markers.recreate import request_recreate
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.identifiers import new_id, random_service_name
 from swarmtui.objects.image_pins import uses_same_image

@@ -43,12 +43,12 @@ from swarmtui.commands.waiting.jobs import next_run_text
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import STEADY_S
 from swarmtui.commands.waiting.startup import OFF, explain_lost_node, is_retryable, try_fetch_status
+from swarmtui.datadir.markers.shell_variables import withheld_names
 from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
 from swarmtui.objects.health import enabled_health_check
 from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.shell_variables import withheld_names
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, NodePower

@@ -17,8 +17,9 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine, image_id, run_docker
 from swarmtui.commands.query.targets import find_service, node_names
 from swarmtui.commands.query.views import fetch, fetch_view
+from swarmtui.datadir.markers.synced_files import SyncedFiles, load_sync_list, save_sync_list
+from swarmtui.engine.synced_archive import files_outside_binds, pack_tar
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.synced_files import SyncedFiles, files_outside_binds, load_sync_list, pack_tar, save_sync_list
 from swarmtui.project.compose.watch import WatchRule
 from swarmtui.wire.task_calls import EnterTask
 

@@ -17,10 +17,11 @@ from swarmtui.commands.watch.actions import LoopDetector
 from swarmtui.commands.watch.container_sync import container_paths
 from swarmtui.commands.watch.gitignore import GitIgnore
 from swarmtui.commands.watch.watched_files import WatchedFiles
+from swarmtui.datadir.markers.synced_files import load_sync_list, save_sync_list
+from swarmtui.engine.synced_archive import files_outside_binds, pack_tar
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
-from swarmtui.objects.synced_files import files_outside_binds, load_sync_list, pack_tar, save_sync_list
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule, watch_rules

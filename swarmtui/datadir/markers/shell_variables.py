@@ -11,19 +11,13 @@ from __future__ import annotations
 import json
 import os
 import re
-import shutil
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from pathlib import Path
-
-from swarmtui.objects.specs import ServiceSpec
 
 NAMES = ("PATH", "VIRTUAL_ENV")
 FILE_NAME = "shell.json"
 WITHHELD_NAME = "withheld"
 FILE_BYTES_MAX = 1024 * 1024
-SHELLS = ("sh", "bash", "dash", "zsh", "ksh")
-_PYTHON = re.compile(r"python(3(\.\d+)?)?")
-_WORD_OR_PATH = re.compile(r"[\w.+/-]+")
 _WORD = re.compile(r"[\w.+-]+")
 
 
@@ -66,41 +60,3 @@ def withheld_names(directory: Path) -> set[str]:
         return set(os.listdir(directory / WITHHELD_NAME))
     except FileNotFoundError:
         return set()
-
-
-def runs_swarmtui_module(args: Sequence[str]) -> bool:
-    """Whether the command is `python -m swarmtui...`, which always runs under the node's own interpreter.
-
-    The `python` in PATH may lack swarmtui, or have another module of that name.
-    """
-    is_python = bool(args) and bool(_PYTHON.fullmatch(args[0])) and list(args[1:2]) == ["-m"]
-    return is_python and len(args) > 2 and (args[2] == "swarmtui" or args[2].startswith("swarmtui."))
-
-
-def find_changed_programs(services: Mapping[str, ServiceSpec], old_path: str, new_path: str) -> dict[str, str]:
-    """Map each service to its new program, if changing PATH from `old_path` to `new_path` changes what it runs."""
-    found = {}
-    for name, spec in services.items():
-        container = spec.task_template.container_spec
-        if spec.task_template.is_container or any(entry.startswith("PATH=") for entry in container.env):
-            continue
-        if program := changed_program(container.args, old_path, new_path):
-            found[name] = program
-    return found
-
-
-def changed_program(args: Sequence[str], old_path: str, new_path: str) -> str:
-    """Check whether the command runs a different program under the new PATH. Return that program's path, or "".
-
-    For `sh -c`, every word of the script that names a program is checked.
-    """
-    if not args or runs_swarmtui_module(args):
-        return ""
-    words = [args[0]]
-    if os.path.basename(args[0]) in SHELLS and "-c" in args[1:-1]:
-        words += _WORD_OR_PATH.findall(args[args.index("-c") + 1])
-    for word in words:
-        found = shutil.which(word, path=new_path) if os.sep not in word else None
-        if found is not None and found != shutil.which(word, path=old_path):
-            return found
-    return ""

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from swarmtui.engine.leftovers import read_text_or_empty
+from swarmtui.datadir.files import read_text_or_empty
 from swarmtui.objects.identifiers import new_id
 from swarmtui.storage.files import replace_file
 

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.objects.shell_variables import FILE_NAME, changed_program, save_shell_variables, with_saved_shell
+from swarmtui.agent.task.programs import changed_program
+from swarmtui.datadir.markers.shell_variables import FILE_NAME, save_shell_variables, with_saved_shell
 
 
 def program(directory: Path, name: str) -> str:

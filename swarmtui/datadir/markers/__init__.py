@@ -1,0 +1,21 @@
+"""The files in `.swarmtui/` that carry a decision from one process to another, outside Raft.
+
+They hold what is true only on this machine, or what must be known while there is no leader. Their names and contents
+are part of the data format. All of them go with the directory, at `down --volumes`.
+
+module           file                  written by             read by                 goes earlier
+---------------  --------------------  ---------------------  ----------------------  -----------------------------
+kept_files       project-files.json    up                     commands without -f     never
+left_out         left-out, in-project  up                     the starting host, up   at the next up
+                 file-digests          up                     the starting host       at the next up
+for_run          for-run               run                    run                     at the next up
+exited           exited                a foreground up        host, agents, ps, logs  at down, or the next start
+shell_variables  shell.json            up                     agents, run             at the next up
+                 withheld/NAME         up                     agents, run, up         never
+synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops
+recreate         recreate/SERVICE      a forced update        agents                  at the next forced update
+                 renewed-volumes/…     up -V                  agents                  at the next up -V
+kept_volumes     kept-volumes/VOLUME   agents                 down --volumes          never
+volume_engines   volume-engines        agents                 down --volumes          never
+adopted_volumes  adopted-volumes/KEY   up, the stopping host  agents, down --volumes  never
+"""
