@@ -12,6 +12,9 @@ finished job, a job at 2 of 3 slots and a schedule; a stack from a subdirectory;
 VERSION_0_6 (commit 36d8ad85, still format 2): a Compose file of processes on three managers; one service rolled back,
 one with a paused update, one updated and then restarted; a volume; a finished job with a secret; task output; keys. Its
 backup lacks the secrets' key, and `recording.rec` has a failover and a rollback.
+
+VERSION_0_7 (commit e695105d, still format 2): like VERSION_0_6, but with a dependency, and with a service and volume of
+a profile that the last `up` left out. Task output and journals are in the state directory, `state/`.
 """
 
 from __future__ import annotations
@@ -43,7 +46,10 @@ class StoredCluster:
         with tarfile.open(DATA / f"{self.archive}.tar.xz") as archive:
             members = [member for member in archive.getmembers() if member.name.startswith(prefixes)]
             archive.extractall(into, members, filter="data")
-        return into / self.name / ".swarmtui"
+        data = into / self.name / ".swarmtui"
+        for output in data.parent.glob("state/swarmtui/output/*"):
+            (data / "output-path").write_text(str(output))  # a real move leaves the state directory in its place
+        return data
 
     @contextmanager
     def running(self, directory: Path) -> Iterator[RealCluster]:
@@ -61,6 +67,7 @@ class StoredCluster:
 FORMAT_1 = StoredCluster("format-1", "shop")
 FORMAT_2 = StoredCluster("format-2", "store")
 VERSION_0_6 = StoredCluster("version-0.6.0", "depot")
+VERSION_0_7 = StoredCluster("version-0.7.0", "harbor")
 
 
 def expected(real: RealCluster, name: str) -> Any:
