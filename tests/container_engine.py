@@ -21,6 +21,7 @@ from pathlib import Path
 
 import psutil
 
+from tests.current_engine import storage_flags
 from tests.web_server import WebServer
 
 IMAGE = "box:1"
@@ -100,14 +101,9 @@ class OwnEngine:
         command = [
             *("dockerd", "--data-root", self.directory / "data", "--exec-root", self.directory / "exec"),
             *("--pidfile", self.directory / "pid", "--host", self.address, "--group", "root"),
-            *(
-                "--iptables=false",
-                "--ip6tables=false",
-                "--ip-forward=false",
-                "--storage-driver=vfs",
-                "--bridge",
-                self._bridge,
-            ),
+            *("--iptables=false", "--ip6tables=false", "--ip-forward=false", "--bridge", self._bridge),
+            # If the machine runs a containerd, this engine uses it too, and must not see the images of another.
+            *(*storage_flags(), "--containerd-namespace", self._bridge),
             *("--default-address-pool", f"base={self._addresses}.128/25,size=28"),
         ]
         with open(self.directory / "log", "ab") as log:

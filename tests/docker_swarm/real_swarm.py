@@ -26,6 +26,7 @@ import httpcore
 import pytest
 
 from tests.container_engine import IMAGE, START_TIMEOUT_S, STOP_TIMEOUT_S, busybox_archive, why_unavailable
+from tests.current_engine import storage_flags
 from tests.waiting import wait_for
 
 SUBNET = "10.77.0"
@@ -78,7 +79,7 @@ class SwarmNode:
             *("dockerd", "--data-root", directory / self.name, "--host", self.address, "--group", "root"),
             *("--config-file", directory / "daemon.json", "--insecure-registry", f"{SUBNET}.0/24"),
             *("--exec-opt", "native.cgroupdriver=cgroupfs", "--cgroup-parent", f"/{directory.name}"),
-            *("--iptables=false", "--ip6tables=false", "--ip-forward=false", "--bridge=none", "--storage-driver=vfs"),
+            *("--iptables=false", "--ip6tables=false", "--ip-forward=false", "--bridge=none", *storage_flags()),
         ]
         environment = {"PATH": os.environ["PATH"], "LINK": f"{self.name}-{self._starts}"}
         with self.log.open("ab") as log:
