@@ -21,6 +21,7 @@ import trio
 
 from swarmtui.client.errors import Refused
 from swarmtui.datadir.host_info import running_host
+from swarmtui.objects.run_state import STORED_FLAGS, RunState
 from swarmtui.version import FIRST_RELEASE, __version__, rank
 from swarmtui.wire.host_calls import MakeNode, PowerNode
 
@@ -103,7 +104,9 @@ def _unknown_names(value: Any, schema: Schema) -> Iterator[str]:
             item = getattr(value, field.name)
             if item == _default_value(field) or f"{name}.{field.name}" in OPTIONAL:  # a default is never sent
                 continue
-            if field.name in schema[name]:
+            if isinstance(item, RunState):
+                yield from (flag for flag in STORED_FLAGS[item] if flag not in schema[name])
+            elif field.name in schema[name]:
                 yield from _unknown_names(item, schema)
             else:
                 yield field.name

@@ -24,6 +24,7 @@ from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.supervisor import NotReached
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction, Update
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.updates import apply_start
 
 COMMIT_TIMEOUT_S = 1.0  # how long to try to commit the shutdown flag before continuing without it
@@ -138,7 +139,7 @@ class Shutdown:
         """Clear the services' `stopped` flags, so that the next `up` starts them. They stay down until then."""
         with trio.move_on_after(COMMIT_TIMEOUT_S):
             for service in list(self._feed.best.services.values()):
-                if service.stopped and not service.left_out:  # `left_out`: the last `up` did not include this service
+                if service.run_state is RunState.STOPPED:
                     change = Transaction((Update(apply_start(service), version=service.version),))
                     await self._node_client.propose(self._powered_managers(), change, COMMIT_TIMEOUT_S)
 

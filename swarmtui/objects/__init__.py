@@ -1,6 +1,6 @@
 """The cluster's data model: frozen attrs classes, and the rules that managers, commands and the console share.
 
-    records, specs, states                      what the replicated store holds
+    records, specs, states, run_state           what the replicated store holds
     operations, transactions, one_put, codec    changes to the store, and the encoding of all objects
     dispatch, events, manifest                  agent messages, events, and a cluster's initial settings
     matching, updates, jobs, dependencies       when tasks are outdated, replaced, run or held back

@@ -2,7 +2,8 @@
 
 An object is a map of its fields. Fields at their default are omitted, so defaults are part of the format and must never
 change. Unknown keys are ignored, so newer versions can add fields. A member of a union also stores its class name under
-the key `is`, which cannot be a field name. A transaction of a single Put has a shorter form (`OnePut`).
+the key `is`, which cannot be a field name. A transaction of a single Put has a shorter form (`OnePut`), and
+a service's `run_state` is stored as flags (`objects.run_state`).
 
 Decoding is strict and never coerces types, because all replicas must read the same values. After a failure, the data is
 decoded again with a slower converter that reports the path of the error.
@@ -24,7 +25,8 @@ import msgspec
 from swarmtui.objects.dispatch import DispatchMessage
 from swarmtui.objects.one_put import OnePut, as_one_put, as_transaction, decode_one_put
 from swarmtui.objects.operations import Operation, Transaction
-from swarmtui.objects.records import AnyRecord, KeyValue
+from swarmtui.objects.records import AnyRecord, KeyValue, Service
+from swarmtui.objects.run_state import state_from_flags, with_flags
 from swarmtui.objects.specs import ServiceMode, TaskSpec
 
 T = TypeVar("T")
@@ -132,10 +134,14 @@ class _Converter(cattrs.Converter):
     """A converter that generates each class's hooks only once. cattrs regenerates them for each field of that type."""
 
     def gen_structure_attrs_fromdict(self, cl: Any) -> Any:
-        return _generate_once(super().gen_structure_attrs_fromdict, cl)
+        structure = _generate_once(super().gen_structure_attrs_fromdict, cl)
+        if cl is Service:
+            return lambda fields, _: structure({**fields, "run_state": state_from_flags(fields)}, cl)
+        return structure
 
     def gen_unstructure_attrs_fromdict(self, cl: Any) -> Any:
-        return _generate_once(super().gen_unstructure_attrs_fromdict, cl)
+        unstructure = _generate_once(super().gen_unstructure_attrs_fromdict, cl)
+        return (lambda service: with_flags(unstructure(service))) if cl is Service else unstructure
 
 
 def _make_converter(detailed_validation: bool) -> cattrs.Converter:

@@ -13,6 +13,7 @@ import attrs
 import msgspec
 
 from swarmtui.objects.membership import member_id
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import (
     JobMode,
     NodeSpec,
@@ -162,9 +163,7 @@ class Service(_Object):
     """A service.
 
     `previous_spec` is the target of a rollback. `file_spec` is the spec last applied from the cluster file, so any
-    difference from it is a manual change. A `stopped` service runs no tasks until it is started. `left_out` means that
-    it is stopped only because `up` named other services. An ended task whose version is at most `revived` does not
-    count against the restart policy.
+    difference from it is a manual change. `run_state` alone decides whether the service may run tasks.
     """
 
     TABLE: ClassVar[str] = "service"
@@ -173,13 +172,10 @@ class Service(_Object):
     previous_spec: ServiceSpec | None = None
     file_spec: ServiceSpec | None = None
     update_status: UpdateStatus | None = None
-    stopped: bool = False
+    run_state: RunState = RunState.RUNNING
     moves: tuple[Move, ...] = ()  # the rebalance in progress
     job_status: JobStatus | None = None
-    left_out: bool = False
-    revived: int = 0
-    # Keeps a restored or copied service idle until `up` applies the file, as the original may still use its ports.
-    held: bool = False
+    revived: int = 0  # a log index: tasks that had ended by then do not count against the restart policy
     restarted: bool = False  # whether its tasks were last replaced by a restart instead of an update
     image_id: str = ""  # the pinned image of `spec` (`objects.image_pins`)
     previous_image_id: str = ""  # the pinned image of `previous_spec`
@@ -200,6 +196,10 @@ class Service(_Object):
     def schedule(self) -> str:
         """The cron schedule, or "" unless this is a scheduled job."""
         return self.mode.schedule if isinstance(self.mode, JobMode) else ""
+
+    @property
+    def stopped(self) -> bool:
+        return self.run_state in (RunState.STOPPED, RunState.LEFT_OUT)
 
     @property
     def wants_none(self) -> bool:

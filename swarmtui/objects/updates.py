@@ -28,6 +28,7 @@ import attrs
 from swarmtui.objects.fixed_ports import why_tasks_cannot_overlap
 from swarmtui.objects.image_pins import uses_same_image
 from swarmtui.objects.records import Service, UpdateStatus
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.spec_merging import merge_specs
 from swarmtui.objects.specs import ServiceSpec, UpdateConfig, fields_for_digest, with_forced_update
 from swarmtui.objects.states import UpdateOrder, UpdateState
@@ -209,11 +210,20 @@ def apply_start(service: Service, spec: ServiceSpec | None = None) -> Service:
     """Apply `start`: give each slot a new task, like a restart. A stopped scheduled job just resumes its schedule."""
     if not (service.stopped and service.schedule):
         service = apply_restart(service, spec)
-    return attrs.evolve(service, stopped=False, left_out=False, held=False)
+    return attrs.evolve(service, run_state=RunState.RUNNING)
 
 
 def apply_stop(service: Service) -> Service:
-    return attrs.evolve(with_pending_status(service), stopped=True, left_out=False)
+    return attrs.evolve(with_pending_status(service), run_state=RunState.STOPPED)
+
+
+def with_hold(service: Service) -> Service:
+    """Keep the service from starting tasks until `without_hold`. A stopped service needs no hold."""
+    return service if service.stopped else attrs.evolve(service, run_state=RunState.HELD)
+
+
+def without_hold(service: Service) -> Service:
+    return service if service.stopped else attrs.evolve(service, run_state=RunState.RUNNING)
 
 
 def with_pending_status(service: Service) -> Service:

@@ -12,6 +12,7 @@ from swarmtui.client.changes import change_service, change_spec
 from swarmtui.client.errors import NoLeader
 from swarmtui.objects.operations import Remove, Update
 from swarmtui.objects.records import Service
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import with_forced_update
 from swarmtui.wire.node_calls import Consistency
 from tests.commands.fakes import FakeCluster
@@ -72,7 +73,7 @@ async def test_the_read_after_a_conflict_waits_out_an_election(run_command, clus
     cluster.write(Update(attrs.evolve(old, spec=attrs.evolve(old.spec, labels={"a": "b"})), version=old.version))
     elections(3)
     await change_spec(cluster, old, with_forced_update, lambda service, spec: attrs.evolve(service, spec=spec))
-    await change_service(cluster, old, lambda service: attrs.evolve(service, stopped=True))
+    await change_service(cluster, old, lambda service: attrs.evolve(service, run_state=RunState.STOPPED))
     assert cluster.service("web").stopped
 
 

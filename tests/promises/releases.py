@@ -10,6 +10,7 @@ import attrs
 
 from swarmtui.client.compatibility import RELEASES_FILE
 from swarmtui.objects.operations import Transaction
+from swarmtui.objects.run_state import STORED_FLAGS
 from swarmtui.version import __version__
 from swarmtui.wire.calls import Call
 
@@ -28,6 +29,8 @@ def current_schema() -> dict[str, set[str]]:
             fields = attrs.fields(attrs.resolve_types(kind))
             schema[kind.__name__] = {field.name for field in fields}
             pending += [field.type for field in fields]
+    del schema["RunState"]  # It is sent as flags.
+    schema["Service"] = (schema["Service"] - {"run_state"}).union(*STORED_FLAGS.values())
     return schema
 
 

@@ -29,6 +29,7 @@ from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.operations import Create, Transaction, Update
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.secret_references import without_record_ids
 from swarmtui.objects.spec_merging import differing_keys, merge_specs
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec, fields_for_digest, with_forced_update
@@ -72,8 +73,8 @@ class Change:
         if before is None:
             return Create(Service(id=new_id(), spec=self.wanted, file_spec=self.file))
         service = attrs.evolve(before, file_spec=self.file)
-        if before.left_out:
-            service = attrs.evolve(service, stopped=False, left_out=False)
+        if before.run_state is RunState.LEFT_OUT:
+            service = attrs.evolve(service, run_state=RunState.RUNNING)
         if self.reviving:
             service = with_slots_revived(service, self.reviving)
         if not self.keeps_spec:
@@ -157,7 +158,8 @@ def plan_change(
     reviving = tuple(ended_tasks) if ended_tasks and _can_start_without_update(service, ended_tasks) else ()
     is_forced = ended_tasks is not None and not reviving
     wanted = _with_file_digest(file, with_forced_update(spec) if is_forced else spec)
-    if wanted == service.spec and service.file_spec == file and not reviving and not service.left_out:
+    starts = bool(reviving) or service.run_state is RunState.LEFT_OUT
+    if wanted == service.spec and service.file_spec == file and not starts:
         return None
     return Change(wanted, file, service, reverted_keys, reviving)
 
@@ -170,7 +172,7 @@ def _can_start_without_update(service: Service, tasks: Sequence[Task]) -> bool:
     if service.is_job:
         return False
     some_wanted = any(task.desired_state <= TaskState.RUNNING for task in tasks)
-    if service.left_out:
+    if service.run_state is RunState.LEFT_OUT:
         return not some_wanted and all(task.status.state.is_terminal for task in tasks)
     return some_wanted
 
@@ -224,7 +226,7 @@ def plan_changes(
                 f"{name}: cannot change the mode of a service; remove it first with: swarmtui service rm {name}"
             )
         elif change := plan_change(service, file, reset=name in reset, ended_tasks=ended.get(name)):
-            (new if service.left_out else update).append(change)
+            (new if service.run_state is RunState.LEFT_OUT else update).append(change)
     orphans = [service.name for service in find_orphans(existing.values(), {*wanted, *others}, stack)]
     return Changes((*create, *update), tuple(refused), tuple(orphans))
 
@@ -256,7 +258,7 @@ def ended_service_tasks(tables: Tables) -> dict[str, Sequence[Task]]:
     return {
         service.name: by_service[service.id]
         for service, one in standings
-        if service.left_out
+        if service.run_state is RunState.LEFT_OUT
         or (one.ended and one.ended >= one.wanted)
         or (one.failures and one.is_over and not service.is_job)
     }

@@ -37,6 +37,7 @@ from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.datadir.markers.for_run import run_marker
 from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Service
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import Dependency
 from swarmtui.project.selection import select_services
 
@@ -132,7 +133,7 @@ class _Dependencies:
             return not names
         async with machine.connect(self._directory) as cluster:
             tables = await fetch(attrs.evolve(self._context, found=cluster), "service", "task", "node")
-        deployed = [one for one in tables.services if one.name in names and not one.left_out]
+        deployed = [one for one in tables.services if one.name in names and one.run_state is not RunState.LEFT_OUT]
         if len(deployed) < len(names) or self._unmet_dependencies(tables) or self._find_trouble(tables, self._direct):
             return False
         if await self._any_differs_from_file(deployed):

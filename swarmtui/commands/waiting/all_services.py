@@ -11,6 +11,7 @@ from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
+from swarmtui.objects.run_state import RunState
 from swarmtui.util.errors import ExpectedError
 
 
@@ -22,7 +23,7 @@ async def for_all_services(
     before_raising: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
     """Call `handler` with each service's ID. Skip services that `up` left out, and never run a scheduled job early."""
-    included = (one for one in (await fetch(context, "service")).services if not one.left_out)
+    included = (one for one in (await fetch(context, "service")).services if one.run_state is not RunState.LEFT_OUT)
     services = {one.name: one for one in included if action == "stop" or one.stopped or not one.schedule}
     exit_codes = []
 

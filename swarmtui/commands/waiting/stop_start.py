@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
 
-import attrs
 import trio
 
 from swarmtui.commands.framework.command import Context
@@ -24,9 +23,10 @@ from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, Task
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import apply_start, apply_stop
+from swarmtui.objects.updates import apply_start, apply_stop, without_hold
 from swarmtui.project.selection import select_services
 from swarmtui.wire.host_calls import Power
 
@@ -73,7 +73,8 @@ async def start_service(context: Context, service: Service, spec: ServiceSpec) -
         services = (await fetch(context, "service")).services
         dependencies = [one.service for one in service.spec.depends_on]
         needed = select_services({one.name: one.spec for one in services}, dependencies)
-        await start_in_order(context, [one.name for one in services if one.left_out and one.name in needed])
+        left_out = {one.name for one in services if one.run_state is RunState.LEFT_OUT}
+        await start_in_order(context, left_out.intersection(needed))
     written = await _change_service(
         context, service, lambda now: apply_start(now, spec if now.spec == service.spec else None)
     )
@@ -143,8 +144,8 @@ async def start_in_order(context: Context, names: Collection[str]) -> None:
 async def release_held_services(context: Context) -> None:
     """Start the services that this or an earlier `up` held back until the project file was applied."""
     for service in (await fetch(context, "service")).services:
-        if service.held:
-            await _change_service(context, service, lambda now: attrs.evolve(now, held=False))
+        if service.run_state is RunState.HELD:
+            await _change_service(context, service, without_hold)
 
 
 async def start_lost_services(context: Context, names: Collection[str]) -> set[str]:

@@ -19,6 +19,7 @@ from swarmtui.commands.query.service_health import Trouble
 from swarmtui.objects.addresses import LOOPBACK, slot_port, slot_ports
 from swarmtui.objects.dependencies import waits_for_volume
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update
@@ -297,7 +298,8 @@ def _state_and_text(service: Service, replicas: Replicas, tasks: list[TaskRow]) 
     running, wanted = replicas.running, replicas.wanted - replicas.completed
     wanted_tasks = [task for task in tasks if not task.past]
     if service.stopped and not running:
-        how = "not started by up" if service.left_out else f"stopped with swarmtui stop {service.name}"
+        is_left_out = service.run_state is RunState.LEFT_OUT
+        how = "not started by up" if is_left_out else f"stopped with swarmtui stop {service.name}"
         return ServiceState.STOPPED, how
     update = current_update(service)
     if update is not None and not service.wants_none:

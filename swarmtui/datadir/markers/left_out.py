@@ -17,7 +17,8 @@ import attrs
 from swarmtui.objects.file_labels import FILE_LABEL, is_from_project
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service
-from swarmtui.objects.updates import apply_stop
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.updates import apply_stop, with_hold
 from swarmtui.storage.files import replace_file
 
 # These files are in the cluster's directory and have one item per line.
@@ -45,9 +46,9 @@ def transactions_to_hold(directory: Path, services: Collection[Service]) -> list
     if (digests := _read(directory / DIGESTS_NAME)) is None:
         return []
     unwanted = {one.id for one in unwanted_services(directory, services)}
-    starting = (one for one in services if not (one.stopped or one.held or one.id in unwanted))
+    starting = (one for one in services if one.run_state is RunState.RUNNING and one.id not in unwanted)
     outdated = (one for one in starting if is_from_project(one) and one.spec.labels[FILE_LABEL] not in digests)
-    return [Transaction((Update(attrs.evolve(one, held=True), version=one.version),)) for one in outdated]
+    return [Transaction((Update(with_hold(one), version=one.version),)) for one in outdated]
 
 
 def unwanted_services(directory: Path, services: Collection[Service]) -> list[Service]:
@@ -63,7 +64,7 @@ def removed_services(directory: Path, services: Iterable[Service]) -> list[Servi
 
 
 def mark_left_out(service: Service) -> Service:
-    return attrs.evolve(apply_stop(service), left_out=True)
+    return attrs.evolve(apply_stop(service), run_state=RunState.LEFT_OUT)
 
 
 def _write(path: Path, names: Collection[str] | None) -> None:

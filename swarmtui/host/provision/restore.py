@@ -32,6 +32,7 @@ from swarmtui.objects.manifest import Manifest, NodeEntry, node_record
 from swarmtui.objects.project_paths import relative_if_inside, rewrite_service, rewrite_task
 from swarmtui.objects.records import Cluster, Node, Record, Secret, Service, Task, with_versions
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import with_hold, without_hold
 from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
 from swarmtui.storage.backup import BackupRefused, Head, check_backup, read_state
 from swarmtui.storage.errors import StorageError
@@ -65,7 +66,8 @@ class Backup:
     def with_held_services(self, names: Collection[str]) -> Backup:
         """Return a copy in which the named services do not start until `up` has applied the project's file."""
         services = {
-            id: attrs.evolve(one, held=one.name in names) for id, one in self.state.tables[Service.TABLE].items()
+            id: with_hold(one) if one.name in names else without_hold(one)
+            for id, one in self.state.tables[Service.TABLE].items()
         }
         return attrs.evolve(self, state=attrs.evolve(self.state, tables={**self.state.tables, Service.TABLE: services}))
 

@@ -22,6 +22,7 @@ from swarmtui.manager.tasks import has_ended, set_all_desired
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.operations import Create
 from swarmtui.objects.records import Node, Service
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import GlobalMode
 from swarmtui.objects.states import TaskState
 
@@ -37,7 +38,7 @@ class GlobalOrchestrator(Orchestrator):
         service = self.store.get(Service, key)
         if service is None or not isinstance(service.mode, GlobalMode) or get_cluster(self.store).shutting_down:
             return None
-        if service.held:
+        if service.run_state is RunState.HELD:
             return None
         if service.stopped:
             return self.stop_all(service)

@@ -28,6 +28,7 @@ from swarmtui.manager.tasks import is_runnable, is_stopped, set_desired
 from swarmtui.objects.jobs import is_run_requested, job_spec_digest, job_status_of, run_progress
 from swarmtui.objects.operations import OPERATIONS_MAX, Create
 from swarmtui.objects.records import JobStatus, Node, Service, Task
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import GlobalJobMode, JobMode, ReplicatedJobMode
 from swarmtui.objects.states import TaskState
 
@@ -51,7 +52,7 @@ class JobOrchestrator(Orchestrator):
         service = self.store.get(Service, key)
         if service is None or not isinstance(service.mode, JobMode) or get_cluster(self.store).shutting_down:
             return None
-        if service.held:
+        if service.run_state is RunState.HELD:
             return None
         mode, status = service.mode, job_status_of(service)
         if service.stopped:

@@ -31,6 +31,7 @@ from swarmtui.manager.tasks import has_ended, is_runnable, set_all_desired, set_
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Require, Update
 from swarmtui.objects.records import Cluster, Node, Service, Task
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import GlobalMode, ReplicatedMode
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import apply_restart, has_open_update
@@ -167,7 +168,7 @@ class ReplicatedOrchestrator(Orchestrator):
         service = self.store.get(Service, key)
         if service is None:
             return self._remove_all(key)
-        if service.held or not isinstance(service.mode, ReplicatedMode):
+        if service.run_state is RunState.HELD or not isinstance(service.mode, ReplicatedMode):
             return None
         if service.stopped:
             return self.stop_all(service)

@@ -10,6 +10,7 @@ import pytest
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import JobStatus, Service
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.states import TaskState
 from tests.commands.fakes import FakeCluster
 
@@ -54,7 +55,7 @@ async def test_starting_a_scheduled_job_succeeds_even_if_its_last_run_failed(run
     job = cluster.store.by_name(Service, "backup")
     version = job.spec_version
     status = JobStatus(iteration=1, ordered_by=version, spec_version=version, ended_at=1, total=1, failed=1, next_at=2)
-    cluster.write(Update(attrs.evolve(job, job_status=status, stopped=True), version=job.version))
+    cluster.write(Update(attrs.evolve(job, job_status=status, run_state=RunState.STOPPED), version=job.version))
     await run_command("start backup")
     after = cluster.store.get(Service, job.id)
     assert (after.stopped, after.spec) == (False, job.spec)
