@@ -6,7 +6,7 @@
                     +-> REJECTED (an error before the start; later errors give FAILED)
 
 The desired state only advances: READY prepares the task, RUNNING starts it, and SHUTDOWN or REMOVE stops it. Before any
-stop, the task gets time to finish its requests (`port_drain`).
+stop, the task gets time to finish its requests (`port_drain`). It gets its stop signal only once.
 
 A task stays READY while its predecessor still uses its data (`task.volume_claims`), and STARTING until its health check
 passes. A task that becomes unhealthy is stopped and marked FAILED. It keeps running instead, with the failure in its
@@ -89,6 +89,7 @@ class TaskRunner:
         self._workload: Workload | None = None
         self._nursery: trio.Nursery | None = None
         self._paused = False
+        self._is_stopping = False
         self._unhealthy = ""  # the health check error that caused the task to be stopped, if any
         self._healthy_from = math.inf  # on trio's clock
         self._last_passed_at = 0.0  # when the health check last passed
@@ -203,6 +204,9 @@ class TaskRunner:
         await self._stop(workload)
 
     async def _stop(self, workload: Workload) -> None:
+        if self._is_stopping:
+            return  # Many programs take a second signal as an order to exit at once.
+        self._is_stopping = True
         if self._drain is not None:
             await self._drain(self.task)
         await workload.stop()

@@ -24,9 +24,9 @@ from swarmtui.client.targets import (
     resolve,
 )
 from swarmtui.client.waiting import POLL_INTERVAL_S
-from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.stopping import time_to_stop_s
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, SignalTask, TaskOutput
 
 REPORT_TIMEOUT_S = 0.8
@@ -121,8 +121,8 @@ async def _signal(connections: Connections, task: Task, action: SignalAction) ->
 async def wait_until_ended(state: ReplicatedState, tasks: Sequence[Task], *, with_grace: bool) -> None:
     """Wait until the store records that these tasks of one service have ended. Give up silently if it does not."""
     ids = {task.id for task in tasks}
-    grace_ns = max(task.spec.container_spec.stop_grace_period_ns for task in tasks) if with_grace else 0
-    with trio.move_on_after(grace_ns / SECOND_NS + REPORTED_WITHIN_S), suppress(ClientError):
+    grace_s = max(time_to_stop_s(task.spec.container_spec) for task in tasks) if with_grace else 0
+    with trio.move_on_after(grace_s + REPORTED_WITHIN_S), suppress(ClientError):
         while not (read := await state.records(Task.TABLE, service_id=tasks[0].service_id)).stale:
             own = [one for one in read.records if isinstance(one, Task) and one.id in ids]
             if all(task.status.state.is_terminal and task.desired_state > TaskState.RUNNING for task in own):

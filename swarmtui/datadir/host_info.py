@@ -39,6 +39,7 @@ class HostInfo:
     lock: int = 0
     command_socket: str = ""
     version: str = __version__  # the swarmtui version that the host runs
+    shutdown_limit_s: float = 0.0  # how long its tasks may take to stop; set when the shutdown begins
 
     @classmethod
     def for_process(cls, address: str, process: ProcessName, lock: int, command_socket: str = "") -> HostInfo:
@@ -63,7 +64,7 @@ def read_info(layout: Layout) -> HostInfo | None:
         )
         # Two early releases wrote no version, so it is inferred from the keys in the file.
         version = fields.get("version", "0.5.0" if "command_socket" in fields else FIRST_RELEASE)
-        return attrs.evolve(info, version=str(version))
+        return attrs.evolve(info, version=str(version), shutdown_limit_s=float(fields.get("shutdown_limit_s", 0)))
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         return None
 

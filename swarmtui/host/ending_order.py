@@ -1,8 +1,10 @@
 """Stops services before their dependencies during `down`, so an API can still reach its database while it exits.
 
 A service is stopped as soon as all its dependents have exited; a service without dependencies stops with its node. A
-quorum must have committed the shutdown first; otherwise the managers would restart the stopped tasks. Tasks that still
-run after STOP_TIMEOUT_S also stop with their nodes.
+quorum must have committed the shutdown first; otherwise the managers would restart the stopped tasks.
+
+Each task is asked once, and its node kills it after its own grace period. If no exit is reported soon after that, the
+order continues without the task, which stops with its node at the latest.
 """
 
 from __future__ import annotations
@@ -16,11 +18,21 @@ from swarmtui.host.feed import View
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.stopping import time_to_stop_s
 
-STOP_TIMEOUT_S = 30.0
+EXIT_MARGIN_S = 10.0  # after the grace period, for the kill and for the report of the exit
 
 StopTasks = Callable[[str, Iterable[str]], Awaitable[None]]
 """A callback that asks a node, given by ID, to stop some tasks. It skips an unreachable node."""
+
+
+def dependents_limit_s(view: View) -> float:
+    """Return how long `stop_dependents` takes at most for the tasks that run now."""
+    living = _running_tasks(view, lambda node_id: True)
+    return sum(
+        max((_limit_s(task) for name in names for task in living.get(name, ())), default=0.0)
+        for names in _groups(view)[1:]
+    )
 
 
 async def stop_dependents(
@@ -29,35 +41,49 @@ async def stop_dependents(
     is_node_running: Callable[[str], bool],
     stop: StopTasks,
     on_ended: Callable[[str], object] = lambda service: None,
-) -> bool:
-    """Stop all services that depend on others, dependents first, and return whether they exited within the timeout.
+) -> list[str]:
+    """Stop all services that depend on others, dependents first. Return those that were not seen to exit in time.
 
-    `is_node_running(node_id)` checks one node. `on_ended` is called with the name of each stopped service.
+    `is_node_running(node_id)` checks one node. `on_ended` is called with the name of each service that has exited.
     """
     depends_on = dependency_graph(service.spec for service in view().services.values())
-    # Use a topological order instead of walking the graph, so a dependency cycle cannot block the shutdown.
-    rank = {name: index for index, names in enumerate(topological_groups(depends_on, depends_on)) for name in names}
-    waiting = {name for name in rank if rank[name]}
-    stopping = set[str]()
-    with trio.move_on_after(STOP_TIMEOUT_S) as limit:
-        async with trio.open_nursery() as nursery:
-            while waiting or stopping:
-                change, living = changed(), _running_tasks(view(), is_node_running)
-                for name in stopping - living.keys():
-                    stopping.remove(name)
+    rank = {name: index for index, names in enumerate(_groups(view())) for name in names}
+    unfinished = {name for name in rank if rank[name]}
+    deadlines: dict[str, float] = {}  # for each task that was asked to stop
+    overdue: list[str] = []
+    async with trio.open_nursery() as nursery:
+        while unfinished:
+            change, living, now = changed(), _running_tasks(view(), is_node_running), trio.current_time()
+            needed = {other for name in unfinished for other in depends_on[name] if rank.get(other, 0) < rank[name]}
+            stopping = {name: living.get(name, []) for name in sorted(unfinished - needed)}
+
+            unasked = [task for tasks in stopping.values() for task in tasks if task.id not in deadlines]
+            deadlines |= {task.id: now + _limit_s(task) for task in unasked}
+            for node_id, task_ids in _task_ids_by_node(unasked).items():
+                nursery.start_soon(stop, node_id, task_ids)
+
+            ends_at = {name: max((deadlines[one.id] for one in tasks), default=now) for name, tasks in stopping.items()}
+            finished = [name for name in stopping if ends_at[name] <= now]
+            for name in finished:
+                unfinished.remove(name)
+                if stopping[name]:
+                    overdue.append(name)
+                else:
                     on_ended(name)
-                unfinished = waiting | stopping
-                needed = {other for name in unfinished for other in depends_on[name] if rank.get(other, 0) < rank[name]}
-                ready = waiting - needed
-                waiting -= ready
-                stopping |= ready
-                for node_id, task_ids in _task_ids_by_node(
-                    task for name in ready for task in living.get(name, ())
-                ).items():
-                    nursery.start_soon(stop, node_id, task_ids)
-                if stopping and not ready:
+            if not finished:
+                with trio.move_on_at(min(ends_at.values())):
                     await change.wait()
-    return not limit.cancelled_caught
+    return overdue
+
+
+def _groups(view: View) -> list[list[str]]:
+    """Return the services in their starting order. A cycle forms one group, so that it cannot block the shutdown."""
+    depends_on = dependency_graph(service.spec for service in view.services.values())
+    return [list(names) for names in topological_groups(depends_on, depends_on)]
+
+
+def _limit_s(task: Task) -> float:
+    return time_to_stop_s(task.spec.container_spec) + EXIT_MARGIN_S
 
 
 def _running_tasks(view: View, is_node_running: Callable[[str], bool]) -> dict[str, list[Task]]:

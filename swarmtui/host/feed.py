@@ -16,9 +16,9 @@ import trio
 
 from swarmtui.host.supervisor import STOP_GRACE_S, NotReached
 from swarmtui.objects.manifest import NodeEntry
-from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.stopping import time_to_stop_s
 from swarmtui.wire.node_calls import RecordsChanged
 
 FIRST_RETRY_S = 0.02  # short, because the node is probably starting and published ports wait for its records
@@ -106,13 +106,12 @@ class Feed:
         self._managers_changed.set()
 
     def longest_grace_s(self, node_id: str = "") -> float:
-        """Return the longest stop grace period among the live tasks of one node, or of all nodes."""
+        """Return the longest time that a live task of one node, or of any node, may take to stop."""
         on_node = (task for task in self.best.tasks.values() if node_id in ("", task.node_id))
         live = (
             task for task in on_node if task.status.state >= TaskState.ASSIGNED and not task.status.state.is_terminal
         )
-        graces = [task.spec.container_spec.stop_grace_period_ns / SECOND_NS for task in live]
-        return max(graces, default=STOP_GRACE_S)
+        return max((time_to_stop_s(task.spec.container_spec) for task in live), default=STOP_GRACE_S)
 
     async def run(self) -> None:
         self._watches.clear()  # an earlier call that failed may have left entries

@@ -122,6 +122,7 @@ class Host:
             events,
             usable=self._is_node_usable,
             next_change=lambda: self._records,
+            announce_limit=self._announce_shutdown_limit,
         )
 
     # -------------------------------------------------------------------------------------------------------- lifecycle
@@ -323,6 +324,10 @@ class Host:
         )
 
     # --------------------------------------------------------------------------------------------------------- stopping
+
+    def _announce_shutdown_limit(self, limit_s: float) -> None:
+        if self._directory.is_in_place():  # after a rename, another cluster may have this path
+            self._try_write(partial(self._presence_files.publish_shutdown_limit, limit_s))
 
     async def _shut_down_after_rename(self, renamed: Path) -> None:
         """Shut down after the directory was renamed, because the paths that nodes and tasks use are no longer valid."""

@@ -22,6 +22,7 @@ from swarmtui.host.pacing import Pacing
 from swarmtui.host.supervisor import STOP_GRACE_S, NodeSupervisor, NotReached, PowerRefused
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import PACE_LIMIT_S, step_pace
+from swarmtui.objects.stopping import TRANSFER_TIMEOUTS
 from swarmtui.wire import host_calls
 from swarmtui.wire.node_calls import LinkFault, SetLinkFaults
 
@@ -70,6 +71,7 @@ class NodeControl:
         self._events = events
         self._save = save
         self._grace_s = grace_s
+        self._transfer_s = TRANSFER_TIMEOUTS * manifest.raft.election_timeout_s
         self._wall = wall
         self._elapsed = elapsed
         self._offset = wall() - elapsed()
@@ -79,6 +81,10 @@ class NodeControl:
         self.supervisors = {node.name: make_supervisor(node, self.startup_faults) for node in manifest.nodes}
 
     # ---------------------------------------------------------------------------------------------------------- queries
+
+    def stop_limit_s(self, node_id: str = "") -> float:
+        """Return how long this node, or any node, may take to stop before it is killed."""
+        return self._transfer_s + self._grace_s(node_id) + STOP_MARGIN_S
 
     def faults(self) -> tuple[host_calls.FaultReport, ...]:
         self._now()
@@ -150,7 +156,7 @@ class NodeControl:
             # The table is updated first, so that the fault's event precedes the events that it causes.
             now = self._now()
             self._set_table(self._table.add_power_fault(kind, name, now, call.for_s, call.order))
-        stop_limit_s = host_calls.CONNECTION_DRAIN_S + self._grace_s(supervisor.node.id) + STOP_MARGIN_S
+        stop_limit_s = host_calls.CONNECTION_DRAIN_S + self.stop_limit_s(supervisor.node.id)
         match call.action:
             case "kill":
                 await supervisor.kill()

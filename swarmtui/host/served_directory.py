@@ -72,6 +72,13 @@ class PresenceFiles:
         self._info = HostInfo.for_process(address, process, self._lock, command_socket)
         write_info(self._layout, self._info)
 
+    def publish_shutdown_limit(self, limit_s: float) -> None:
+        """Add to `host.json` how long the shutdown may take. Raises OSError."""
+        if self._info is not None:
+            self._info = attrs.evolve(self._info, shutdown_limit_s=limit_s)
+            if self._layout.host_info.exists():  # the directory may be half deleted
+                write_info(self._layout, self._info)
+
     def restore_missing(self, manifest: Manifest) -> None:
         """Restore any missing file. The host calls this periodically, so a failed write is retried."""
         layout = self._layout

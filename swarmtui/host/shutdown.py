@@ -15,11 +15,11 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.left_out import transactions_to_hold, transactions_to_stop
 from swarmtui.datadir.markers.synced_files import SYNCED_NAME
 from swarmtui.engine.leftovers import remove_all_containers, remove_exited_containers
-from swarmtui.host.ending_order import stop_dependents
+from swarmtui.host.ending_order import dependents_limit_s, stop_dependents
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import Feed
 from swarmtui.host.node_client import NodeClient
-from swarmtui.host.node_control import STOP_MARGIN_S, NodeControl
+from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.supervisor import NotReached
 from swarmtui.objects.manifest import NodeEntry
@@ -51,6 +51,7 @@ class Shutdown:
         *,
         usable: Callable[[str], bool],
         next_change: Callable[[], trio.Event],
+        announce_limit: Callable[[float], None],
     ) -> None:
         self._layout = layout
         self._registry = registry
@@ -60,6 +61,7 @@ class Shutdown:
         self._events = events
         self._usable = usable  # tells whether a node is running, given its ID
         self._next_change = next_change  # returns an event that is set when the records change
+        self._announce_limit = announce_limit  # tells clients how many seconds the shutdown may take
         self.requested = trio.Event()
         self.done = trio.Event()
 
@@ -69,8 +71,10 @@ class Shutdown:
 
     async def stop_all(self) -> None:
         """Stop dependent services, then all nodes, and finally remove leftover processes and containers."""
-        limit_s = self._feed.longest_grace_s() + STOP_MARGIN_S
-        self._events.emit("host", f"shutting down (timeout {limit_s:g} s)", data={"what": "shutdown"})
+        limit_s = self._power.stop_limit_s()
+        total_s = dependents_limit_s(self._feed.best) + limit_s
+        self._announce_limit(total_s)
+        self._events.emit("host", f"shutting down (timeout {total_s:g} s)", data={"what": "shutdown"})
         supervisors = self._power.supervisors.values()
         self._power.end_slow_motion("shut down")
         if is_recorded := await self._commit_shutdown_flag():
@@ -82,10 +86,11 @@ class Shutdown:
                     remove_exited_containers, self._layout.directory, self._registry.manifest.id, service
                 )
 
-            if is_recorded and not await stop_dependents(
-                lambda: self._feed.best, self._next_change, self._usable, self._stop_tasks, remove
-            ):
-                self._emit("timed out stopping dependent services; they will stop with their nodes")
+            if is_recorded:
+                for name in await stop_dependents(
+                    lambda: self._feed.best, self._next_change, self._usable, self._stop_tasks, remove
+                ):
+                    self._emit(f"{name} was not seen to exit after its grace period; it will stop with its nodes")
             with trio.move_on_after(limit_s):
                 await run_concurrently(partial(supervisor.stop, limit_s) for supervisor in supervisors)
             removals.cancel_scope.cancel()

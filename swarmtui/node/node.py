@@ -37,6 +37,7 @@ from swarmtui.objects.dispatch import (
     ValueWanted,
 )
 from swarmtui.objects.manifest import NodeEntry
+from swarmtui.objects.stopping import TRANSFER_TIMEOUTS
 from swarmtui.storage.directory import NodeDirectory
 from swarmtui.storage.errors import StorageError
 from swarmtui.stretched_clock import NODE_CLOCK
@@ -54,7 +55,6 @@ from swarmtui.wire.node_calls import Propose, Proposed
 from swarmtui.wire.responder import Responder, answer_calls
 
 GAP_CHECK_INTERVAL_S = 0.25
-TRANSFER_TIMEOUTS = 2  # election timeouts to wait for a leadership transfer at shutdown
 TRANSFER_MESSAGES = 5  # messages in a transfer: last entries, their reply, TimeoutNow, vote request, vote
 
 

@@ -55,3 +55,24 @@ async def test_draining_returns_at_once_without_a_host(autojump_clock, tmp_path:
     async with trio.open_nursery() as nursery:
         await PortDrain(tmp_path / "nodes/n1", nursery).drain(make_task("t1", ports=(PortConfig(8080),)))
     assert trio.current_time() == 0
+
+
+@pytest.mark.parametrize("first", ["shutdown", "stop", "unhealthy"])
+async def test_a_task_is_signalled_once_however_often_it_is_asked_to_stop(autojump_clock, first: str) -> None:
+    harness = RunnerHarness()
+    harness.executor.ignores_stop = True
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(harness.runner.run)
+        await trio.sleep(1)
+        if first == "unhealthy":
+            harness.executor.probe_failure = FAILURE
+        elif first == "shutdown":
+            harness.runner.set_desired_state(TaskState.SHUTDOWN)
+        else:
+            await harness.runner.apply_action(TaskAction.STOP)
+        await trio.sleep(100)
+        await harness.runner.apply_action(TaskAction.STOP)
+        harness.runner.set_desired_state(TaskState.SHUTDOWN)
+        await trio.sleep(1)
+        await harness.runner.apply_action(TaskAction.KILL)
+    assert harness.executor.workloads["t1"].actions.count("stop") == 1

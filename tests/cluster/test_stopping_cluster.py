@@ -1,4 +1,4 @@
-"""`up` and `run` do not mistake a cluster that is stopping for a running one."""
+"""`up` and `run` do not mistake a cluster that is stopping for a running one, and clients know how long it may take."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from contextlib import contextmanager
 
 import pytest
 
+from swarmtui.datadir.host_info import running_host
 from tests.cluster.conftest import PATIENCE_S, RealCluster
 from tests.waiting import wait_for
 
@@ -72,6 +73,15 @@ def test_up_is_refused_while_the_cluster_is_stopping(shop: RealCluster) -> None:
         (shop.directory / "may-stop").touch()
         assert_succeeds(down)
     assert "2 tasks running" in shop.run("up", "-d").stdout
+
+
+def test_a_stopping_host_announces_a_limit_that_covers_the_grace_periods_of_a_chain(shop: RealCluster) -> None:
+    shop.run("up", "-d")
+    with in_background(shop, "down") as down:
+        wait_for("the stop signal", (shop.directory / "stopping").exists)
+        assert running_host(shop.data).shutdown_limit_s > 10 + 60
+        (shop.directory / "may-stop").touch()
+        assert_succeeds(down)
 
 
 def test_run_waits_while_an_earlier_run_stops_the_cluster_and_then_starts_it_again(shop: RealCluster) -> None:

@@ -120,7 +120,7 @@ class FakeMachine:
     def register(self, directory: Path) -> str:
         return self.unregistered
 
-    async def wait_for_host_exit(self, directory: Path, limit_s: float) -> bool:
+    async def wait_for_host_exit(self, directory: Path) -> bool:
         return not self.is_running(directory)
 
     def remove(self, directory: Path) -> None:

@@ -9,8 +9,9 @@ import subprocess
 import pytest
 import trio
 
+from swarmtui.client.host_exit import wait_for_host_exit
 from swarmtui.commands.machine.force_down import clean_up_after_host, signal_shutdown, wake_host
-from swarmtui.commands.machine.start_host import HostFailed, wait_for_host_exit
+from swarmtui.commands.machine.start_host import HostFailed
 from swarmtui.datadir.host_info import is_locked, running_host
 from swarmtui.wire.host_calls import PowerNode, ShutDown
 from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, marked

@@ -12,7 +12,8 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.commands.machine.start_host import HostFailed, ensure_host, wait_for_host_exit
+from swarmtui.client.host_exit import wait_for_host_exit
+from swarmtui.commands.machine.start_host import HostFailed, ensure_host
 from swarmtui.datadir.host_info import HostInfo, running_host, write_info
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.host.leftovers import read_processes

@@ -29,7 +29,6 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.util.threads import run_in_thread
 
-GRACE_S_MAX = 3600.0
 NO_PROCESS = "cannot start a process: too many are running (see ulimit -u, pids.max and systemd's TasksMax)"
 
 
@@ -68,7 +67,7 @@ class ProcessExecutor:
         except BaseException:
             release()
             raise
-        grace_s = min(task.spec.container_spec.stop_grace_period_ns / SECOND_NS, GRACE_S_MAX)
+        grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
         stop = StopSettings(stop_signal, grace_s)
         check = enabled_health_check(task.spec.container_spec)
         return ProcessWorkload(

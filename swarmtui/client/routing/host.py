@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import trio
@@ -10,6 +11,7 @@ import trio
 from swarmtui.client.arguments import as_names
 from swarmtui.client.compatibility import VersionCheck
 from swarmtui.client.errors import ClientError, NoHost, NotReached, Refused, Unknown
+from swarmtui.client.host_exit import wait_for_host_exit
 from swarmtui.client.routing.links import Link
 from swarmtui.client.targets import (
     Names,
@@ -23,6 +25,7 @@ from swarmtui.client.targets import (
     resolve_sides,
 )
 from swarmtui.datadir.host_info import HostInfo, running_host
+from swarmtui.datadir.layout import Layout
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import HOLD_S, PACE_MAX
@@ -36,7 +39,7 @@ from swarmtui.wire.node_calls import Done, Observe
 REPORT_TIMEOUT_S = 1.0  # the host answers from memory
 CONNECT_TIMEOUT_S = 5.0  # separate from the call's timeout, because a suspended host accepts no connection
 COMMAND_TIMEOUT_S = 60.0  # a stop waits for the tasks' grace period
-DOWN_TIMEOUT_S = 600.0
+DOWN_TIMEOUT_S = 600.0  # for the answer; after that the client waits for the host to exit
 
 
 class HostClient:
@@ -202,11 +205,13 @@ class HostClient:
         return await self._run_command(host_calls.Undo())
 
     async def shut_down(self) -> str:
-        """Stop the cluster, like `swarmtui down`, and wait until the host has exited."""
-        try:
+        """Stop the cluster, like `swarmtui down`, and wait until every node has stopped. Raises Unknown if the host
+        still runs long after the tasks' grace periods."""
+        with suppress(Unknown):  # the tasks need longer, or the host exited before sending its answer
             return await self._run_command(host_calls.ShutDown(), DOWN_TIMEOUT_S)
-        except Unknown:
-            return "the cluster is down"  # the host exited before sending its answer
+        if not await wait_for_host_exit(self._directory):
+            raise Unknown(f"the cluster has not stopped in time; see {Layout(self._directory).host_log}")
+        return "the cluster is down"
 
     async def observe(self, call: Observe | host_calls.ReadJournal) -> AsyncIterator[Answer]:
         """Yield the host's events or a journal. Raises NoHost, NotReached or Broken."""

@@ -167,10 +167,10 @@ class ThisMachine:
         except PermissionError:
             return ()  # without write permission, nothing can have been started here
 
-    async def wait_for_host_exit(self, directory: Path, limit_s: float) -> bool:
-        from swarmtui.commands.machine.start_host import wait_for_host_exit
+    async def wait_for_host_exit(self, directory: Path) -> bool:
+        from swarmtui.client.host_exit import wait_for_host_exit
 
-        return await wait_for_host_exit(directory, limit_s)
+        return await wait_for_host_exit(directory)
 
     def remove(self, directory: Path) -> None:
         from swarmtui.client.discovery import holds_cluster

@@ -21,7 +21,6 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.version import rank
 
 FIRST_TO_KEEP_VOLUMES = "0.6.0"
-EXIT_TIMEOUT_S = 90.0  # the host limits its own shutdown to the longest stop grace period
 
 
 async def shut_down(
@@ -60,8 +59,8 @@ async def _stop_host(context: Context, directory: Path, name: str, progress: Dow
         if error.exit_code == CommandFailed.exit_code:
             raise  # the host responded, but refused
         context.machine.force_shutdown(directory)
-    if not await context.machine.wait_for_host_exit(directory, EXIT_TIMEOUT_S):
-        raise CommandFailed(f"{name} did not stop within {EXIT_TIMEOUT_S:g} s; see {directory / 'host.log'}")
+    if not await context.machine.wait_for_host_exit(directory):
+        raise CommandFailed(f"{name} is still running after its tasks' grace periods; see {directory / 'host.log'}")
 
 
 async def preserve_anonymous_volumes(directory: Path) -> list[str]:

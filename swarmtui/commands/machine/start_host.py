@@ -86,16 +86,6 @@ def _last_log_line(layout: Layout) -> str:
     return _TIME.sub("", last_line(layout.host_log), count=1)
 
 
-async def wait_for_host_exit(directory: Path, limit_s: float) -> bool:
-    """Wait until no host process holds the directory's lock. Return False on timeout."""
-    with trio.move_on_after(limit_s):
-        while True:
-            if running_host(directory) is None and not is_locked(directory):
-                return True
-            await trio.sleep(POLL_INTERVAL_S)
-    return False
-
-
 def _spawn_host(layout: Layout, command: Callable[[Path], Sequence[str]]) -> subprocess.Popen[bytes]:
     if not layout.directory.is_dir():
         raise HostFailed(f"there is no cluster in {layout.directory.parent}; `swarmtui up` creates one")

@@ -21,11 +21,11 @@ from swarmtui.commands.waiting.services import wait_for_changed_services
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.matching import with_slots_revived
-from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.stopping import time_to_stop_s
 from swarmtui.objects.updates import apply_start, apply_stop, without_hold
 from swarmtui.project.selection import select_services
 from swarmtui.wire.host_calls import Power
@@ -56,8 +56,7 @@ async def warn_of_tasks_left(context: Context, service: Service) -> None:
 
 async def wait_until_stopped(context: Context, service: Service, hint_command: str) -> None:
     """Wait until no task of the service runs. Raises CommandFailed shortly after the stop grace period."""
-    grace_s = service.spec.task_template.container_spec.stop_grace_period_ns / SECOND_NS
-    with trio.move_on_after(grace_s + STOP_MARGIN_S):
+    with trio.move_on_after(time_to_stop_s(service.spec.task_template.container_spec) + STOP_MARGIN_S):
         async for _ in Poller():
             if not await _has_live_tasks(context, service.id):
                 return
@@ -97,8 +96,7 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
 
     A job's task is replaced only if its restart policy says so.
     """
-    grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
-    with trio.move_on_after(grace_s + STOP_MARGIN_S) as waiting:
+    with trio.move_on_after(time_to_stop_s(task.spec.container_spec) + STOP_MARGIN_S) as waiting:
         async for _ in Poller():
             tables = await fetch(context, "service", "task", service_id=task.service_id)
             if not any(one.id == task.id and one.desired_state <= TaskState.RUNNING for one in tables.tasks):

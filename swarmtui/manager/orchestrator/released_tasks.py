@@ -22,9 +22,9 @@ from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnab
 from swarmtui.objects.dependencies import RecordLookup, seconds_until_met, unmet_dependencies
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import Advance
-from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.stopping import time_to_stop_s
 from swarmtui.store import Change, Store
 
 STOP_WAIT_S = 60.0
@@ -107,7 +107,7 @@ class Releaser(Reconciler):
             self.requeue_at(key, delay_ends_at)
             return None
         stopping = [other for other in old_tasks if not is_stopped(other, self._lost_its_node(other))]
-        grace_s = max((other.spec.container_spec.stop_grace_period_ns / SECOND_NS for other in stopping), default=0.0)
+        grace_s = max((time_to_stop_s(other.spec.container_spec) for other in stopping), default=0.0)
         timeout_at = first_seen + STOP_WAIT_S + grace_s
         if stopping and moment.now < timeout_at:
             self.requeue_at(key, timeout_at)
