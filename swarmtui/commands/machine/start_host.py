@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import re
 import subprocess
+import tempfile
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
@@ -21,6 +23,7 @@ from swarmtui.program import command as program_command
 START_LIMIT_S = 20.0
 RENAMED_HOST_TIMEOUT_S = 60.0  # longer than most tasks take to stop
 POLL_INTERVAL_S = 0.01
+PROBE_BYTES = 4096  # one block, as `host.json` needs
 _TIME = re.compile(r"^[\d-]+ [\d:.]+ ")  # the timestamp of a line in the host's log
 
 
@@ -49,16 +52,29 @@ async def ensure_host(
             if info is not None:
                 return info
             if started is None:
+                _fail_if_disk_is_full(directory)
                 clear_exited_marker(directory)
                 started = _spawn_host(layout, command)
             elif (status := started.poll()) is not None:
                 if status != LOCKED_STATUS:
+                    _fail_if_disk_is_full(directory)
                     raise HostFailed(_last_log_line(layout) or f"the host exited with code {status}")
                 started = None  # another host is starting or has not quite exited
             await trio.sleep(POLL_INTERVAL_S)
+    _fail_if_disk_is_full(directory)
     if is_locked(directory):
         raise HostFailed(locked_directory_message(directory))
     raise HostFailed(f"the host did not respond within {limit_s:g} s; see {layout.host_log}")
+
+
+def _fail_if_disk_is_full(directory: Path) -> None:
+    """Raise HostFailed if there is no room. The host cannot report that, as it can write neither address nor log."""
+    try:
+        with tempfile.TemporaryFile(dir=directory, buffering=0) as probe:
+            os.pwrite(probe.fileno(), bytes(PROBE_BYTES), 0)
+    except OSError as error:
+        if error.errno in (errno.ENOSPC, errno.EDQUOT):
+            raise HostFailed(f"cannot write to {directory}: {error.strerror}; free some space on its disk") from None
 
 
 async def _wait_for_host_exit_after_rename(directory: Path) -> None:
