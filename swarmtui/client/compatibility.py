@@ -32,6 +32,7 @@ RECHECK_S = 1.0  # how long a successful version check is cached
 OPTIONAL = frozenset(
     {
         "Service.file_spec",  # bookkeeping that the user did not ask for
+        "Service.container_token",  # commands also write it where older agents read it
         "Service.image_id",
         "Service.previous_image_id",
         "Service.restarted",

@@ -111,6 +111,8 @@ def new_task(
         failures=failures,
         restarts=restarts,
         image_id=service.image_id,
+        container_token=service.container_token,
+        volumes_token=service.volumes_token,
         job_iteration=job_status_of(service).iteration,
         status=pending_status(wall),
         desired_state=desired,

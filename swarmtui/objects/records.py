@@ -179,6 +179,8 @@ class Service(_Object):
     restarted: bool = False  # whether its tasks were last replaced by a restart instead of an update
     image_id: str = ""  # the pinned image of `spec` (`objects.image_pins`)
     previous_image_id: str = ""  # the pinned image of `previous_spec`
+    container_token: str = ""  # a stopped container is reused only while this is unchanged (`objects.renewal`)
+    volumes_token: str = ""  # part of the names of its anonymous volumes
 
     @property
     def name(self) -> str:
@@ -251,6 +253,8 @@ class Task(_Object):
     by_update: bool = False  # whether an update created this task; inherited by the replacement of a lost task
     monitor_s: float = 0.0  # how long a task created by an update must stay healthy; 0 if not monitored
     image_id: str = ""  # the image to use if the engine still has it (`objects.image_pins`)
+    container_token: str = ""  # copied from the service, as is `volumes_token` (`objects.renewal`)
+    volumes_token: str = ""
     job_iteration: int = 0  # the number of its job's run; 0 if the service is not a job
     status: TaskStatus = TaskStatus()
     desired_state: TaskState = TaskState.RUNNING

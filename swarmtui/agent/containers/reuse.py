@@ -18,7 +18,7 @@ from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.ports import is_free
-from swarmtui.datadir.markers.recreate import recreate_token
+from swarmtui.datadir.markers.recreate import container_token
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, SLOT, slot_key
 from swarmtui.engine.responses import Json
@@ -105,7 +105,7 @@ class StoppedContainers:
         """Return the settings that must be unchanged for a container to be reused."""
         task = plan.task
         templated = [plan.config.get(key) for key in ("Env", "Entrypoint", "Cmd", "WorkingDir")]
-        token = recreate_token(self._env.state_directory, task.service_name)
+        token = container_token(self._env.state_directory, task)
         container = without_values(task.spec.container_spec)
         return (container, task.spec.resources, task.ports, plan.image_id, templated, token)
 

@@ -22,7 +22,7 @@ from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.agent.task.volume_claims import WritableVolume, has_path_per_slot, read_claims
 from swarmtui.datadir.markers.adopted_volumes import claim_volume
 from swarmtui.datadir.markers.kept_volumes import keep_volume
-from swarmtui.datadir.markers.recreate import new_volumes_token
+from swarmtui.datadir.markers.recreate import volumes_token
 from swarmtui.datadir.markers.volume_engines import record_volume_engine
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, Owner, name_with_id, slot_name, slot_volume_key
@@ -92,7 +92,7 @@ def add_slot_volumes(config: Json, task: Task, env: TaskEnvironment, image: Mapp
     of_image = {_normalize_target(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
     mounts += [{"Type": "volume", "Source": "", "Target": target} for target in sorted(of_image - taken)]
     anonymous = [mount for mount in mounts if not mount["Source"]]
-    token = new_volumes_token(env.state_directory, task.service_name)
+    token = volumes_token(env.state_directory, task)
     for mount in anonymous:
         key = slot_volume_key(slot_name(task), _normalize_target(mount["Target"]))
         name = name_with_id(f"{key}.{task.service_id[:8]}", env.manifest) + (f".{token[:8]}" if token else "")

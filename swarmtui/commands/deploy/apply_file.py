@@ -29,6 +29,7 @@ from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.operations import Create, Transaction, Update
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.renewal import NO_RENEWAL, Renewal
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.secret_references import without_record_ids
 from swarmtui.objects.spec_merging import differing_keys, merge_specs
@@ -51,7 +52,7 @@ class Change:
 
     `wanted` is the spec to write, `file` the spec in the file, and `before` the stored service, if any. `reverted_keys`
     lists the manual changes that this write undoes. If the write restarts exited tasks without a rolling update,
-    `reviving` holds all of the service's tasks.
+    `reviving` holds all of the service's tasks. `renewal` applies only if the write replaces or starts every task.
     """
 
     wanted: ServiceSpec
@@ -59,6 +60,7 @@ class Change:
     before: Service | None = None
     reverted_keys: tuple[str, ...] = ()
     reviving: tuple[Task, ...] = ()
+    renewal: Renewal = NO_RENEWAL
 
     @property
     def ports(self) -> set[tuple[int, str]]:
@@ -81,6 +83,8 @@ class Change:
             service = with_spec(service, self.wanted)
         if self.wanted.task_template != before.spec.task_template:
             service = with_current_image(service)
+        if self.wanted.task_template != before.spec.task_template or before.run_state is RunState.LEFT_OUT:
+            service = self.renewal.apply(service)
         if _without_file_labels(self.wanted) != attrs.evolve(_without_file_labels(before.spec), mode=self.wanted.mode):
             service = apply_resume(service)
         return Update(attrs.evolve(service, spec=self.wanted), version=before.version)
@@ -200,6 +204,7 @@ def plan_changes(
     ended: Mapping[str, Sequence[Task]] = {},
     reset: Collection[str] = (),
     stack: str = "",
+    renewal: Renewal = NO_RENEWAL,
 ) -> Changes:
     """Compute the writes that make the cluster match the file.
 
@@ -226,7 +231,7 @@ def plan_changes(
                 f"{name}: cannot change the mode of a service; remove it first with: swarmtui service rm {name}"
             )
         elif change := plan_change(service, file, reset=name in reset, ended_tasks=ended.get(name)):
-            (new if service.run_state is RunState.LEFT_OUT else update).append(change)
+            (new if service.run_state is RunState.LEFT_OUT else update).append(attrs.evolve(change, renewal=renewal))
     orphans = [service.name for service in find_orphans(existing.values(), {*wanted, *others}, stack)]
     return Changes((*create, *update), tuple(refused), tuple(orphans))
 
@@ -305,7 +310,13 @@ def _completed_services(tables: Tables) -> set[str]:
 
 
 async def apply_file(
-    context: Context, file: ClusterFile, reset: Collection[str], stack: str = "", *, rerun: bool = True
+    context: Context,
+    file: ClusterFile,
+    reset: Collection[str],
+    stack: str = "",
+    *,
+    rerun: bool = True,
+    renewal: Renewal = NO_RENEWAL,
 ) -> int:
     """Apply the file's secrets, configs and services, and return how many were rejected.
 
@@ -315,7 +326,8 @@ async def apply_file(
         for text in stored.refused:
             context.out.show(Failure(text))
         others = (*file.others, *file.services)
-        return len(stored.refused) + await apply_services(context, stored.services, others, reset, stack, rerun=rerun)
+        refused = await apply_services(context, stored.services, others, reset, stack, rerun=rerun, renewal=renewal)
+        return len(stored.refused) + refused
 
 
 async def apply_services(
@@ -326,6 +338,7 @@ async def apply_services(
     stack: str = "",
     *,
     rerun: bool = True,
+    renewal: Renewal = NO_RENEWAL,
 ) -> int:
     """Write the changed services, report each one, and return how many were rejected.
 
@@ -340,7 +353,9 @@ async def apply_services(
         tables = await fetch(context, "service", "task", "node", consistent=True)
         kept = set() if rerun else _completed_services(tables)
         ended = {name: tasks for name, tasks in ended_service_tasks(tables).items() if name not in kept}
-        changes = plan_changes(wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack)
+        changes = plan_changes(
+            wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack, renewal=renewal
+        )
         if changes == refused_for:
             break  # the cluster has not changed, so a retry would be rejected too
         refused = await _write_changes(context, changes.write)

@@ -11,21 +11,16 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.stop_start import wait_until_stopped
-from swarmtui.datadir.markers.left_out import mark_left_out, removed_services, unwanted_services
+from swarmtui.datadir.markers.left_out import mark_left_out, removed_services
 from swarmtui.project.cluster_file import ClusterFile
 
 
-async def stop_excluded_services(context: Context, tables: Tables) -> None:
-    """After the cluster starts, stop the services that were deleted from the file, to free their ports.
-
-    After `down`, also stop the services that `up` did not select, because the host process may stop them too late.
-    """
-    was_down = any(one.shutting_down for one in tables.clusters)
-    for service in (unwanted_services if was_down else removed_services)(context.cluster.directory, tables.services):
+async def stop_removed_services(context: Context, tables: Tables) -> None:
+    """Stop the services that were deleted from the file, to free their ports. After `down`, the host has done so."""
+    for service in removed_services(context.cluster.directory, tables.services):
         if not service.stopped:
             await change_service(context.cluster, service, mark_left_out)
-            if not was_down:
-                await wait_until_stopped(context, service, hint_command="swarmtui ps")
+            await wait_until_stopped(context, service, hint_command="swarmtui ps")
 
 
 async def remove_orphans(context: Context, file: ClusterFile, options: UpOptions) -> None:

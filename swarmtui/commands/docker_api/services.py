@@ -7,8 +7,9 @@ from http import HTTPStatus
 
 import attrs
 
-from swarmtui.client.changes import change_service, roll_back
+from swarmtui.client.changes import roll_back
 from swarmtui.commands.deploy.port_choice import with_chosen_ports
+from swarmtui.commands.deploy.renew import change_and_renew
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
 from swarmtui.commands.docker_api.networks import all_networks
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, requested_runtime
@@ -19,12 +20,11 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import SERVICE_FILTERS
 from swarmtui.commands.query.inspect_json import with_defaults
 from swarmtui.commands.query.views import Tables
-from swarmtui.datadir.markers.recreate import request_recreate
-from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.identifiers import random_service_name
 from swarmtui.objects.operations import Remove, Transaction
 from swarmtui.objects.records import Service
+from swarmtui.objects.renewal import NO_RENEWAL, Renewal
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
 from swarmtui.objects.states import Runtime
 from swarmtui.objects.updates import apply_force, apply_resume, has_open_update, with_spec
@@ -67,9 +67,10 @@ async def update(context: Context, request: Request) -> Response:
         return await _roll_back(context, service, rollback)
     spec, warnings = await _updated_spec(context, body, service, tables)
     is_forced = spec.task_template.force_update != service.spec.task_template.force_update
-    if is_compose_container(spec.task_template) and is_forced:
-        request_recreate(context.cluster.directory, service.name)
-    service = await change_service(context.cluster, service, lambda now: _with_spec(now, spec), require_same_spec=True)
+    renewal = Renewal.of([service.name]) if is_forced else NO_RENEWAL
+    service = await change_and_renew(
+        context, service, lambda now: _with_spec(now, spec), renewal, require_same_spec=True
+    )
     if reason := idle_reason(service):
         warnings.append(reason)
     return Response({"Warnings": warnings or None})

@@ -9,7 +9,7 @@ from functools import partial
 import trio
 
 from swarmtui.commands.deploy.apply_file import apply_file, describe_node_differences, describe_setting_differences
-from swarmtui.commands.deploy.orphans import remove_orphans, stop_excluded_services
+from swarmtui.commands.deploy.orphans import remove_orphans, stop_removed_services
 from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -19,9 +19,9 @@ from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.up.free_ports import apply_with_free_port
-from swarmtui.commands.up.recreate import mark_for_recreation, recreate
+from swarmtui.commands.up.recreate import mark_for_recreation, recreate, renewal_for
 from swarmtui.commands.waiting.cluster import HealthWait, final_status_line
-from swarmtui.commands.waiting.startup import StartupWait
+from swarmtui.commands.waiting.startup import StartupWait, fail_if_cluster_stopped
 from swarmtui.commands.waiting.stop_start import (
     release_held_services,
     start_if_all_stopped,
@@ -63,13 +63,14 @@ async def apply_and_wait(
         if not deployment.was_running:
             extend_deadline(trio.current_time())
             await startup.retry_until_reachable(startup.wait_for_registrations)
+            await startup.retry_until_reachable(startup.wait_for_holds)
             extend_deadline(trio.current_time())
         file = plan.file_to_apply
         awaited = file.services if file is not None else None
         # Set up the health wait before applying the file: a service can fail while others are still being written.
         health = HealthWait(context, plan.env_file, deployment.options, progress, awaited, extend_deadline)
         if file is not None:
-            read = partial(fetch, context, "node", "cluster", "service", consistent=not deployment.was_running)
+            read = partial(fetch, context, "node", "service", consistent=not deployment.was_running)
             refused = await _apply_project(context, deployment, file, await startup.retry_until_reachable(read))
         await release_held_services(context)
         applied = True
@@ -86,6 +87,7 @@ async def apply_and_wait(
             context.out.show(Line(await final_status_line(context, outcome, refused)))
             return refused + len(outcome.failures)
     progress.finish()
+    fail_if_cluster_stopped(context)
     reasons = "; ".join(health.reasons if applied and health.reasons else startup.reasons)
     if applied and health_timeout_s < math.inf:
         context.out.show(Note(f"not healthy yet: {reasons}"))
@@ -106,21 +108,20 @@ async def _apply_project(context: Context, deployment: Deployment, file: Cluster
     for line in settings:
         context.out.show(Failure(line))
     if not deployment.was_running:
-        await stop_excluded_services(context, tables)
+        await stop_removed_services(context, tables)
     if options.remove_orphans and plan.paths:
         await remove_orphans(context, file, options)
-    existing = (options.names or file.services) if options.force_recreate else file.services
-    force = options.force_recreate and deployment.was_running
-    marked = [] if plan.is_restore else await mark_for_recreation(context, existing, force=force)
+    renewal = renewal_for(options, file.services, was_running=deployment.was_running)
+    marked = [] if plan.is_restore else await mark_for_recreation(context, file.services, renewal)
     if plan.is_packaged:
         refused = await apply_with_free_port(context, file.services, options.reset)
     else:
-        refused = await apply_file(context, file, options.reset, rerun=not plan.is_restore)
+        refused = await apply_file(context, file, options.reset, rerun=not plan.is_restore, renewal=renewal)
     for name, replicas in options.scale:  # also overrides a count that was set by hand
         from swarmtui.commands.options.service import scaled_spec
 
         await change_spec(context, name, partial(scaled_spec, replicas=replicas))
-    await recreate(context, marked)
+    await recreate(context, marked, renewal)
     await _restart_changed_programs(context, deployment.changed_programs)
     if deployment.was_running and not options.names and plan.first_path is not None and is_yaml(plan.first_path.name):
         await start_if_all_stopped(context, file.services)

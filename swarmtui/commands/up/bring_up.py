@@ -28,7 +28,6 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment, create_deployment
 from swarmtui.commands.up.prepare import prepare_project
-from swarmtui.datadir.markers.recreate import request_new_volumes
 from swarmtui.version import __version__, rank
 
 STILL_RUNNING = "the cluster is still running; check it with: swarmtui status"  # shown after Ctrl-C
@@ -39,9 +38,6 @@ async def bring_up(context: Context, options: UpOptions) -> OpenConsole | None:
     """Run `up`. In a terminal, return the console to open; the remaining steps then run in the background."""
     plan = await prepare_project(context, options)
     deployment = create_deployment(context, options, plan)
-    if options.renew_anon_volumes:  # must precede the start of the host, which starts the services
-        for name in plan.services.keys() & (options.names or plan.services):
-            request_new_volumes(plan.directory, name)
     if any(service.task_template.is_container for service in plan.services.values()):
         from swarmtui.commands.up.taken_names import report_taken_names  # loads an HTTP client
 

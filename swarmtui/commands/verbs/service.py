@@ -37,12 +37,11 @@ from swarmtui.commands.query.targets import Kind, find_service
 from swarmtui.commands.query.views import fetch, fetch_for_listing
 from swarmtui.commands.verbs.service_listings import SERVICES
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
-from swarmtui.datadir.markers.recreate import request_recreate
-from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.identifiers import new_id, random_service_name
 from swarmtui.objects.image_pins import uses_same_image
 from swarmtui.objects.operations import Create, Remove, Transaction
 from swarmtui.objects.records import Cluster, Service
+from swarmtui.objects.renewal import NO_RENEWAL, Renewal
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.updates import apply_force, with_newer_image, with_spec
 from swarmtui.parsing.text_files import decode_text
@@ -112,14 +111,13 @@ async def run_update(context: Context, arguments: Arguments) -> None:
 
 async def _update_with_image(context: Context, word: str, change: Callable[[ServiceSpec], ServiceSpec]) -> Service:
     """Update a service for --force or --image, which both resolve the image name again."""
-    from swarmtui.client.changes import change_service
+    from swarmtui.commands.deploy.renew import change_and_renew
     from swarmtui.commands.images.newer_images import newer_images
 
     found = find_service(word, (await fetch(context, "service", consistent=True)).services)
     newer = (await newer_images(context, [found])).get(found.id)
     is_forced = change(found.spec).task_template.force_update != found.spec.task_template.force_update
-    if is_forced and is_compose_container(found.spec.task_template):
-        request_recreate(context.cluster.directory, found.name)
+    renewal = Renewal.of([found.name]) if is_forced else NO_RENEWAL
 
     def updated_service(service: Service) -> Service:
         spec = change(service.spec)
@@ -129,7 +127,7 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
             return apply_force(service, spec)
         return service if spec == service.spec else with_spec(service, spec)
 
-    return await change_service(context.cluster, found, updated_service)
+    return await change_and_renew(context, found, updated_service, renewal)
 
 
 async def run_rollback(context: Context, arguments: Arguments) -> None:

@@ -42,7 +42,13 @@ from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import STEADY_S
-from swarmtui.commands.waiting.startup import OFF, explain_lost_node, is_retryable, try_fetch_status
+from swarmtui.commands.waiting.startup import (
+    OFF,
+    explain_lost_node,
+    fail_if_cluster_stopped,
+    is_retryable,
+    try_fetch_status,
+)
 from swarmtui.datadir.markers.shell_variables import withheld_names
 from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
@@ -160,6 +166,7 @@ class HealthWait:
         context = self._context
         status = await try_fetch_status(context)
         if status is None or status.leader is None or not status.quorum.held:
+            fail_if_cluster_stopped(context)
             self.reasons, self._healthy_since = ["no leader"], None
             self._progress.show_cluster_starting("no leader")
             return None

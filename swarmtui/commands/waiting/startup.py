@@ -17,6 +17,7 @@ from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import recovery_advice
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import POLL_S, Poller
+from swarmtui.datadir.layout import Layout
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power
 
@@ -66,6 +67,7 @@ class StartupWait:
                 reachable = f"{quorum.reachable} of {quorum.voters} managers reachable"
                 self.reasons = [f"{leader}, {reachable}, {quorum.needed} needed"]
                 await _fail_if_quorum_impossible(self._context, status)
+            fail_if_cluster_stopped(self._context)
             self._progress.show_cluster_starting("waiting for a leader")
 
     async def wait_for_registrations(self) -> None:
@@ -90,6 +92,24 @@ class StartupWait:
                 self.reasons = [f"{name} has not registered" for name in awaited]
                 self._progress.show_cluster_starting(f"waiting for {', '.join(awaited)}")
             await fetch(self._context, "node", consistent=True)  # ensures that later reads include the registrations
+
+    async def wait_for_holds(self) -> None:
+        """Wait until the host has ended the last `down`. It first stops and holds services (`markers.left_out`).
+
+        A hold that came after `up` has released the services would never end.
+        """
+        self.reasons = ["the host has not recorded that the cluster is up"]
+        async for _ in Poller(FIRST_POLL_S):
+            if not any(one.shutting_down for one in (await fetch(self._context, "cluster", consistent=True)).clusters):
+                return
+
+
+def fail_if_cluster_stopped(context: Context) -> None:
+    """Raise CommandFailed if the host has ended, as after `down` or a kill. Its nodes end with it."""
+    directory = context.cluster.directory
+    if not context.machine.is_running(directory):
+        log = Layout(directory).host_log
+        raise CommandFailed(f"the cluster stopped while up was waiting; see {log}, or start it with: swarmtui up")
 
 
 def is_retryable(context: Context, error: ExpectedError) -> bool:

@@ -13,8 +13,8 @@ exited           exited                a foreground up        host, agents, ps, 
 shell_variables  shell.json            up                     agents, run             at the next up
                  withheld/NAME         up                     agents, run, up         never
 synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops
-recreate         recreate/SERVICE      a forced update        agents                  at the next forced update
-                 renewed-volumes/…     up -V                  agents                  at the next up -V
+recreate         recreate/SERVICE      agents, --force        agents                  at the next forced update
+                 renewed-volumes/…     agents, after up -V    agents                  at the next up -V
 kept_volumes     kept-volumes/VOLUME   agents                 down --volumes          never
 volume_engines   volume-engines        agents                 down --volumes          never
 adopted_volumes  adopted-volumes/KEY   up, the stopping host  agents, down --volumes  never

@@ -2,8 +2,8 @@
 
 A service must not start if `up` did not select it, or if it was deleted from the project's files. `up` cannot read a
 stopped cluster's state, so it writes down which services the files define. The host compares that list with the store
-and stops the unwanted services before any task starts. If a service's definition has changed, the host also delays its
-start until `up` has applied the change.
+and stops the unwanted services before any task starts. It also holds each service that `up` may have to update, so
+that an old version never starts on data that a newer one has opened meanwhile.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ def record_left_out(directory: Path, names: Collection[str], in_project: Collect
 
 
 def transactions_to_stop(directory: Path, services: Collection[Service]) -> list[Transaction]:
-    running = (service for service in unwanted_services(directory, services) if not service.stopped)
+    running = (service for service in _unwanted_services(directory, services) if not service.stopped)
     return [Transaction((Update(mark_left_out(service), version=service.version),)) for service in running]
 
 
@@ -45,13 +45,18 @@ def record_expected_digests(directory: Path, digests: Collection[str] | None) ->
 def transactions_to_hold(directory: Path, services: Collection[Service]) -> list[Transaction]:
     if (digests := _read(directory / DIGESTS_NAME)) is None:
         return []
-    unwanted = {one.id for one in unwanted_services(directory, services)}
+    unwanted = {one.id for one in _unwanted_services(directory, services)}
     starting = (one for one in services if one.run_state is RunState.RUNNING and one.id not in unwanted)
-    outdated = (one for one in starting if is_from_project(one) and one.spec.labels[FILE_LABEL] not in digests)
+    outdated = (one for one in starting if is_from_project(one) and _may_be_outdated(one, digests))
     return [Transaction((Update(with_hold(one), version=one.version),)) for one in outdated]
 
 
-def unwanted_services(directory: Path, services: Collection[Service]) -> list[Service]:
+def _may_be_outdated(service: Service, digests: Collection[str]) -> bool:
+    """Whether the service's entry in the file has changed, or it has a pinned image, whose name may have moved."""
+    return service.spec.labels[FILE_LABEL] not in digests or bool(service.image_id)
+
+
+def _unwanted_services(directory: Path, services: Collection[Service]) -> list[Service]:
     """Return the services that must stay stopped: those that `up` did not select or that left the project's files."""
     names = {*(_read(directory / LEFT_OUT_NAME) or ()), *(one.name for one in removed_services(directory, services))}
     return [service for service in services if service.name in names]

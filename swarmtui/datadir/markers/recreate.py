@@ -1,37 +1,40 @@
-"""Requests new containers, or new anonymous volumes, for a service whose spec is unchanged.
+"""Remembers each service's tokens for new containers and new anonymous volumes (`objects.renewal`).
 
-A restart reuses a Compose service's stopped container. To prevent that once, a token in the cluster's directory is
-replaced. The spec does not change, so it still matches the project's file. A second token is part of the names of the
-service's anonymous volumes.
+Releases up to 0.7.0 keep the tokens only in these files, and their commands drop them from any record that they write.
+A task without a token therefore uses the last one recorded here, and so keeps its slot's container and volumes.
 """
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 
 from swarmtui.datadir.files import read_text_or_empty
-from swarmtui.objects.identifiers import new_id
+from swarmtui.objects.records import Task
 from swarmtui.storage.files import replace_file
 
 DIRECTORY_NAME = "recreate"
 VOLUMES_DIRECTORY_NAME = "renewed-volumes"
 
 
-def request_recreate(directory: Path, service: str) -> None:
-    """Make the service's next tasks use new containers. Call this before replacing the tasks. Raises OSError."""
-    (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
-    (directory / DIRECTORY_NAME / service).write_text(new_id(), "utf-8")
+def container_token(directory: Path, task: Task) -> str:
+    """Return the token that must be unchanged for the task to reuse a container, and record it."""
+    return _current_token(directory / DIRECTORY_NAME / task.service_name, task.container_token)
 
 
-def recreate_token(directory: Path, service: str) -> str:
-    return read_text_or_empty(directory / DIRECTORY_NAME / service)
+def volumes_token(directory: Path, task: Task) -> str:
+    """Return the token in the names of the task's anonymous volumes, and record it."""
+    return _current_token(directory / VOLUMES_DIRECTORY_NAME / task.service_name, task.volumes_token)
 
 
-def request_new_volumes(directory: Path, service: str) -> None:
-    """Durably record that the service's next containers get new anonymous volumes. Raises OSError."""
-    (directory / VOLUMES_DIRECTORY_NAME).mkdir(exist_ok=True)
-    replace_file(directory / VOLUMES_DIRECTORY_NAME / service, new_id().encode())
+def record_container_token(directory: Path, service: str, token: str) -> None:
+    _current_token(directory / DIRECTORY_NAME / service, token)
 
 
-def new_volumes_token(directory: Path, service: str) -> str:
-    return read_text_or_empty(directory / VOLUMES_DIRECTORY_NAME / service)
+def _current_token(file: Path, token: str) -> str:
+    recorded = read_text_or_empty(file)
+    if token and token != recorded:
+        with suppress(OSError):  # The token is safe in the store, and another node may be writing it too.
+            file.parent.mkdir(exist_ok=True)
+            replace_file(file, token.encode())
+    return token or recorded

@@ -6,7 +6,9 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
+import attrs
 import pytest
+import trio
 
 from swarmtui.client.errors import NotReached
 from swarmtui.commands.framework.command import Context, Place
@@ -15,6 +17,10 @@ from swarmtui.commands.framework.output import Line, Note, Recorder
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.interpreter.grammar import parse, split_line
+from swarmtui.objects.operations import Update
+from swarmtui.objects.records import Cluster
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.updates import with_hold
 from swarmtui.version import __version__, rank
 from tests.commands.fake_answers import NOW
 from tests.commands.fake_machine import FakeMachine, VersionedHost
@@ -107,6 +113,40 @@ async def test_up_reports_a_host_that_neither_answers_nor_exits(up, host, autoju
     host().report = report_of_suspended_host
     with pytest.raises(NotReached, match="connection timed out"):
         await up()
+
+
+@pytest.mark.parametrize("is_applied", [False, True])
+async def test_up_says_at_once_that_its_host_has_ended(up, machine, autojump_clock, is_applied):
+    def end(cluster):
+        cluster.running, cluster.leader = False, None
+
+    machine.after_connect = (lambda cluster: setattr(cluster, "play", end)) if is_applied else end
+    with pytest.raises(CommandFailed, match=r"the cluster stopped while up was waiting; see .*host\.log") as failed:
+        await up()
+    assert failed.value.exit_code == 1
+    assert trio.current_time() < 1
+
+
+async def test_up_releases_a_service_that_the_starting_host_holds_late(up, machine, autojump_clock):
+    await up()
+    cluster = machine.cluster
+
+    def set_shutting_down(value: bool) -> None:
+        [record] = cluster.store.all(Cluster)
+        cluster.write(Update(attrs.evolve(record, shutting_down=value), version=record.version))
+
+    async def slow_host() -> None:
+        await trio.sleep(10)
+        web = cluster.service("web")
+        cluster.write(Update(with_hold(web), version=web.version))
+        set_shutting_down(False)
+
+    cluster.running = False
+    set_shutting_down(True)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(slow_host)
+        await up()
+    assert cluster.service("web").run_state is RunState.RUNNING
 
 
 def test_versions_are_compared_by_their_numbers():

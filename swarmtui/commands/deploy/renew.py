@@ -1,0 +1,28 @@
+"""Replaces a service's tasks with ones that get new containers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from swarmtui.client.changes import change_service
+from swarmtui.commands.framework.command import Context
+from swarmtui.datadir.markers.recreate import record_container_token
+from swarmtui.objects.records import Service
+from swarmtui.objects.renewal import Renewal
+
+
+async def change_and_renew(
+    context: Context,
+    service: Service,
+    change: Callable[[Service], Service],
+    renewal: Renewal,
+    *,
+    require_same_spec: bool = False,
+) -> Service:
+    """Write `change` and the renewal in one transaction, and return the new record."""
+    written = await change_service(
+        context.cluster, service, lambda now: renewal.apply(change(now)), require_same_spec=require_same_spec
+    )
+    # A cluster that still runs 0.7.0 or older ignores the token in the record.
+    record_container_token(context.cluster.directory, written.name, written.container_token)
+    return written

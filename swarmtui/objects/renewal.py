@@ -1,0 +1,38 @@
+"""Gives a service's next tasks new containers, or new anonymous volumes, although its spec is unchanged.
+
+A restart reuses a Compose service's stopped container, and every task reuses its slot's anonymous volumes. Two tokens
+in the service's record prevent that once. They are written in the transaction that replaces the tasks, so a refused or
+interrupted command cannot make a later restart lose files. Tasks copy them (`datadir.markers.recreate`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import attrs
+
+from swarmtui.objects.identifiers import new_id
+from swarmtui.objects.records import Service
+
+
+@attrs.frozen
+class Renewal:
+    """One command's request to renew the named services. By default it renews nothing."""
+
+    names: frozenset[str] = frozenset()
+    token: str = ""
+    with_volumes: bool = False
+
+    @classmethod
+    def of(cls, names: Iterable[str], *, with_volumes: bool = False) -> Renewal:
+        return cls(frozenset(names), new_id(), with_volumes)
+
+    def apply(self, service: Service) -> Service:
+        """Return the service with the new tokens. Use this only in a change that also replaces its tasks."""
+        if service.name not in self.names or not service.spec.task_template.is_container:
+            return service
+        volumes_token = self.token if self.with_volumes else service.volumes_token
+        return attrs.evolve(service, container_token=self.token, volumes_token=volumes_token)
+
+
+NO_RENEWAL = Renewal()

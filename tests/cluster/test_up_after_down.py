@@ -1,0 +1,51 @@
+"""After `down`, nothing starts before `up` has brought it up to date, on a real engine."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.cluster.conftest import RealCluster
+from tests.cluster.test_containers import compose
+from tests.container_engine import IMAGE, OwnEngine, why_unavailable
+from tests.waiting import wait_for
+
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
+
+DB = {
+    "image": "store:latest",
+    "command": ["sh", "-c", "echo $$WORD >> /data/opened; exec sleep 999"],
+    "volumes": ["./data:/data"],
+    "stop_grace_period": "0s",
+}
+OTHER = {"image": IMAGE, "command": ["sleep", "999"], "stop_grace_period": "0s"}
+
+
+@pytest.mark.parametrize("is_left_out", [False, True])
+def test_an_old_image_never_starts_on_the_data(project: RealCluster, engine: OwnEngine, is_left_out: bool) -> None:
+    def move_tag(word: str) -> None:
+        container = engine.docker("create", IMAGE, "true").stdout.decode().strip()
+        engine.docker("commit", "--change", f"ENV WORD={word}", container, "store:latest")
+        engine.docker("rm", container)
+
+    def opened_until(word: str) -> list[str]:
+        file = project.directory / "data/opened"
+        wait_for(f"version {word}", lambda: file.exists() and file.read_text().endswith(f"{word}\n"))
+        return file.read_text().split()
+
+    compose(project, {"db": DB, "other": OTHER})
+    move_tag("one")
+    project.run("up", "-d")
+    assert opened_until("one") == ["one"]
+    project.run("down")
+    move_tag("two")
+    if is_left_out:
+        project.run("up", "-d", "other")
+    project.run("up", "-d")
+    assert opened_until("two") == ["one", "two"]
+    assert len(project.tasks("db")) == 2  # A task of the old image could have been stopped before it wrote.
+    project.run("service", "rollback", "db")
+    assert opened_until("one") == ["one", "two", "one"]
