@@ -53,15 +53,19 @@ if TYPE_CHECKING:
         TryAgain,
         Unknown,
     )
+    from swarmtui.client.key_changes import KeyChange
     from swarmtui.client.locks import Fence, LockHeld, LockLost
     from swarmtui.client.temporary import start
+    from swarmtui.wire.node_calls import Consistency
 
 __all__ = [
     "BlockingCluster",
     "ClientError",
     "Cluster",
     "Conflict",
+    "Consistency",
     "Fence",
+    "KeyChange",
     "LockHeld",
     "LockLost",
     "NoCluster",
@@ -83,6 +87,8 @@ _HOMES = {
     "BlockingCluster": "blocking",
     "connect": "connection",
     "start": "temporary",
+    "Consistency": "kv",
+    "KeyChange": "key_changes",
     "Fence": "locks",
     "LockHeld": "locks",
     "LockLost": "locks",

@@ -1,13 +1,16 @@
-"""Watches key changes in log order, across manager failures.
+"""Watches key changes in log order, across manager failures. No gap goes unreported.
 
 After a failure, another manager resumes from the last reported index. Managers keep only some thousands of changes. If
-the needed ones are gone, or the reader was too slow, the current keys are compared with the reported ones, and the
-differences are marked `missed`.
+the needed ones are gone, or the reader was too slow, a manager sends the current keys instead. They are compared with
+the known ones, and the differences are marked `missed`.
+
+A watch that began at a given version does not know which keys existed then, so it cannot name those that were deleted.
+It ends the gap with a marker, a change without a key. So does any gap that leaves no difference.
 """
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator, Sequence
+from collections.abc import AsyncIterator, Sequence
 
 import attrs
 
@@ -20,7 +23,8 @@ from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
 @attrs.frozen
 class KeyChange:
     """A change to a key. `record` is None for a deletion. `version` is the version of the change and never decreases.
-    `missed` means that changes before this one may have been skipped."""
+    `missed` means that changes before this one may have been skipped. If `key` is "", they may include deletions that
+    are not reported, so list the keys again."""
 
     key: str
     record: KeyValue | None
@@ -30,58 +34,69 @@ class KeyChange:
 
 async def watch_keys(cluster: Connections, prefix: str, after: int) -> AsyncIterator[KeyChange]:
     """Yield the changes of keys with this prefix. See `Keys.watch`."""
-    reader, backoff = _ReaderState(after), Backoff()
+    reader, backoff = ChangeReader(prefix, after), Backoff()
     while True:
-        call = WatchRecords((KeyValue.TABLE,), prefix, after=reader.version, each=True)
-        parts: list[RecordsChanged] = []
-        async for part in follow_records(cluster, call):
-            parts = [part] if part.reset else [*parts, part]
-            if not part.more:
-                for change in reader.advance(parts):
-                    yield change
-                parts = []
+        async for part in follow_records(cluster, reader.begin_stream()):
+            for change in reader.receive(part):
+                yield change
         await backoff.sleep()
 
 
-class _ReaderState:
-    """What the reader has received: all changes up to `version`, and the keys that existed then."""
+class ChangeReader:
+    """Turns the streams of successive managers into one sequence of changes. It does no I/O."""
 
-    def __init__(self, after: int) -> None:
-        self.version = after
-        self._keys: dict[str, int] = {}  # the version of each key
+    def __init__(self, prefix: str, after: int) -> None:
+        self._prefix = prefix
+        self._version = after  # all changes up to here are reported
+        self._keys: set[str] = set()  # keys that are known to exist at that version
+        self._knows_all_keys = False
+        self._parts: list[RecordsChanged] = []  # of an update that is not complete yet
 
-    def advance(self, parts: Sequence[RecordsChanged]) -> Iterator[KeyChange]:
-        """Record one update, which may consist of several `parts`, and yield the changes that are new."""
-        if parts[-1].index < self.version:
-            return  # this manager is behind the previous one
-        changes = self._diff_with_reset(parts) if parts[0].reset else self._listed_changes(parts)
-        self.version = max(self.version, parts[-1].index)
-        for change in changes:
-            if change.record is None:
-                self._keys.pop(change.key, None)
-            else:
-                self._keys[change.key] = change.version
-        yield from changes
+    def begin_stream(self) -> WatchRecords:
+        """Return the call that continues the watch. An incomplete update of the previous stream is dropped."""
+        self._parts = []
+        return WatchRecords((KeyValue.TABLE,), self._prefix, after=self._version, each=True)
 
-    @staticmethod
-    def _listed_changes(parts: Sequence[RecordsChanged]) -> list[KeyChange]:
+    def receive(self, part: RecordsChanged) -> list[KeyChange]:
+        """Take the stream's next item, and return the changes that it completes."""
+        if part.reset:
+            self._parts = []
+        self._parts.append(part)
+        if part.more:
+            return []
+        parts, self._parts = self._parts, []
+        if part.index < self._version:
+            return []  # this manager is behind the previous one
+        changes = self._skip_to(parts) if parts[0].reset else self._follow(parts)
+        self._version = part.index
+        return changes
+
+    def _follow(self, parts: Sequence[RecordsChanged]) -> list[KeyChange]:
         changes = []
         for part in parts:
             changes += [KeyChange(key.id, key, key.version) for key in _key_records(part)]
             versions = part.removed_at or (part.index,) * len(part.removed)
             changes += [KeyChange(id, None, at) for (_, id), at in zip(part.removed, versions, strict=False)]
+        for change in changes:
+            if change.record is None:
+                self._keys.discard(change.key)
+            else:
+                self._keys.add(change.key)
         return changes
 
-    def _diff_with_reset(self, parts: Sequence[RecordsChanged]) -> list[KeyChange]:
-        """Return the differences between a full list of the current keys and the keys that the reader knows."""
-        found = {key.id: key for part in parts for key in _key_records(part)}
-        if not self.version:
-            self._keys = {id: key.version for id, key in found.items()}
-            return []  # the watch starts here
-        changed = [key for key in found.values() if key.version > self.version]
-        by_version = sorted(changed, key=lambda key: key.version)
-        changes = [KeyChange(key.id, key, key.version, missed=True) for key in by_version]
-        return changes + [KeyChange(id, None, parts[-1].index, missed=True) for id in self._keys.keys() - found.keys()]
+    def _skip_to(self, parts: Sequence[RecordsChanged]) -> list[KeyChange]:
+        """Take a full list of the current keys, and return what reports the gap before it."""
+        found, index = [key for part in parts for key in _key_records(part)], parts[-1].index
+        known, knew_all_keys = self._keys, self._knows_all_keys
+        self._keys, self._knows_all_keys = {key.id for key in found}, True
+        if self._version in (0, index):
+            return []  # the watch starts here, or nothing has happened since
+        written = sorted((key for key in found if key.version > self._version), key=lambda key: key.version)
+        changes = [KeyChange(key.id, key, key.version, missed=True) for key in written]
+        changes += [KeyChange(id, None, index, missed=True) for id in sorted(known - self._keys)]
+        if not (changes and knew_all_keys):
+            changes.append(KeyChange("", None, index, missed=True))
+        return changes
 
 
 def _key_records(part: RecordsChanged) -> list[KeyValue]:

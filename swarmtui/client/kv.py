@@ -7,8 +7,7 @@ from contextlib import AbstractAsyncContextManager
 
 from swarmtui.client.arguments import as_bytes, as_text
 from swarmtui.client.errors import Refused
-from swarmtui.client.key_changes import KeyChange as KeyChange
-from swarmtui.client.key_changes import watch_keys
+from swarmtui.client.key_changes import KeyChange, watch_keys
 from swarmtui.client.locks import GRACE_S, Fence, hold_lock
 from swarmtui.client.lookups import Lookups
 from swarmtui.client.replicated_state import ReplicatedState
@@ -67,12 +66,14 @@ class Keys:
     ) -> AbstractAsyncContextManager[Fence]:
         """Hold a cluster-wide lock: `async with cluster.kv.lock("deploy") as fence`. `fence.version` increases with
         each holder. Waits up to `timeout_s` (None: forever, 0: not at all), then raises LockHeld. A killed holder keeps
-        the lock for up to `ttl_s` (default 6 s, longer if elections are slow). If the lock is lost, the block is
-        cancelled `grace_s` before anyone else can acquire it, and LockLost is raised."""
+        the lock for up to `ttl_s` (default 6 s, longer if elections are slow), counted anew after each election. If
+        the lock is lost, the block is cancelled `grace_s` before anyone else can acquire it, and LockLost is raised.
+        """
         return hold_lock(self._state, name, timeout_s=timeout_s, ttl_s=ttl_s, grace_s=grace_s, holder=holder)
 
     def watch(self, prefix: str = "", *, after: int = 0) -> AsyncIterator[KeyChange]:
         """Yield changes to keys with this prefix in order, starting now or after version `after`. If the history is no
         longer available or the reader falls too far behind, the watch skips to the current values and sets `missed`.
+        A change whose key is "" stands for deletions that it cannot name.
         Raises NoHost or NoCluster when the cluster is stopped or deleted."""
         return watch_keys(self._state.connections, as_text("prefix", prefix), after)

@@ -1,11 +1,7 @@
 """A lock for applications: `async with cluster.kv.lock("deploy") as fence`.
 
-    locks/NAME          the holder; this key's version is the fencing token, which increases with each holder
-    locks/NAME/LEASE    a waiter; the one with the lowest version is next
-
-Each key is deleted when its owner's lease expires, so the owner keeps renewing that lease. The lock is acquired by a
-compare-and-swap that requires the key to be absent. That alone guarantees a single holder. The queue only adds
-fairness, and the watch only wakes the waiters.
+`lock_claim` has the keys and their rules. This module reads and writes them, and keeps renewing the lease that they
+depend on. The watch only wakes the waiters.
 
 **Losing the lock.** If a renewal was *sent* at time t, no leader expires the lease before t + TTL (see
 `manager.leases`), so the holder can rely on its own clock. The body is cancelled one grace period before that time, and
@@ -15,7 +11,7 @@ cannot notice the loss at all, so the protected resource must reject a fencing t
 
 **Dead holders.** A killed holder keeps the lock until its lease expires. A closed connection is no proof of death: the
 holder may be connected to another manager and still rely on its lease. So leases are short, but outlast a change of
-leader.
+leader. Each new leader restarts their TTL.
 """
 
 from __future__ import annotations
@@ -32,16 +28,12 @@ import trio
 
 from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import UNKNOWN, ClientError, Conflict, NoHost, Refused
+from swarmtui.client.lock_claim import Claim, LockKeys, Standing
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import (
     LEASE_HOLDER_LENGTH_MAX,
     LEASE_TTL_MAX_S,
-    Create,
-    Operation,
-    Put,
-    Remove,
-    Result,
     Transaction,
     Update,
     Verdict,
@@ -49,7 +41,6 @@ from swarmtui.objects.operations import (
 from swarmtui.objects.records import KeyValue, Lease
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
-PREFIX = "locks/"
 TTL_MIN_S = 6.0  # the minimum default TTL; a killed holder keeps the lock this long
 GRACE_S = 2.0  # the time that the `async with` body gets to exit before the lease expires
 RENEWALS = 5  # how often the lease is renewed within one TTL
@@ -141,8 +132,7 @@ class _Contender:
         self._lease_ended = False  # the lease was revoked or has expired
         self._state = state
         self._name = name
-        self._key = PREFIX + name
-        self._queue_key = f"{self._key}/{lease.id}"
+        self._claim = Claim(name, lease)
         self._lease = lease
         self._grace_s = grace_s
         self._lease_requested = False  # the lease was requested, so it may exist
@@ -152,65 +142,57 @@ class _Contender:
         self._renewing = False
         self._changed = trio.Event()
 
-    async def _write(self, *operations: Operation) -> Result:
-        return await self._state.transact(Transaction(operations))
-
     # ---- acquiring ----
 
     async def acquire(self, timeout_s: float | None) -> Fence:
         """Acquire the lock, queueing for it if necessary. Raises LockHeld after the timeout."""
         deadline = math.inf if timeout_s is None else trio.current_time() + timeout_s
-        held, waiting = await self._read_lock()
-        if held is None and not waiting and (version := await self._create_lease(self._key)):
-            return self._make_fence(version)
+        if (await self._read_lock()).is_free and await self._create_lease(self._claim.take_free_lock()):
+            return self._make_fence(self._version)
         if timeout_s != 0:
-            queue_version = await self._create_lease(self._queue_key)
+            await self._create_lease(self._claim.join_queue())
             with trio.move_on_at(deadline):
-                return self._make_fence(await self._wait_in_queue(queue_version))
-        held, _ = await self._read_lock()
-        raise LockHeld(
-            self._name, f"is held by {held.value.decode()}" if held is not None else "has other clients waiting for it"
-        )
+                return self._make_fence(await self._wait_in_queue())
+        keys = await self._read_lock()
+        if keys.holder is None:
+            raise LockHeld(self._name, "has other clients waiting for it")
+        if self._claim.standing(keys) is Standing.HOLDING:  # the timeout interrupted the write that acquired it
+            return self._make_fence(keys.holder.version)
+        raise LockHeld(self._name, f"is held by {keys.holder.value.decode()}")
 
     def _make_fence(self, version: int) -> Fence:
         clock = trio.lowlevel.current_clock()  # unlike `trio.current_time`, this works in other threads
         return Fence(self._name, version, lambda: self._valid_until - clock.current_time())
 
-    async def _read_lock(self) -> tuple[KeyValue | None, list[KeyValue]]:
-        """Return the holder's key, if any, and the waiters' keys."""
-        found = await read_consistent(self._state.records, KeyValue.TABLE, prefix=self._key)
-        records = [record for record in found.records if isinstance(record, KeyValue)]
-        waiting = [record for record in records if record.id.startswith(self._key + "/")]
-        return next((record for record in records if record.id == self._key), None), waiting
+    async def _read_lock(self) -> LockKeys:
+        found = await read_consistent(self._state.records, KeyValue.TABLE, prefix=self._claim.key)
+        return self._claim.select_keys(found.records)
 
-    def _put(self, key: str) -> Put:
-        return Put(key, self._lease.holder.encode(), 0, self._lease.id)
-
-    async def _create_lease(self, key: str) -> int:
-        """Create the lease and its first key atomically. Return their version, or 0 if the key already exists."""
+    async def _create_lease(self, transaction: Transaction) -> bool:
+        """Create the lease and its first key atomically. Return False if the key already exists."""
         sent_at = trio.current_time()
         self._lease_requested = True
         try:
-            self._version = (await self._write(Create(self._lease), self._put(key))).index
+            self._version = (await self._state.transact(transaction)).index
         except Conflict:
-            return 0
+            return False
         self._extend_deadline(sent_at)
         self._lease_created.set()
-        return self._version
+        return True
 
     def _extend_deadline(self, sent_at: float) -> None:
         """Extend the deadline after a renewal. The scope enforces it even if the renewing task never runs again."""
         self._valid_until = sent_at + self._lease.ttl_s
         self.scope.deadline = self._valid_until - self._grace_s
 
-    async def _wait_in_queue(self, queue_version: int) -> int:
+    async def _wait_in_queue(self) -> int:
         """Wait in the queue until the lock is acquired, and return its version."""
         version = 0
         async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(self._watch)
             while not version:
                 self._changed = trio.Event()
-                version = await self._try_acquire(queue_version)
+                version = await self._try_acquire()
                 if not version:
                     with trio.move_on_after(POLL_INTERVAL_S):
                         await self._changed.wait()
@@ -219,26 +201,32 @@ class _Contender:
 
     async def _watch(self) -> None:
         try:
-            async for _ in self._state.watch_records(KeyValue.TABLE, prefix=self._key):
+            async for _ in self._state.watch_records(KeyValue.TABLE, prefix=self._claim.key):
                 self._changed.set()
         except NoHost:
             return  # the next poll raises the same error
 
-    async def _try_acquire(self, queue_version: int) -> int:
-        """Acquire the lock if it is free and this client is first in the queue. Return its version, or 0."""
+    async def _try_acquire(self) -> int:
+        """Acquire the lock if it is this client's turn. Return its version, or 0. Raises LockLost."""
         try:
-            held, waiting = await self._read_lock()
-            is_behind = any((other.version, other.id) < (queue_version, self._queue_key) for other in waiting)
-            if held is not None or is_behind:
-                return 0
-            return (await self._write(Remove(KeyValue.TABLE, self._queue_key), self._put(self._key))).index
+            keys = await self._read_lock()
+            standing = self._claim.standing(keys)
+            if standing is Standing.NEXT:
+                return (await self._state.transact(self._claim.take_turn())).index
         except Conflict:
             return 0  # another client acquired it after seeing an empty queue
-        except (Refused, NoHost):
+        except NoHost:
             raise
-        except ClientError:
+        except ClientError as error:
+            # The waiter's key is absent if an earlier write of this client has committed after all.
+            if isinstance(error, Refused) and error.rule != Verdict.ABSENT:
+                raise
             await trio.sleep(RETRY_S)
+            self._changed.set()  # read again at once, to learn the outcome
             return 0
+        if standing is Standing.OUTSIDE:
+            raise LockLost(self._name, "its place in the queue was deleted, or its lease was revoked")
+        return keys.holder.version if keys.holder is not None and standing is Standing.HOLDING else 0
 
     # ---- renewing ----
 
@@ -266,7 +254,8 @@ class _Contender:
         while True:
             sent_at = trio.current_time()
             try:
-                self._version = (await self._write(Update(self._lease, version=self._version))).index
+                renewal = Transaction((Update(self._lease, version=self._version),))
+                self._version = (await self._state.transact(renewal)).index
                 self._extend_deadline(sent_at)
                 return
             except Conflict as error:  # an earlier renewal succeeded, but its response was lost
@@ -284,7 +273,7 @@ class _Contender:
         if not self._lease_requested:
             return
         try:
-            await self._write(Remove(Lease.TABLE, self._lease.id))
+            await self._state.transact(self._claim.release())
         except ClientError:
             return
 

@@ -35,6 +35,11 @@ async def test_the_callers_own_exception_leaves_a_lock_and_a_connection_unchange
     assert raised.value is error
 
 
+def test_the_types_in_the_signatures_of_keys_are_exported():
+    assert swarmtui.client.Consistency.STALE == "stale"
+    assert swarmtui.client.KeyChange("a", None).key == "a"
+
+
 def test_try_again_catches_exactly_the_errors_with_its_exit_code():
     errors = [one for name in swarmtui.client.__all__ if hasattr(one := getattr(swarmtui.client, name), "exit_code")]
     assert {one for one in errors if issubclass(one, TryAgain)} == {one for one in errors if one.exit_code == 4}

@@ -9,8 +9,9 @@ import trio
 import trio.testing
 
 from swarmtui.client import Cluster, NoCluster
-from swarmtui.client.key_changes import KeyChange
-from swarmtui.wire.node_calls import WatchRecords
+from swarmtui.client.key_changes import ChangeReader, KeyChange
+from swarmtui.objects.records import KeyValue
+from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
 from tests.client.conftest import FakeSwarm, until
 
 Changes = list[KeyChange]
@@ -100,6 +101,20 @@ async def test_a_watch_can_start_after_a_given_version(world, cluster):
         assert seen([await anext(changes), await anext(changes)]) == others
 
 
+@pytest.mark.parametrize("with_put", [False, True])
+async def test_a_deletion_that_cannot_be_named_is_reported_as_a_gap(world, cluster, with_put: bool):
+    await write(cluster, 1, 2)
+    listed = await cluster.kv.list("q/")
+    await cluster.kv.delete("q/1")
+    puts = await write(cluster, 3) if with_put else []
+    world.store._history.restart(world.store.index)
+    changes = cluster.kv.watch("q/", after=listed.version)
+    with trio.fail_after(10):
+        assert seen([await anext(changes) for _ in puts]) == puts
+        assert await anext(changes) == KeyChange("", None, world.store.index, missed=True)
+        assert await write(cluster, 4) == seen([await anext(changes)])
+
+
 async def test_all_streams_raise_no_cluster_when_the_cluster_is_deleted(world, cluster):
     async def follow(changes) -> None:
         with pytest.raises(NoCluster, match="the cluster test was deleted"):
@@ -121,3 +136,32 @@ async def test_a_listing_has_the_version_to_watch_from_even_if_it_is_empty(world
     keys = await cluster.kv.list("q/")
     assert (keys, keys.version) == ([], world.store.index)
     assert keys.version > 0
+
+
+def all_keys(index: int, **versions: int) -> RecordsChanged:
+    return RecordsChanged(index, True, tuple(KeyValue(key, at, 0.0, 0.0, b"") for key, at in versions.items()))
+
+
+@pytest.mark.parametrize(
+    ("after", "earlier", "reset", "reported"),
+    [
+        pytest.param(0, [], all_keys(9, a=1), [], id="the start of a watch from now"),
+        pytest.param(9, [], all_keys(9, a=1), [], id="no entry since"),
+        pytest.param(9, [], all_keys(7, a=1), [], id="a manager that is behind"),
+        pytest.param(5, [], all_keys(9, a=1), [("", 9)], id="unknown keys, no difference"),
+        pytest.param(5, [], all_keys(9, a=1, b=7), [("b", 7), ("", 9)], id="unknown keys, a write"),
+        pytest.param(0, [all_keys(5, a=1)], all_keys(9, a=1), [("", 9)], id="known keys, no difference"),
+        pytest.param(0, [all_keys(5, a=1)], all_keys(9, b=7), [("b", 7), ("a", 9)], id="known keys"),
+        pytest.param(3, [all_keys(5, a=1)], all_keys(9), [("a", 9)], id="keys known from an earlier gap"),
+        pytest.param(
+            3, [RecordsChanged(5, False, all_keys(5, b=5).records)], all_keys(9), [("b", 9), ("", 9)], id="some known"
+        ),
+    ],
+)
+def test_a_gap_ends_with_a_marker_unless_its_differences_are_complete(after, earlier, reset, reported):
+    reader = ChangeReader("", after)
+    for part in earlier:
+        reader.receive(part)
+    changes = reader.receive(reset)
+    assert seen(changes) == reported
+    assert all(change.missed for change in changes)

@@ -1,12 +1,13 @@
 """The application lock: mutual exclusion, fairness, fencing tokens and lost leases."""
 
+import math
 import time
 
 import pytest
 import trio
 import trio.testing
 
-from swarmtui.client import Cluster, LockHeld, LockLost, Refused
+from swarmtui.client import Cluster, LockHeld, LockLost, Refused, Unknown
 from swarmtui.client.locks import GRACE_S as DEFAULT_GRACE_S
 from swarmtui.client.locks import RENEWALS, default_ttl_s
 from swarmtui.objects.codec import encode
@@ -168,6 +169,54 @@ async def test_a_waiter_acquires_the_lock_when_the_holders_lease_ends(world, clu
         end_lease(world)
         with trio.fail_after(10):
             await taken.wait()
+
+
+@pytest.mark.parametrize("commits", ["at once", "before the retry", "as the wait times out"])
+async def test_a_waiter_whose_write_commits_unnoticed_holds_the_lock(world, cluster, nursery, monkeypatch, commits):
+    transact, move_on_at = cluster._state.transact, trio.move_on_at
+    attempts: list[Transaction] = []
+    timeout = trio.CancelScope()
+
+    async def lose_first_answer(transaction: Transaction):
+        first = transaction.operations[0]
+        if not (isinstance(first, Remove) and first.table == KeyValue.TABLE):  # only taking the lock removes a key
+            return await transact(transaction)
+        attempts.append(transaction)
+        if commits == "before the retry" and len(attempts) == 2:
+            world.apply(encode(attempts[0]))
+            return await transact(transaction)
+        if commits != "before the retry":
+            world.apply(encode(transaction))
+        if commits == "as the wait times out":
+            timeout.cancel()
+            await trio.sleep_forever()
+        raise Unknown("outcome unknown")
+
+    async def release_once_queued() -> None:
+        await until(lambda: len(keys(world)) == 2)
+        world.apply(encode(Transaction((Remove(KeyValue.TABLE, "locks/deploy"),))))
+
+    await cluster.kv.put("locks/deploy", "another holder")
+    monkeypatch.setattr(cluster._state, "transact", lose_first_answer)
+    far = trio.current_time() + 9000
+    monkeypatch.setattr(trio, "move_on_at", lambda at: timeout if far < at < math.inf else move_on_at(at))
+    nursery.start_soon(release_once_queued)
+    with trio.fail_after(10):
+        async with cluster.kv.lock("deploy", ttl_s=60, timeout_s=10_000) as fence:
+            assert (keys(world), fence.version) == (["locks/deploy"], world.store.get(KeyValue, "locks/deploy").version)
+    assert keys(world) == []
+
+
+async def test_a_waiter_whose_key_is_deleted_raises_lock_lost(world, cluster, nursery):
+    async def delete_the_waiter() -> None:
+        await until(lambda: len(keys(world)) == 2)
+        await cluster.kv.delete(keys(world)[1])
+
+    await cluster.kv.put("locks/deploy", "another holder")
+    nursery.start_soon(delete_the_waiter)
+    with trio.fail_after(10), pytest.raises(LockLost, match="its place in the queue"):
+        async with cluster.kv.lock("deploy", ttl_s=60):
+            pytest.fail("two holders")
 
 
 async def test_an_exception_in_the_body_releases_the_lock_and_propagates(world, cluster):

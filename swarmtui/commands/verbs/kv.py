@@ -153,7 +153,8 @@ async def run_watch(context: Context, arguments: Arguments) -> None:
         value: Mapping[str, Any]
         if record is None:
             value = {"key": change.key, "value": None, "value_base64": None, "version": None, "deleted": True}
-            text = f"{change.key} deleted (version {change.version})"
+            deleted = f"{change.key} deleted" if change.key else "other keys may have been deleted; list them again"
+            text = f"{deleted} (version {change.version})"
         else:
             value = {**key_json(record), "deleted": False}
             text = f"{record.id} = {_key_row(record, 0).cell('value')} (version {record.version})"

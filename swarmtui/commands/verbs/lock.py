@@ -58,7 +58,8 @@ COMMANDS: tuple[Command, ...] = (
             "Processes left running when the command exits are killed, except daemons in their own session. The "
             "lock is released immediately on exit, or on any signal except SIGKILL. If the holder is killed or "
             "unreachable, the lock expires --ttl after its last renewal: 6s by default, or long enough for two "
-            "elections in the slower timing profiles (classroom: 18s, docker: 53s)."
+            "elections in the slower timing profiles (classroom: 18s, docker: 53s). Each new leader starts that "
+            "time again."
         ),
         parameters=(
             flag("--wait", "Wait until the lock is free (the default)"),

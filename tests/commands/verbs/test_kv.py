@@ -96,6 +96,14 @@ async def test_watch_shows_each_change(run_command, cluster):
     assert after == others
 
 
+async def test_watch_says_when_it_cannot_name_the_deleted_keys(run_command, cluster):
+    cluster.kv.changes = [SimpleNamespace(key="", record=None, version=12, missed=True)]
+    note, marker = (await run_command("kv watch --after 9")).items
+    assert "skipped" in note.text
+    assert marker.text == "other keys may have been deleted; list them again (version 12)"
+    assert (marker.value["key"], marker.value["index"], marker.value["missed"]) == ("", 12, True)
+
+
 @pytest.mark.parametrize("error", [FakeRefused("x"), FakeUnknown("x"), FakeNoQuorum("x")])
 async def test_the_clients_errors_pass_through_with_their_codes(run_command, cluster, error):
     cluster.fails = error

@@ -1,0 +1,89 @@
+"""The rules of a lock, without I/O: what a client writes, and what it concludes from the keys that it reads.
+
+    locks/NAME          the holder; this key's version is the fencing token, which increases with each holder
+    locks/NAME/LEASE    a waiter; the one with the lowest version is next
+
+Each key is deleted with its owner's lease. The lock is acquired by a compare-and-swap that requires the key to be
+absent. That alone guarantees a single holder; the queue only adds fairness.
+
+A write can commit long after its client has given up on the answer. So a client never relies on what it remembers: the
+lease on the holder's key says who holds the lock.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterable
+
+import attrs
+
+from swarmtui.objects.operations import Create, Put, Remove, Transaction
+from swarmtui.objects.records import KeyValue, Lease
+
+PREFIX = "locks/"
+
+
+class Standing(enum.Enum):
+    """Where a client stands."""
+
+    HOLDING = "holding"
+    NEXT = "next"  # the lock is free, and the client is first in the queue
+    WAITING = "waiting"
+    OUTSIDE = "outside"  # the client has no key
+
+
+@attrs.frozen
+class LockKeys:
+    """The keys of one lock at one moment. `waiters` are in the order of their turns."""
+
+    holder: KeyValue | None
+    waiters: tuple[KeyValue, ...]
+
+    @property
+    def is_free(self) -> bool:
+        return self.holder is None and not self.waiters
+
+
+@attrs.frozen
+class Claim:
+    """One client's claim to the lock `name`."""
+
+    name: str
+    lease: Lease
+
+    @property
+    def key(self) -> str:
+        return PREFIX + self.name
+
+    @property
+    def _queue_key(self) -> str:
+        return f"{self.key}/{self.lease.id}"
+
+    def select_keys(self, records: Iterable[object]) -> LockKeys:
+        """Return this lock's keys among records that may also belong to locks with a longer name."""
+        keys = [record for record in records if isinstance(record, KeyValue)]
+        waiters = sorted((key for key in keys if key.id.startswith(self.key + "/")), key=lambda key: key.version)
+        return LockKeys(next((key for key in keys if key.id == self.key), None), tuple(waiters))
+
+    def standing(self, keys: LockKeys) -> Standing:
+        queue = [waiter.id for waiter in keys.waiters]
+        if keys.holder is not None and keys.holder.lease == self.lease.id:
+            return Standing.HOLDING
+        if self._queue_key not in queue:
+            return Standing.OUTSIDE
+        return Standing.NEXT if keys.holder is None and queue[0] == self._queue_key else Standing.WAITING
+
+    def take_free_lock(self) -> Transaction:
+        return Transaction((Create(self.lease), self._create(self.key)))
+
+    def join_queue(self) -> Transaction:
+        return Transaction((Create(self.lease), self._create(self._queue_key)))
+
+    def take_turn(self) -> Transaction:
+        return Transaction((Remove(KeyValue.TABLE, self._queue_key), self._create(self.key)))
+
+    def release(self) -> Transaction:
+        return Transaction((Remove(Lease.TABLE, self.lease.id),))
+
+    def _create(self, key: str) -> Put:
+        return Put(key, self.lease.holder.encode(), 0, self.lease.id)

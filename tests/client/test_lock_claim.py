@@ -1,0 +1,33 @@
+"""What a client concludes from a lock's keys."""
+
+from __future__ import annotations
+
+import pytest
+
+from swarmtui.client.lock_claim import Claim, Standing
+from swarmtui.objects.records import KeyValue, Lease
+
+
+@pytest.mark.parametrize(
+    ("holder", "queue", "standing"),
+    [
+        ("", (), Standing.OUTSIDE),
+        ("", ("other",), Standing.OUTSIDE),
+        ("other", (), Standing.OUTSIDE),
+        ("", ("own",), Standing.NEXT),
+        ("", ("own", "other"), Standing.NEXT),
+        ("", ("other", "own"), Standing.WAITING),
+        ("other", ("own",), Standing.WAITING),
+        ("own", (), Standing.HOLDING),
+        ("own", ("other",), Standing.HOLDING),
+    ],
+)
+def test_the_standing_follows_from_the_keys_alone(holder: str, queue: tuple[str, ...], standing: Standing):
+    def key(id: str, version: int, lease: str) -> KeyValue:
+        return KeyValue(id, version, 0.0, 0.0, b"the same name", lease)
+
+    records = [key("locks/jobs", 1, "own"), key("locks/jobs/third", 2, "third")]  # of another lock
+    records += [key("locks/job", 3, holder)] if holder else []
+    records += [key(f"locks/job/{lease}", 4 + place, lease) for place, lease in enumerate(queue)]
+    claim = Claim("job", Lease(id="own", holder="the same name", ttl_s=6.0))
+    assert claim.standing(claim.select_keys(sorted(records, key=lambda record: record.id))) is standing
