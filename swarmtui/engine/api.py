@@ -111,6 +111,32 @@ class Engine:
                     raise EngineRefused(500, str(error))
                 yield result
 
+    async def tags(self, repository: str) -> list[str]:
+        listed = await self._request_json("GET", "/images/json", {"filters": json.dumps({"reference": [repository]})})
+        names = (_split_image(name) for image in listed or () for name in image.get("RepoTags") or ())
+        return sorted({tag for base, tag in names if base == repository})
+
+    async def add_tag(self, image: str, repository: str, tag: str) -> None:
+        """Give an image one more name, unless the image is gone."""
+        try:
+            await self._request("POST", f"/images/{image}/tag", {"repo": repository, "tag": tag})
+        except EngineRefused as error:
+            if error.status != 404:
+                raise
+
+    async def remove_tag(self, repository: str, tag: str) -> bool:
+        """Remove a name, and the image if that was its last. Return False if a container prevents that.
+
+        The image's parents stay, because they are the classic builder's cache.
+        """
+        try:
+            await self._request("DELETE", f"/images/{repository}:{tag}", {"noprune": "1"})
+        except EngineRefused as error:
+            if error.status not in (404, 409):
+                raise
+            return error.status == 404
+        return True
+
     # ----------------------------------------------------------------------------------------------------- containers
 
     async def create(self, name: str, config: Mapping[str, Any], platform: str = "") -> str:

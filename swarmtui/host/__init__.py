@@ -19,6 +19,7 @@ The host takes no part in consensus or failure detection. It restarts a node on 
    node_registry, roles    adding and removing nodes, and changing their roles
    ports, port_targets     published ports, and the tasks that they lead to
    bridge                  connections from containers to processes
+   pinned_images           the tags that keep the services' images on the engine
    events, journal, log    the host's events, in memory and on disk
    retries, leftovers      recovery from failed background work, and from a crash of the previous host
    served_directory        detecting that the cluster directory was moved, or lost files

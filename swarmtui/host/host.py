@@ -28,6 +28,7 @@ from swarmtui.datadir.members import why_removed
 from swarmtui.datadir.output_directory import claim_output, journal_directory, prune_orphans
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.datadir.secrets_keys import share_key
+from swarmtui.engine.pin_tags import pin_repository
 from swarmtui.host.answers import CallHandlers
 from swarmtui.host.bridge import BridgePorts
 from swarmtui.host.events import EventRing
@@ -40,6 +41,7 @@ from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
+from swarmtui.host.pinned_images import PinnedImages
 from swarmtui.host.ports import PublishedPorts
 from swarmtui.host.provision.create import repair_node
 from swarmtui.host.retries import retry_with_backoff
@@ -104,6 +106,13 @@ class Host:
         self._bridge = BridgePorts(
             directory, lambda: self._feed.best, lambda: self._records, self._try_write, self.ports, self._network.proxy
         )
+        self._pinned_images = PinnedImages(
+            directory,
+            pin_repository(manifest),
+            lambda: self._feed.best.services.values(),
+            lambda: self._records,
+            lambda: self._node_client.read_services(self.manifest.managers),
+        )
         self._directory = ServedDirectory(directory)
         self._presence_files = PresenceFiles(self.layout, self._emit)
         claim_output(directory)
@@ -166,6 +175,7 @@ class Host:
             "updating node roles": self.node_registry.roles.run,
             "forwarding from containers": self._bridge.run,
             "recording that the cluster is up": self._shutdown.clear_shutdown_flag,
+            "tagging the services' images": self._pinned_images.run,
             "writing the journal": self._journal.run,
             "deleting the output of deleted clusters": partial(run_in_thread, prune_orphans, wall_time()),
             "shutting down": self._shutdown.run,

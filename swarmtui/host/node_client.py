@@ -6,11 +6,13 @@ A handshake costs only milliseconds and calls are rare, so only the record watch
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable
+from contextlib import suppress
 from typing import TypeVar
 
 from swarmtui.host.supervisor import NotReached
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction
+from swarmtui.objects.records import Service
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire import node_calls
 from swarmtui.wire.calls import Answer, Call
@@ -72,6 +74,16 @@ class NodeClient:
             if isinstance(answer, node_calls.Proposed) and answer.outcomes[0].fate is node_calls.Fate.DONE:
                 return True
         return False
+
+    async def read_services(self, managers: Iterable[NodeEntry]) -> list[Service] | None:
+        """Return the services from a linearizable read, or None if no manager can make one."""
+        call = node_calls.ListRecords((Service.TABLE,), node_calls.Consistency.LINEARIZABLE, timeout_s=CALL_TIMEOUT_S)
+        for node in managers:
+            with suppress(NotReached):
+                answer = await self.request(node, call, CALL_TIMEOUT_S)
+                if isinstance(answer, node_calls.Records) and not answer.refused:
+                    return [record for record in answer.records if isinstance(record, Service)]
+        return None
 
     async def request(self, node: NodeEntry, call: Call, timeout_s: float) -> Answer:
         """Send one call and return its response. Raises NotReached."""

@@ -16,6 +16,7 @@ from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, Service, Task
 from swarmtui.objects.secret_references import without_values
 from swarmtui.objects.specs import Placement
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import is_rolling_back
 from swarmtui.store import Store
 
 ENDED_BY_ITSELF = frozenset({TaskState.COMPLETE, TaskState.FAILED, TaskState.REJECTED})
@@ -113,6 +114,7 @@ def new_task(
         image_id=service.image_id,
         container_token=service.container_token,
         volumes_token=service.volumes_token,
+        needs_pin=bool(service.image_id) and is_rolling_back(service),
         job_iteration=job_status_of(service).iteration,
         status=pending_status(wall),
         desired_state=desired,

@@ -2,7 +2,10 @@
 
 The first container that runs reports its image ID, which the leader stores as the service's *pin* (`Service.image_id`).
 Later tasks are created from the pin, and a rollback restores the previous pin. The pin is not part of the spec, so
-storing it makes no task outdated.
+storing it makes no task outdated. The host gives each pin a tag, so that the engine keeps it (`host.pinned_images`).
+
+If a pinned image is gone all the same, a task runs the image of that name instead, but not in a rollback: there the
+name most likely stands for the version that is being undone.
 """
 
 from __future__ import annotations
@@ -27,3 +30,9 @@ def uses_same_image(one: ServiceSpec, other: ServiceSpec) -> bool:
 def with_current_image(service: Service) -> Service:
     """Unpin the service's image, so that new tasks look it up by name again. An image that `up` built stays pinned."""
     return service if service.image_id == built_image(service.spec) else attrs.evolve(service, image_id="")
+
+
+def describe_lost_image(name: str, image_id: str) -> str:
+    """Say why a rollback is impossible, and what to do instead."""
+    lost = f"the previous image of {name}, {image_id.removeprefix('sha256:')[:12]}, is no longer on the engine"
+    return f"{lost}; build or pull that version again, and update the service to it"

@@ -259,6 +259,7 @@ class Task(_Object):
     status: TaskStatus = TaskStatus()
     desired_state: TaskState = TaskState.RUNNING
     data_owner: DataOwner = DataOwner.ANYONE
+    needs_pin: bool = False  # whether only `image_id` will do, as in a rollback
 
     @property
     def name(self) -> str:

@@ -82,9 +82,7 @@ def current_update(service: Service) -> UpdateStatus | None:
 
 def active_update_config(service: Service) -> UpdateConfig:
     """Return the update or rollback config that applies now. A fixed port or address forces stop-first."""
-    status = current_update(service)
-    is_rollback = status is not None and status.state.is_rollback
-    config = service.spec.rollback_config if is_rollback else service.spec.update_config
+    config = service.spec.rollback_config if is_rolling_back(service) else service.spec.update_config
     return attrs.evolve(config, order=UpdateOrder.STOP_FIRST) if why_tasks_cannot_overlap(service.spec) else config
 
 
@@ -105,6 +103,12 @@ def awaits_update(service: Service) -> bool:
         return False
     # A change of placement alone may need no update.
     return attrs.evolve(old, placement=new.placement) != new or before.endpoint_spec != service.spec.endpoint_spec
+
+
+def is_rolling_back(service: Service) -> bool:
+    """Whether a rollback is running or paused."""
+    status = current_update(service)
+    return status is not None and status.state.is_rollback
 
 
 def is_automatic_rollback(status: UpdateStatus) -> bool:

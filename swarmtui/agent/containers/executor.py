@@ -29,6 +29,7 @@ from swarmtui.engine.image_pull import PullProgress
 from swarmtui.engine.labels import container_name
 from swarmtui.engine.registry_login import read_registry_login
 from swarmtui.objects.health import Kind, merge_health_checks
+from swarmtui.objects.image_pins import describe_lost_image
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig
 from swarmtui.objects.states import MountType, PublishMode
@@ -97,6 +98,8 @@ class ContainerExecutor:
         image = await ensure_images(engine, spec, self._env.shell_variables, on_progress)
         # The ID that containerd reports for one platform of an image is unusable, so look up the ID by name.
         image_id = await _find_image_id(engine, spec.image) if spec.platform else str(image.get("Id", ""))
+        if task.needs_pin and image_id != task.image_id:  # checked last, because a pull may have brought it back
+            raise TaskRejected(describe_lost_image(task.spec.container_spec.image, task.image_id))
         return spec.image, image_id, image
 
     def _expand_health_check(self, task: Task) -> HealthConfig | None:

@@ -11,6 +11,8 @@ from swarmtui.commands.deploy.orphans import remove_orphans
 from swarmtui.commands.deploy.plan import read_project
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.images.build import tagged_image
+from swarmtui.commands.images.pins import remove_pin_tags
 from swarmtui.commands.images.transfer import local_images, missing_images, run_docker_per_image, used_images
 from swarmtui.commands.options.compose import TIMEOUT
 from swarmtui.commands.options.up import UpOptions
@@ -56,5 +58,7 @@ async def _stop_services(context: Context, timeout_s: float) -> None:
 async def remove_images(context: Context, arguments: Arguments, directory: Path) -> None:
     file = _read_cluster_project(context, arguments, directory)
     images = used_images(file) if arguments.get_text("rmi") == "all" else local_images(file)
+    services = [name for name, spec in file.services.items() if tagged_image(spec) in images]
+    await remove_pin_tags(context, directory, context.machine.manifest(directory), services)
     present = images - await missing_images(context, images)
     await run_docker_per_image(context, "rmi", present, quiet=False, may_fail=True)

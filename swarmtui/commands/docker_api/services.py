@@ -17,6 +17,7 @@ from swarmtui.commands.docker_api.reads import check_version, filter_objects, fi
 from swarmtui.commands.docker_api.service_json import idle_reason, service_json, spec_json, task_counts_json
 from swarmtui.commands.docker_api.spec_patch import patch_spec
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.images.pins import refuse_rollback_without_image
 from swarmtui.commands.query.filters import SERVICE_FILTERS
 from swarmtui.commands.query.inspect_json import with_defaults
 from swarmtui.commands.query.views import Tables
@@ -87,6 +88,7 @@ async def _roll_back(context: Context, service: Service, target: str) -> Respons
         raise ApiError(f"invalid rollback {target!r}: expected previous")
     if service.previous_spec is None:
         raise ApiError(f"service {service.name} does not have a previous spec")
+    await refuse_rollback_without_image(context, service)
     await roll_back(context.cluster, service)
     return Response({"Warnings": None})
 

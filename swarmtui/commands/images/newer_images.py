@@ -7,33 +7,44 @@ from contextlib import suppress
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.objects.records import Service
+from swarmtui.objects.updates import is_rolling_back
 
 
 async def newer_images(context: Context, services: Iterable[Service]) -> dict[str, str]:
     """Return the tag's current image ID for each outdated service, by service ID.
 
     A service whose pinned image is gone from the engine needs no update, because its next task resolves the tag anyway.
+    The tasks of a rollback do not.
     """
     pinned = [service for service in services if service.image_id]
     if not pinned:
         return {}
     from swarmtui.commands.interactive.attach import NotReached
     from swarmtui.commands.interactive.containers import connect_to_engine  # loads an HTTP client
-    from swarmtui.engine.address import NoEngine, find_engine
-    from swarmtui.engine.leftovers import node_engines
 
-    newer, addresses = {}, node_engines(context.cluster.directory)
-    with suppress(NoEngine):  # right after a start, no node has recorded its engine yet
-        addresses = addresses or [str(find_engine(context.place.environment))]
-    for address in addresses:
+    newer = {}
+    for address in engine_addresses(context):
         with suppress(NotReached):  # the tasks report an unreachable engine
             async with connect_to_engine(address) as engine:
                 images = {name: await engine.image(name) for name in set(map(_image_name, pinned))}
                 for service in pinned:
                     image = images[_image_name(service)]
-                    if image is not None and image["Id"] != service.image_id and await engine.image(service.image_id):
+                    if image is None or image["Id"] == service.image_id:
+                        continue
+                    if is_rolling_back(service) or await engine.image(service.image_id):
                         newer[service.id] = str(image["Id"])
     return newer
+
+
+def engine_addresses(context: Context) -> list[str]:
+    """Return the addresses of the engines that run the cluster's containers."""
+    from swarmtui.engine.address import NoEngine, find_engine
+    from swarmtui.engine.leftovers import node_engines
+
+    addresses = node_engines(context.cluster.directory)
+    with suppress(NoEngine):  # right after a start, no node has recorded its engine yet
+        addresses = addresses or [str(find_engine(context.place.environment))]
+    return addresses
 
 
 def _image_name(service: Service) -> str:

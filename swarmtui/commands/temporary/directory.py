@@ -20,6 +20,7 @@ from swarmtui.client.discovery import holds_cluster
 from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.images.pins import remove_pin_tags
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.datadir.markers.volume_engines import volume_engines
@@ -69,6 +70,7 @@ async def _delete_cluster(context: Context, base: Path) -> None:
             from swarmtui.commands.deploy.volumes import delete_container_volumes  # loads an HTTP client
 
             await delete_container_volumes(context, directory, manifest)
+        await remove_pin_tags(context, directory, manifest)
     remove_output(directory)
     shutil.rmtree(base, ignore_errors=True)
     context.machine.clusters()  # listing unregisters the clusters whose directory is gone

@@ -36,6 +36,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
     if volumes:
         from swarmtui.commands.deploy.other_project import refuse_other_project
         from swarmtui.commands.deploy.volumes import confirm_deletion, container_volumes, delete_container_volumes
+        from swarmtui.commands.images.pins import remove_pin_tags
 
         advice = f"to delete all its data: swarmtui down --volumes --cluster {shlex.quote(str(directory.parent))}"
         refuse_other_project(context, arguments, directory, advice)
@@ -59,6 +60,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
         await remove_images(context, arguments, directory)
     if volumes:
         await delete_container_volumes(context, directory, manifest)
+        await remove_pin_tags(context, directory, manifest)
         machine.remove(directory)
         context.out.show(Line(f"deleted {name}'s data: {directory}"))
 

@@ -132,9 +132,11 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
 
 async def run_rollback(context: Context, arguments: Arguments) -> None:
     from swarmtui.client.changes import roll_back
+    from swarmtui.commands.images.pins import refuse_rollback_without_image
 
     word = arguments.value(SERVICE)
     found = find_service(word, (await fetch(context, "service")).services)
+    await refuse_rollback_without_image(context, found)
     try:
         service = await roll_back(context.cluster, found)
     except ValueError as error:

@@ -17,5 +17,6 @@ recreate         recreate/SERVICE      agents, --force        agents            
                  renewed-volumes/…     agents, after up -V    agents                  at the next up -V
 kept_volumes     kept-volumes/VOLUME   agents                 down --volumes          never
 volume_engines   volume-engines        agents                 down --volumes          never
+image_engines    image-engines         the host               down -v and --rmi       never
 adopted_volumes  adopted-volumes/KEY   up, the stopping host  agents, down --volumes  never
 """

@@ -49,6 +49,9 @@ def test_a_failed_update_to_a_newer_image_goes_back_to_the_pinned_one(cluster: M
     cluster.run(20.0)
     assert (status_of(cluster).state, web(cluster).image_id) == (UpdateState.ROLLBACK_COMPLETED, "A")
     assert pins(cluster) == {"", "A"}
+    assert {task.image_id for task in cluster.tasks() if task.needs_pin} == {"A"}
+    change_service(cluster, apply_restart, 20.0)
+    assert not any(task.needs_pin for task in cluster.running())
 
 
 def test_a_missing_pinned_image_is_replaced_and_logged_once(cluster: MiniCluster) -> None:

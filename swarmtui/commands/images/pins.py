@@ -1,0 +1,60 @@
+"""Checks and releases the images that a cluster's services are pinned to (`objects.image_pins`)."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import aclosing, suppress
+from pathlib import Path
+
+import trio
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.images.newer_images import engine_addresses
+from swarmtui.datadir.markers.image_engines import image_engines
+from swarmtui.engine.pin_tags import is_tag_of, pin_repository
+from swarmtui.objects.image_pins import describe_lost_image
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.records import Service
+from swarmtui.objects.updates import apply_rollback
+
+CHECK_TIMEOUT_S = 5.0
+
+
+async def refuse_rollback_without_image(context: Context, service: Service) -> None:
+    """Raise CommandFailed if the previous version's image is gone, before the rollback stops a task that works."""
+    if not service.previous_image_id or service.previous_spec is None:
+        return
+    from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
+
+    back = apply_rollback(service, context.wall())
+    for address in engine_addresses(context) if back.image_id else ():
+        with trio.move_on_after(CHECK_TIMEOUT_S), suppress(EngineAway, EngineRefused):  # the tasks report these
+            async with aclosing(Engine(address)) as engine:
+                if await engine.image(back.image_id) is None:
+                    lost = describe_lost_image(back.spec.task_template.container_spec.image, back.image_id)
+                    raise CommandFailed(f"cannot roll back {service.name}: {lost}")
+
+
+async def remove_pin_tags(
+    context: Context, directory: Path, manifest: Manifest, services: Collection[str] | None = None
+) -> None:
+    """Remove a stopped cluster's tags, or those of some services. An image that has no other name goes with its tag.
+
+    A tag holds no data, so a failure is only shown.
+    """
+    repository = pin_repository(manifest)
+    for address in image_engines(directory):
+        from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
+
+        try:
+            async with aclosing(Engine(address)) as engine:
+                tags = await engine.tags(repository)
+                chosen = [tag for tag in tags if services is None or any(is_tag_of(tag, name) for name in services)]
+                if all([await engine.remove_tag(repository, tag) for tag in chosen]):
+                    continue
+                why = "a container uses them"
+        except (EngineAway, EngineRefused) as error:
+            why = str(error)
+        context.out.show(Note(f"kept image tags ({why}); list them with: docker images {repository}"))
