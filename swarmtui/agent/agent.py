@@ -84,7 +84,7 @@ class Agent:
         self._narrate = narrate
         self._fence = AssignmentFence(directory / "agent.json")
         self._reports = Reports()
-        self._claims = VolumeClaims(directory, node)
+        self._claims = VolumeClaims(directory, node, cluster_id)
         self._runners: dict[str, TaskRunner] = {}
         self._dropped: set[str] = set()  # unassigned tasks, whose files are deleted once they have exited
         self._never_started: set[str] = set()  # tasks that an earlier run of this node prepared but never started

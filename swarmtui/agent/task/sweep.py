@@ -1,9 +1,9 @@
 """Finds and kills the task processes that a dead node left running.
 
-If a node and its launcher are killed together, the tasks' descendants can live on under PID 1. A starting node, `up`
-and `down` kill them. A process is killed, with its descendants, only if it runs as this user and has
-`SWARMTUI_TASK=<cluster id>/<node id>/<task id>` or the equivalent label (`launcher.task_labels`). psutil checks the
-start time before each signal, in case the PID was reused.
+If a node and its launcher are killed together, the tasks' descendants can live on under PID 1. A starting node, `up`,
+`down` and a task that needs their volume kill them. A process is killed, with its descendants, only if it runs as this
+user and has `SWARMTUI_TASK=<cluster id>/<node id>/<task id>` or the equivalent label (`launcher.task_labels`). psutil
+checks the start time before each signal, in case the PID was reused.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from collections.abc import Iterable
 import psutil
 
 from swarmtui.agent.launcher import cgroups
-from swarmtui.agent.launcher.task_labels import label_belongs_to, read_label
+from swarmtui.agent.launcher.task_labels import label_belongs_to, label_for, read_label
 from swarmtui.agent.launcher.trees import MARK, read_mark
 from swarmtui.platforms.process_table import Process as ProcessRow
 from swarmtui.platforms.process_table import Table, with_descendants
@@ -34,14 +34,15 @@ def mark_for(cluster_id: str, node_id: str, task_id: str) -> str:
     return f"{cluster_id}/{node_id}/{task_id}"
 
 
-def find_marked(cluster_id: str, node_id: str | None = None) -> list[psutil.Process]:
-    """Return the live processes of this cluster's (or node's) tasks, and their descendants.
+def find_marked(cluster_id: str, node_id: str | None = None, task_id: str = "") -> list[psutil.Process]:
+    """Return the live processes of this cluster's tasks, or only a node's or one of them, and their descendants.
 
     This process and its ancestors are excluded, even if it was started inside a task.
     """
     table = scan()
     spared = _pid_and_ancestors(os.getpid(), table)
-    marked = [row for row in table.values() if row.pid not in spared and _is_marked(row, cluster_id, node_id or "")]
+    others = (row for row in table.values() if row.pid not in spared)
+    marked = [row for row in others if _is_marked(row, cluster_id, node_id or "", task_id)]
     found = []
     for row in with_descendants(marked, table):
         if row.zombie or row.pid in spared:
@@ -56,16 +57,18 @@ def find_marked(cluster_id: str, node_id: str | None = None) -> list[psutil.Proc
     return found
 
 
-def _task_mark_prefix(cluster_id: str, node_id: str | None) -> str:
-    return f"{cluster_id}/{node_id}/" if node_id else f"{cluster_id}/"
+def _task_mark_prefix(cluster_id: str, node_id: str | None, task_id: str) -> str:
+    return mark_for(cluster_id, node_id, task_id) if node_id else f"{cluster_id}/"
 
 
-def _is_marked(row: ProcessRow, cluster_id: str, node_id: str) -> bool:
+def _is_marked(row: ProcessRow, cluster_id: str, node_id: str, task_id: str) -> bool:
     if row.zombie or row.pid <= 1 or not is_same_user(row.pid):
         return False
-    prefix = _task_mark_prefix(cluster_id, node_id)
-    mark = read_mark(row.pid)
-    return mark.startswith(prefix) if mark else label_belongs_to(read_label(row.pid), cluster_id, node_id)
+    prefix = _task_mark_prefix(cluster_id, node_id, task_id)
+    if mark := read_mark(row.pid):
+        return mark.startswith(prefix)
+    label = read_label(row.pid)
+    return label == label_for(prefix) if task_id else label_belongs_to(label, cluster_id, node_id)
 
 
 def _pid_and_ancestors(pid: int, table: Table) -> set[int]:
@@ -76,17 +79,19 @@ def _pid_and_ancestors(pid: int, table: Table) -> set[int]:
     return line
 
 
-def kill_marked_blocking(cluster_id: str, node_id: str | None = None, *, limit_s: float = SWEEP_LIMIT_S) -> list[int]:
+def kill_marked_blocking(
+    cluster_id: str, node_id: str | None = None, task_id: str = "", *, limit_s: float = SWEEP_LIMIT_S
+) -> list[int]:
     """Kill what `find_marked` finds, for up to `limit_s`, and remove the tasks' cgroups. Return the killed PIDs."""
     killed: set[int] = set()
     deadline = time.monotonic() + limit_s
-    while found := find_marked(cluster_id, node_id):
+    while found := find_marked(cluster_id, node_id, task_id):
         _kill(found)
         killed.update(process.pid for process in found)
         if time.monotonic() >= deadline:
             break
         time.sleep(SWEEP_PAUSE_S)
-    cgroups.remove_leftover_cgroups(_task_mark_prefix(cluster_id, node_id))
+    cgroups.remove_leftover_cgroups(_task_mark_prefix(cluster_id, node_id, task_id))
     return sorted(killed)
 
 

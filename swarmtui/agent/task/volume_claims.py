@@ -8,6 +8,9 @@ From just before its start until its exit, a task that can write to a volume has
 kill, a power cut or copying the project. A task publishes its claim before it checks for conflicts. If two tasks start
 at once, at least one therefore sees the other.
 
+A task's processes can outlive its node, if the launcher is killed too. The unlocked file then still names the task, so
+whoever needs its data kills them first. Containers are found through the engine (`kill_abandoned_writers`).
+
 These functions block; callers run them in a thread.
 """
 
@@ -23,6 +26,7 @@ from typing import IO
 
 import attrs
 
+from swarmtui.agent.task.sweep import find_marked, kill_marked_blocking
 from swarmtui.datadir.files import PRIVATE_DIRECTORY
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import NodeEntry
@@ -85,8 +89,8 @@ class Conflict:
 class VolumeClaims:
     """The claims of one node. `directory` is the node's directory."""
 
-    def __init__(self, directory: Path, node: NodeEntry) -> None:
-        self._directory, self._node = directory, node
+    def __init__(self, directory: Path, node: NodeEntry, cluster_id: str) -> None:
+        self._directory, self._node, self._cluster_id = directory, node, cluster_id
         self._held: dict[str, IO[bytes]] = {}  # the locked files, keyed by task ID
 
     def try_claim(self, task: Task, volumes: Sequence[WritableVolume]) -> Conflict | None:
@@ -121,11 +125,17 @@ class VolumeClaims:
         private = [volume for volume in volumes if volume.is_private_to(task)]
         if task.data_owner is DataOwner.ANYONE or not private:
             return None
-        for claim in read_claims(self._directory.parent, task.service_name):
-            for volume in private:
-                if volume.key in claim.volumes and _must_wait_for_claim(claim, task):
-                    return Conflict(claim, volume)
+        for claim, is_locked in _read_claim_files(self._directory.parent, task.service_name):
+            volume = next((one for one in private if one.key in claim.volumes), None)
+            if volume and _must_wait_for_claim(claim, task) and (is_locked or not self._end_leftovers(claim)):
+                return Conflict(claim, volume)
         return None
+
+    def _end_leftovers(self, claim: Claim) -> bool:
+        """Kill the processes of a dead node's task, and return whether all have ended."""
+        task = (self._cluster_id, claim.node_id, claim.task_id)
+        kill_marked_blocking(*task)
+        return not find_marked(*task)
 
     def remove_stale(self) -> None:
         """Delete the claim files that an earlier run of this node left."""
@@ -146,15 +156,25 @@ def _must_wait_for_claim(claim: Claim, task: Task) -> bool:
 
 
 def read_claims(nodes: Path, service_name: str) -> list[Claim]:
-    """Return the claims of the service's tasks on live nodes. Raises OSError.
+    """Return the claims of the service's tasks on live nodes. Raises OSError."""
+    return [claim for claim, is_locked in _read_claim_files(nodes, service_name) if is_locked]
+
+
+def _read_claim_files(nodes: Path, service_name: str) -> list[tuple[Claim, bool]]:
+    """Return the service's claims, each with whether its node still locks it. Raises OSError.
 
     Claims are matched by service name, because a recreated service has a new ID but the same volumes.
     """
     claims = []
     for path in sorted(nodes.glob(f"*/{CLAIMS_NAME}/{service_name}@*")):
         with suppress(FileNotFoundError, MalformedObject), path.open("rb") as file:
-            try:
-                fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-            except BlockingIOError:
-                claims.append(decode_json(file.read(), Claim))
+            claims.append((decode_json(file.read(), Claim), _is_locked(file)))
     return claims
+
+
+def _is_locked(file: IO[bytes]) -> bool:
+    try:
+        fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return True
+    return False

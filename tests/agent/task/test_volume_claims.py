@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import shutil
+import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -12,9 +15,12 @@ import pytest
 import trio
 
 from swarmtui.agent.containers import volumes as container_volumes
+from swarmtui.agent.task import volume_claims
+from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.agent.task.volume_claims import VolumeClaims, WritableVolume, read_claims
 from swarmtui.agent.task.volumes import writable_volumes
 from swarmtui.agent.task_runner import TaskRunner
+from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, Mount
 from swarmtui.objects.states import DataOwner, MountType, TaskState
@@ -23,12 +29,13 @@ from tests.waiting import until
 
 DATA = WritableVolume("data", "data", per_slot=False)
 OWN = WritableVolume("data", "data", per_slot=True)
+CLUSTER_ID = new_id()
 OLD = make_task("old", spec_version=10)
 
 
 def claims_of(nodes: Path, name: str) -> VolumeClaims:
     (nodes / name).mkdir(parents=True, exist_ok=True)
-    return VolumeClaims(nodes / name, attrs.evolve(NODE, id=name, name=name))
+    return VolumeClaims(nodes / name, attrs.evolve(NODE, id=name, name=name), CLUSTER_ID)
 
 
 def replacement(owner: DataOwner = DataOwner.SERVICE, **more: Any) -> Task:
@@ -66,6 +73,42 @@ def test_a_task_waits_only_for_its_own_data(tmp_path: Path, holder, task: Task, 
         assert claims.try_claim(task, [volume]) is None
     claims.release(task)
     assert not list(tmp_path.glob("nodes/*/claims/*"))
+
+
+@pytest.fixture
+def leftovers(tmp_path: Path, holder: VolumeClaims) -> Iterator[dict[str, subprocess.Popen[bytes]]]:
+    """Processes of two tasks of n1. The node has died, which drops the lock of its claim for the task "old"."""
+    command = [sys.executable, "-c", "print(flush=True); input()"]
+    processes = {
+        task: subprocess.Popen(
+            command,
+            env={**os.environ, MARK: mark_for(CLUSTER_ID, "n1", task)},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+        )
+        for task in ("old", "other")
+    }
+    for process in processes.values():
+        process.stdout.readline()
+    holder._held.pop("old").close()
+    yield processes
+    for process in processes.values():
+        process.kill()
+        process.communicate()
+
+
+@pytest.mark.parametrize(("owner", "is_killed"), [(DataOwner.SERVICE, True), (DataOwner.ANYONE, False)])
+def test_what_a_dead_node_left_on_the_volume_has_ended_before_the_claim(tmp_path, leftovers, owner, is_killed) -> None:
+    claims, task = claims_of(tmp_path / "nodes", "n2"), replacement(owner)
+    assert claims.try_claim(task, [DATA]) is None
+    claims.release(task)
+    assert [name for name, process in leftovers.items() if process.poll() is not None] == ["old"] * is_killed
+
+
+def test_a_task_waits_for_a_leftover_that_survives_the_kill(tmp_path, leftovers, monkeypatch) -> None:
+    """A process that is writing to a slow disk does not end at once."""
+    monkeypatch.setattr(volume_claims, "kill_marked_blocking", lambda *_: [])
+    assert claims_of(tmp_path / "nodes", "n2").try_claim(replacement(), [DATA]) is not None
 
 
 def test_a_claim_does_not_count_in_a_copy_of_the_project(tmp_path: Path, holder) -> None:
