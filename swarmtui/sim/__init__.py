@@ -10,6 +10,7 @@ networks, disks and clocks. It injects faults and checks invariants at every ste
     faults      random load and faults; `timed_faults` are triggered by rare states
     scheduling  the manager (`leader_manager`), `agents` and an `operator`; `transitions` checks task states
     clients     kv clients, whose `history` is checked by `linearizability`
+    watchers    watch those keys, checked by `watch_history`; `contenders` use a lock, checked by `lock_history`
     healing     clears all faults and checks that the cluster recovers; `epoch` recovers from a lost quorum
     cluster     one complete run
     soak        runs new seeds on all cores

@@ -26,6 +26,7 @@ from swarmtui.sim.testbed import Testbed
 from swarmtui.wire.node_calls import Fate, Outcome
 from swarmtui.wire.rules import NOT_LEADER
 
+KEY_PREFIX = "key-"
 NETWORK_DELAY_S = 0.0005  # mean delay between a client and a node
 REFUSAL_BACKOFF_S = 0.05  # extra wait after a refusal
 RETRY_S = (0.03, 0.4)  # range of the delay before a client with a session resends a write
@@ -41,7 +42,7 @@ class Clients:
         self.cluster = cluster
         self.history: list[Operation] = []
         parameters = cluster.parameters
-        self.keys = [f"key-{n}" for n in range(1, parameters.keys + 1)]
+        self.keys = [f"{KEY_PREFIX}{n}" for n in range(1, parameters.keys + 1)]
         self.all = [Client(self, f"c{n}") for n in range(1, parameters.clients + 1)]
         self.is_active = True
 

@@ -11,6 +11,7 @@ import attrs
 
 from swarmtui.raft.inputs import CampaignAsked
 from swarmtui.sim.clients import Clients
+from swarmtui.sim.contenders import Contenders
 from swarmtui.sim.epoch import NewEpoch
 from swarmtui.sim.faults import Faults
 from swarmtui.sim.healing import Healing
@@ -19,6 +20,7 @@ from swarmtui.sim.scenarios import parameters_for_seed
 from swarmtui.sim.scheduling import Scheduling
 from swarmtui.sim.testbed import Testbed
 from swarmtui.sim.timed_faults import TimedFaults
+from swarmtui.sim.watchers import Watchers
 
 
 class SimulationFailure(Exception):
@@ -57,6 +59,8 @@ class SimulatedCluster(Testbed):
         super().__init__(seed, parameters or parameters_for_seed(seed), trace)
         self.faults = Faults(self)
         self.clients = Clients(self)
+        self.watchers = Watchers(self)
+        self.contenders = Contenders(self)
         self.scheduling = Scheduling(self, self.faults.power)
         self.healing = Healing(self, self.faults, self.clients, self.scheduling)
         self.hooks.crash = self.faults.power.crash
@@ -71,12 +75,15 @@ class SimulatedCluster(Testbed):
         try:
             self.begin()
             self.run_until(self.parameters.duration_s)
+            self.contenders.end()
             self.healing.heal()
             self.scheduling.run_until_converged()
             self.healing.recover()
+            self.contenders.finish()
             self.healing.check_stable()
             self.healing.check_clients_are_served()
             self.clients.check()
+            self.watchers.check(self.clients.history)
             if self.parameters.loses_majority:
                 NewEpoch(self, self.faults, self.clients, self.healing).run()
         except Exception as error:
@@ -93,6 +100,8 @@ class SimulatedCluster(Testbed):
         first.feed(CampaignAsked())
         self.faults.begin()
         self.clients.begin()
+        self.watchers.begin()
+        self.contenders.begin()
         self.scheduling.begin()
 
     def outcome(self) -> Outcome:

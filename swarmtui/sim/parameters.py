@@ -79,6 +79,8 @@ class Parameters:
     client_rate: float = 10.0  # operations per second of one idle client
     client_patience_s: float = 1.0
     keys: int = 2
+    watchers: int = 0  # number of clients that watch those keys
+    contenders: int = 0  # number of clients that take turns at a lock
     attested: float = 0.0  # share of client reads that are quorum reads
     services: int = 0  # number of services; the real manager schedules them on simulated agents
     varied: bool = False  # also create and remove services of all modes, relabel nodes, and vary task endings

@@ -17,6 +17,8 @@ from swarmtui.client.errors import ClientError, Conflict, Refused, Unknown
 from swarmtui.objects.operations import Put, Remove, Transaction, Verdict
 from swarmtui.objects.records import KeyValue
 from swarmtui.sim.history import Ending, Kind, Operation
+from swarmtui.sim.lock_history import Hold
+from swarmtui.sim.watch_history import Watched
 from swarmtui.wire.node_calls import Fate, GetKey, Outcome, Propose, Proposed, Records
 from swarmtui.wire.rpc import FAILED_RULES
 
@@ -26,6 +28,7 @@ REFUSED_S = 0.1  # the pause after a refusal, so as not to flood a cluster witho
 KINDS = (Kind.GET, Kind.GET, Kind.GET, Kind.PUT, Kind.PUT, Kind.CAS, Kind.CAS, Kind.DELETE)
 CREATE_SHARE = 0.15  # the share of operations that create a new key, which is never written again
 CREATED = "created/"
+SHARED = "key-"  # the prefix of the keys that all clients use
 
 
 @attrs.define
@@ -37,6 +40,8 @@ class Record:
     refusals: Counter[str] = attrs.field(factory=Counter)
     answered_at: list[float] = attrs.field(factory=list)
     refused_keys: set[str] = attrs.field(factory=set)  # keys whose creation was refused
+    watches: list[Watched] = attrs.field(factory=list)
+    holds: list[Hold] = attrs.field(factory=list)
 
     def longest_gap_s(self) -> float:
         """Return the longest time without an acknowledged write."""

@@ -4,6 +4,7 @@
 - All managers hold the same keys.
 - Every acknowledged creation exists with its version and value, and no refused one does.
 - The history of each key is linearizable, and versions follow real time across all keys.
+- Watches report every change or its gap, and the lock has one holder at a time and reaches every waiter.
 """
 
 from __future__ import annotations
@@ -22,13 +23,18 @@ from swarmtui.agent.launcher.trees import MARK
 from swarmtui.client.errors import ClientError
 from swarmtui.objects.records import KeyValue, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.raft.errors import InvariantViolation
 from swarmtui.sim.explanation import explain
 from swarmtui.sim.history import Ending, Kind, Operation
 from swarmtui.sim.linearizability import Verdict, check_history, find_misordered_versions
+from swarmtui.sim.lock_history import check_holds
+from swarmtui.sim.watch_history import check_watch
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeReport, Records
+from tests.nemesis.coordination import LockUser, Watcher
 from tests.nemesis.faults import Log, Nemesis
 from tests.nemesis.machine import Machine
-from tests.nemesis.recorder import CREATED, Client, Record
+from tests.nemesis.recorder import CREATED, SHARED, Client, Record
 
 CONVERGE_TIMEOUT_S = 120.0  # how long a healed cluster may take to converge on a slow machine
 POLL_INTERVAL_S = 0.1
@@ -64,6 +70,8 @@ class StormPlan:
     managers: int = 5
     clients: int = 8
     keys: int = 6
+    watchers: int = 3
+    lock_users: int = 3
     only: tuple[str, ...] = ()  # the names of the faults to use; () means all
 
     @property
@@ -84,11 +92,14 @@ class Summary:
         counts = ", ".join(f"{count} {what}" for what, count in sorted(record.counts.items()))
         refusals = ", ".join(f"{count} {rule}" for rule, count in sorted(record.refusals.items())) or "none"
         faults = ", ".join(f"{count} {what}" for what, count in sorted(self.faults.items()))
+        missed = [change.missed for watch in record.watches for change in watch.changes]
         judged = ", ".join(f"{count} {verdict}" for verdict, count in sorted(self.judged.items()))
         return (
             f"nemesis seed {self.plan.seed}, {self.plan.seconds:g} s, {self.plan.managers} managers\n"
             f"  operations: {counts}\n  refused: {refusals}\n  faults: {faults}\n"
             f"  longest time without an acknowledged write: {record.longest_gap_s():.2f} s\n"
+            f"  watches: {len(record.watches)}, with {sum(missed)} of {len(missed)} changes marked as missed\n"
+            f"  times that the lock was held: {len(record.holds)}\n"
             f"  keys: {judged} (in {self.judged_in_s:.1f} s)"
         )
 
@@ -98,21 +109,32 @@ async def storm(cluster: swarmtui.Cluster, machine: Machine, plan: StormPlan, lo
     record = Record()
     rng = random.Random(f"nemesis {plan.seed}")
     nemesis = Nemesis(cluster, machine, random.Random(f"faults {plan.seed}"), log, plan.only)
-    keys = [f"key-{n}" for n in range(1, plan.keys + 1)]
+    keys = [f"{SHARED}{n}" for n in range(1, plan.keys + 1)]
     clients = [Client(cluster, record, f"c{n}", random.Random(rng.random()), keys) for n in range(1, plan.clients + 1)]
+    watchers = [Watcher(cluster, record, f"w{n + 1}", random.Random(rng.random())) for n in range(plan.watchers)]
+    users = [LockUser(cluster, record, f"l{n + 1}", random.Random(rng.random())) for n in range(plan.lock_users)]
     await wait_until_converged(cluster)
     enough = trio.Event()
-    async with trio.open_nursery() as nursery:
-        for client in clients:
-            nursery.start_soon(client.run, enough)
-        nursery.start_soon(nemesis.run, enough)
-        await trio.sleep(plan.seconds)
-        enough.set()
-    log("healed; waiting until the cluster is whole")
-    await until("everybody is a manager again who is to be one", nemesis.restore)
+    async with open_unwrapping_nursery() as waiting:  # these may need a healed cluster to finish
+        for user in (*watchers, *users):
+            waiting.start_soon(user.run, enough)
+        async with trio.open_nursery() as nursery:
+            for client in clients:
+                nursery.start_soon(client.run, enough)
+            nursery.start_soon(nemesis.run, enough)
+            await trio.sleep(plan.seconds)
+            enough.set()
+        log("healed; waiting until the cluster is whole")
+        await until("everybody is a manager again who is to be one", nemesis.restore)
+        with trio.move_on_after(CONVERGE_TIMEOUT_S):
+            while not all(user.is_finished for user in users):
+                await trio.sleep(POLL_INTERVAL_S)
+        waiting.cancel_scope.cancel()
+    judge_lock(record, [user.name for user in users if not user.is_finished])
     await wait_until_converged(cluster)
     await until("the tasks are as wanted", lambda: check_tasks(cluster))
     await final_reads(cluster, record, keys)
+    await judge_watches(record, watchers)
     check_replicas_agree(await contents(cluster), record)
     began = time.perf_counter()
     judged = judge_history(record.history)
@@ -218,6 +240,26 @@ def check_replicas_agree(found: dict[str, dict[str, tuple[int, bytes]]], record:
     impossible = sorted(record.refused_keys & set(kept))
     if impossible:
         raise Violation(f"refused, and there all the same: {', '.join(impossible)}")
+
+
+def judge_lock(record: Record, still_waiting: list[str]) -> None:
+    try:
+        check_holds(record.holds, still_waiting)
+    except InvariantViolation as error:
+        raise Violation(str(error)) from None
+
+
+async def judge_watches(record: Record, watchers: list[Watcher]) -> None:
+    try:
+        for watch in record.watches:
+            check_watch(watch, record.history)
+        for watcher in (one for one in watchers if one.lists):
+            with trio.fail_after(CONVERGE_TIMEOUT_S):
+                check_watch(await watcher.watch_to_the_end(), record.history)
+    except trio.TooSlowError:
+        raise Violation(f"a watch did not report the last write within {CONVERGE_TIMEOUT_S:g} s") from None
+    except InvariantViolation as error:
+        raise Violation(str(error)) from None
 
 
 def judge_history(history: list[Operation]) -> dict[str, int]:

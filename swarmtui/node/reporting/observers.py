@@ -14,7 +14,7 @@ import attrs
 import trio
 
 from swarmtui.node.reporting.events import READER_EVENTS_MAX, Events
-from swarmtui.node.reporting.record_steps import all_records, each_change, latest_changes
+from swarmtui.node.reporting.record_steps import all_records, each_change, latest_changes, wanted_changes
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Task
@@ -176,7 +176,7 @@ class Observers:
                     for answer in all_records(store, tables, call.prefix):
                         yield answer
                 elif changes:
-                    wanted = [one for one in changes if one.index > call.after and one.id.startswith(call.prefix)]
+                    wanted = wanted_changes(changes, call)
                     if wanted:
                         for answer in each_change(wanted, index) if call.each else latest_changes(wanted, index):
                             yield answer

@@ -8,7 +8,7 @@ from typing import cast
 from swarmtui.objects.records import TABLES, AnyRecord, KeyValue
 from swarmtui.store import Store
 from swarmtui.store.watch import Change
-from swarmtui.wire.node_calls import RecordsChanged
+from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
 
 RECORDS_PER_ANSWER_MAX = 1_000
 VALUES_BYTES_MAX = 1024 * 1024  # bytes of `kv` values in one answer of `each_change`
@@ -31,6 +31,11 @@ def all_records(store: Store, tables: frozenset[str], prefix: str) -> list[Recor
         RecordsChanged(store.index, start == 0, records[start : start + most], more=start + most < len(records))
         for start in range(0, max(1, len(records)), most)
     ]
+
+
+def wanted_changes(changes: Sequence[Change], call: WatchRecords) -> list[Change]:
+    """Return the changes that the call asks for. A node that is behind also applies some from before `after`."""
+    return [one for one in changes if one.index > call.after and one.id.startswith(call.prefix)]
 
 
 def latest_changes(changes: Sequence[Change], index: int) -> Iterator[RecordsChanged]:
