@@ -37,6 +37,7 @@ OPTIONAL = frozenset(
         "Service.previous_image_id",
         "Service.restarted",
         "Service.update_status",
+        "ListRecords.omit_values",  # only saves time
         "PowerNode.order",  # only groups faults in the console
         "TaskOutput.since",  # the client filters the answer too
         "WatchRecords.after",  # the client compares snapshots instead

@@ -13,7 +13,7 @@ import attrs
 import trio
 
 from swarmtui.client.changes import change_spec
-from swarmtui.client.errors import NoHost, NoLeader, NoQuorum, Refused, Unknown
+from swarmtui.client.errors import NoHost, NoLeader, NoQuorum, NotReached, Refused, Unknown
 from swarmtui.client.status import ClusterStatus
 from swarmtui.client.waiting import POLL_INTERVAL_S, OnProgress, ignore_progress, wait_until
 from swarmtui.objects.identifiers import new_id
@@ -25,10 +25,12 @@ from swarmtui.objects.states import Availability, NodeRole, NodeState, UpdateOrd
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.host_calls import HostReport, Power
 from swarmtui.wire.node_calls import Consistency, Done, GetStatus, MayLeave, NodeReport, PeerReport, Records
+from swarmtui.wire.rules import NOT_A_MANAGER, NOT_LEADER
 
 ROLE_TIMEOUT_S = 30.0  # for a role change to complete, or a new node to become ready
 LEADER_TIMEOUT_S = 3.0  # for an election to finish
 QUORUM_TIMEOUT_S = 1.0  # before reporting a missing quorum, since managers may be starting
+NO_LEADER_TO_ASK = "no leader is available to check whether quorum would be lost; try again"
 
 # The command that brings a node back from each state.
 _START_COMMANDS = {"stopped": "start", "down": "start", "paused": "resume"}
@@ -145,10 +147,25 @@ class Nodes:
 
     async def _check_demotable(self, node: Node) -> None:
         """Raise Refused if demoting the node would lose the quorum."""
-        leader = await self._wait_for_leader()
-        answer = await self._cluster.ask(leader, MayLeave(node.id))
-        if isinstance(answer, Done) and answer.refused:
-            raise Refused("quorum", f"{node.name} cannot be demoted: {answer.refused}")
+        deadline = trio.current_time() + LEADER_TIMEOUT_S
+        while (why := await self._why_not_leave(await self._wait_for_leader(), node.id)) is None:
+            if trio.current_time() > deadline:
+                raise NoLeader(NO_LEADER_TO_ASK)
+            await trio.sleep(POLL_INTERVAL_S)
+        if why:
+            raise Refused("quorum", f"{node.name} cannot be demoted: {why}")
+
+    async def _why_not_leave(self, leader: str, node_id: str) -> str | None:
+        """Return why the manager may not leave, "" if it may, or None if `leader` has failed or no longer leads."""
+        try:
+            answer = await self._cluster.ask(leader, MayLeave(node_id))
+        except (NotReached, Unknown):
+            return None
+        except Refused as error:
+            if error.rule in (NOT_LEADER, NOT_A_MANAGER):
+                return None
+            raise
+        return answer.refused if isinstance(answer, Done) else ""
 
     async def _wait_for_leader(self) -> str:
         """Return the leader's name, waiting briefly for an election. Raises NoQuorum, NoLeader."""
@@ -163,7 +180,7 @@ class Nodes:
                 if is_lost and trio.current_time() >= begun + QUORUM_TIMEOUT_S:
                     raise NoQuorum(quorum.reachable, quorum.needed, quorum.voters)
                 await trio.sleep(POLL_INTERVAL_S)
-        raise NoLeader("no leader is available to check whether quorum would be lost; try again")
+        raise NoLeader(NO_LEADER_TO_ASK)
 
     async def _is_worker(self, node_id: str) -> bool:
         found = await self._find(node_id)
@@ -179,7 +196,7 @@ class Nodes:
             return None
         try:
             answer = await self._cluster.ask(status.leader, GetStatus())
-        except (Refused, Unknown):
+        except (NotReached, Refused, Unknown):
             return None
         return answer if isinstance(answer, NodeReport) else None
 
@@ -206,10 +223,9 @@ class Nodes:
         if status.leader is None:
             return _no_leader_message(status)
         try:
-            answer = await self._cluster.ask(status.leader, MayLeave(node_id))
-        except (Refused, Unknown):
+            return await self._why_not_leave(status.leader, node_id) or ""
+        except Refused:
             return ""
-        return answer.refused if isinstance(answer, Done) else ""
 
     # ---- join and leave ----
 

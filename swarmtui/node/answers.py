@@ -14,6 +14,7 @@ from itertools import accumulate
 from typing import cast
 
 import attrs
+import msgspec
 import trio
 
 from swarmtui.agent.agent import Agent
@@ -23,6 +24,7 @@ from swarmtui.node.replication.writes import WriteRouter
 from swarmtui.node.reporting.log_lines import log_lines
 from swarmtui.node.reporting.observers import Observers
 from swarmtui.objects.manifest import NodeEntry
+from swarmtui.objects.operations import KEY_BYTES_MAX
 from swarmtui.objects.records import TABLES, AnyRecord, KeyValue, Record, Task
 from swarmtui.raft.attestation import Attestation
 from swarmtui.raft.configuration import Member
@@ -40,7 +42,7 @@ from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.key_calls import KEYS_BYTES_MAX, KEYS_PER_CALL_MAX, QUORUM_NODES_MAX, Attest, GetKeys, KeyRows
 from swarmtui.wire.responder import Answering
 from swarmtui.wire.rpc import CallRejected
-from swarmtui.wire.rules import NO_QUORUM, NOT_A_MANAGER
+from swarmtui.wire.rules import NO_QUORUM, NOT_A_MANAGER, NOT_LEADER
 from swarmtui.wire.task_calls import EnterTask, SignalTask, TaskOutput
 
 REACHABLE_WITHIN_S = 1.5  # a peer is unreachable after this much silence (at least two election timeouts)
@@ -118,7 +120,10 @@ class Answers:
                 self._require_manager().take_snapshot()
                 return node_calls.Done("taking a snapshot")
             case node_calls.MayLeave():
-                return node_calls.Done(refused=self._require_manager().why_not_removable(call.node_id))
+                manager = self._require_manager()
+                if manager.consensus.status().role is not Role.LEADER:
+                    raise CallRejected(NOT_LEADER, f"{self.node.name} is not the leader; ask the leader")
+                return node_calls.Done(refused=manager.why_not_removable(call.node_id))
             case node_calls.ReadRole():
                 return node_calls.Done(refused=await self.reload_role())
             case node_calls.SetLinkFaults():
@@ -334,9 +339,15 @@ def _check_count(count: int, limit: int, noun: str) -> None:
         raise CallRejected("too-many", f"{count} {noun}, at most {limit} in one call")
 
 
+def _without_value(key: KeyValue) -> KeyValue:
+    # Copying a million small keys would take longer than sending their values.
+    return msgspec.structs.replace(key, value=b"") if len(key.value) > KEY_BYTES_MAX else key
+
+
 def _select_records(store: Store, table: str, call: node_calls.ListRecords) -> list[Record]:
     if table == KeyValue.TABLE:
-        return list(store.keys(call.prefix))
+        keys = store.keys(call.prefix)
+        return [_without_value(key) for key in keys] if call.omit_values else list(keys)
     if table == Task.TABLE and (call.service_id or call.node_id):
         return list(store.tasks(service_id=call.service_id or None, node_id=call.node_id or None))
     return (

@@ -122,8 +122,7 @@ class ConsensusMembers:
         core, leaving = self._consensus.core, self._consensus.member_ids(node_id)
         if not leaving:
             return ""
-        if not isinstance(core.role, Leader):
-            return "this manager is not the leader; ask the leader"
+        assert isinstance(core.role, Leader), "only the leader is asked"
         current = core.members.current
         if set(current.voter_ids) <= set(leaving):
             return f"{core.name(leaving[0])} is the last manager of the swarm"

@@ -156,6 +156,7 @@ class ListRecords:
     node_id: str = ""
     prefix: str = ""
     timeout_s: float = 5.0
+    omit_values: bool = False  # the caller needs no `kv` values, so large ones are left empty
 
 
 @attrs.frozen

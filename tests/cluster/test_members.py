@@ -14,12 +14,13 @@ import pytest
 import trio
 
 import swarmtui
-from swarmtui.client import ClientError
+from swarmtui.client import ClientError, Refused
 from swarmtui.objects.records import Node
 from swarmtui.raft.configuration import decode_configuration
 from swarmtui.raft.entries import EntryKind
 from swarmtui.storage.log import RaftStorage
-from swarmtui.wire.node_calls import GetStatus, NodeReport
+from swarmtui.wire.node_calls import GetStatus, MayLeave, NodeReport
+from swarmtui.wire.rules import NOT_LEADER
 from tests.cluster.conftest import FILE, RealCluster, ended, is_whole
 from tests.ports import free_port
 from tests.waiting import wait_for
@@ -285,3 +286,14 @@ def _member_addresses(real: RealCluster) -> list[str]:
     storage.close()
     newest = [entry.data for entry in storage.restored.entries if entry.kind is EntryKind.CONFIGURATION][-1]
     return [member.address for member in decode_configuration(newest).members]
+
+
+def test_a_follower_refers_the_question_of_a_demotion_to_the_leader(shared: RealCluster):
+    follower = shared.followers()[0]
+
+    async def refusal(client: swarmtui.Cluster) -> str:
+        with pytest.raises(Refused) as refused:
+            await client.ask(follower, MayLeave("any"))
+        return refused.value.rule
+
+    assert shared.ask(refusal) == NOT_LEADER
