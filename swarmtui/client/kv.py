@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import AbstractAsyncContextManager
 
 from swarmtui.client.arguments import as_bytes, as_text
@@ -14,7 +14,7 @@ from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Remove, Transaction, Verdict
 from swarmtui.objects.records import KeyValue
-from swarmtui.wire.node_calls import Consistency
+from swarmtui.wire.node_calls import Consistency, ListRecords
 
 
 class KeyList(list[KeyValue]):
@@ -54,6 +54,11 @@ class Keys:
         """Return all keys with this prefix, sorted, and the `version` to watch from."""
         records = await self._state.records(KeyValue.TABLE, consistency=consistency, prefix=as_text("prefix", prefix))
         return KeyList((record for record in records.records if isinstance(record, KeyValue)), records.index)
+
+    async def names(self, prefix: str = "", *, consistency: Consistency = Consistency.LINEARIZABLE) -> Sequence[str]:
+        """Return the keys with this prefix, sorted, without fetching their values."""
+        call = ListRecords((KeyValue.TABLE,), consistency, prefix=as_text("prefix", prefix), omit_values=True)
+        return [record.id for record in (await self._state.read(call)).records]
 
     def lock(
         self,

@@ -11,7 +11,7 @@ import attrs
 import trio
 
 from swarmtui.wire.admission import Refusal
-from swarmtui.wire.answers import RECORDS_PER_PART, SPLITTABLE, split_in_half
+from swarmtui.wire.answers import SPLITTABLE, split, split_in_half
 from swarmtui.wire.calls import ALLOWED, Answer, Call, PeerRole
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.channels import Channel
@@ -143,16 +143,24 @@ class Responder:
     async def _send(self, id: int, answer: Answer, channel: Channel, stream: _RunningCall | None = None) -> None:
         """Send a response, in parts if it is a long list of records.
 
-        Each part is encoded only when the queue has room for it, so a hundred thousand records neither block the event
-        loop nor sit in memory as one frame.
+        Each part is encoded only when the one before it is queued and other tasks have run, so a long list neither
+        blocks the event loop nor sits in memory as one frame.
         """
+        if not isinstance(answer, SPLITTABLE):
+            await self._send_part(id, answer, channel, stream, more=False)
+            return
+        for part, more in split(answer):
+            await self._send_part(id, part, channel, stream, more=more)
+            if more:
+                await trio.lowlevel.checkpoint()
+
+    async def _send_part(
+        self, id: int, answer: Answer, channel: Channel, stream: _RunningCall | None, *, more: bool
+    ) -> None:
         unsent = [answer]
         while unsent:
             part = unsent.pop()
-            if isinstance(part, SPLITTABLE) and len(part.records) > RECORDS_PER_PART:
-                unsent += reversed(split_in_half(part))
-                continue
-            reply = Reply(id, redact(self._role, part), more=stream is not None or bool(unsent))
+            reply = Reply(id, redact(self._role, part), more=more or stream is not None or bool(unsent))
             if stream is not None:
                 await stream.use_credit()
             try:
@@ -161,8 +169,9 @@ class Responder:
                 with trio.move_on_after(self._unread_limit_s if stream is None else math.inf) as limit:
                     await self._connection.send(channel, reply)
                 if limit.cancelled_caught:
-                    await self._connection.aclose(f"a response was not read for {self._unread_limit_s:g} s")
-                    return
+                    reason = f"a response was not read for {self._unread_limit_s:g} s"
+                    await self._connection.aclose(reason)
+                    raise ConnectionEnded(reason)
             except MessageTooLong:
                 if not isinstance(part, SPLITTABLE) or len(part.records) < 2:
                     raise

@@ -75,10 +75,13 @@ class Caller:
         self._pending: dict[int, _PendingCall | AnswerStream] = {}
 
     async def call(self, call: Call, timeout_s: float = CALL_TIMEOUT_S) -> Answer:
-        """Send a call and return its answer. Raises NotSent (also if no time is left), Broken, CallRefused."""
-        pending = _PendingCall()
+        """Send a call and return its answer. Raises NotSent (also if no time is left), Broken, CallRefused.
+
+        The timeout starts again with each part of a long answer.
+        """
         timeout_s = max(0.0, timeout_s)
-        with trio.move_on_after(timeout_s):
+        with trio.move_on_after(timeout_s) as timeout:
+            pending = _PendingCall(timeout, timeout_s)
             id = await self._send_request(call, pending)
             try:
                 await pending.done.wait()
@@ -156,6 +159,8 @@ class Caller:
 class _PendingCall:
     """A call that waits for its single answer, which may arrive in parts."""
 
+    timeout: trio.CancelScope
+    timeout_s: float
     done: trio.Event = attrs.field(factory=trio.Event)
     sent: bool = False
     answer: Answer | None = None
@@ -172,6 +177,7 @@ class _PendingCall:
         else:
             self.parts.append(reply.answer)
             self.count += len(reply.answer.records)
+            self.timeout.deadline = trio.current_time() + self.timeout_s
             if not reply.more:
                 self.answer = join_records(self.parts)
                 self.done.set()

@@ -1,9 +1,10 @@
-"""Concurrent compare-and-swap, and catching up after log compaction."""
+"""Concurrent compare-and-swap, large values, and catching up after log compaction."""
 
 import concurrent.futures
 
 import pytest
 
+from swarmtui.wire.node_calls import ListRecords
 from tests.cluster.conftest import RealCluster
 from tests.waiting import wait_for
 
@@ -26,6 +27,20 @@ def test_of_eight_writers_with_one_version_exactly_one_succeeds(cluster: RealClu
             assert won in run.stderr
     assert cluster.run("kv", "cas", "seat", "0", "again", expect=1)
     assert cluster.run("kv", "cas", "new", "0", "first")
+
+
+def test_large_values_are_listed_whole_or_left_out(cluster: RealCluster):
+    cluster.up(managers=1)
+    values = {f"big/{number}": bytes([number]) * 1_000_000 for number in range(3)}
+
+    async def write_and_list(client):
+        for key, value in values.items():
+            await client.kv.put(key, value)
+        assert {one.key: one.value for one in await client.kv.list("big/")} == values
+        return await client.ask("n1", ListRecords(("kv",), omit_values=True))
+
+    assert [one.value for one in cluster.ask(write_and_list).records] == [b""] * 3
+    assert cluster.run("kv", "ls", "-q", "big/").stdout.split() == list(values)
 
 
 def test_a_restarted_manager_catches_up_by_snapshot(cluster: RealCluster):

@@ -85,6 +85,9 @@ class FakeKeys:
     ) -> Sequence[KeyValue]:
         return self._cluster.store.keys(prefix)
 
+    async def names(self, prefix: str = "", *, consistency: Consistency = Consistency.LINEARIZABLE) -> Sequence[str]:
+        return [key.id for key in self._cluster.store.keys(prefix)]
+
     async def watch(self, prefix: str = "", *, after: int = 0) -> AsyncIterator[Any]:
         for change in self.changes:
             if change.version > after:

@@ -7,7 +7,9 @@ import trio
 import trio.testing
 
 from swarmtui.objects.events import Event
-from swarmtui.objects.records import KeyValue
+from swarmtui.objects.records import Config, KeyValue, Service
+from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
+from swarmtui.wire import connection
 from swarmtui.wire.calls import ALLOWED, PeerRole
 from swarmtui.wire.channels import Channel
 from swarmtui.wire.host_calls import GetHost
@@ -277,6 +279,59 @@ async def test_a_long_list_travels_in_parts_and_arrives_whole(count, size):
     async with calling(node=Full()) as (caller, _):
         assert await caller.call(ListRecords(("kv",)), 30.0) == answer
         assert await caller.call(GetStatus()) == Done()
+
+
+@pytest.mark.parametrize("table", ["kv", "config", "service"])
+async def test_large_records_are_encoded_once_and_other_tasks_run_between_the_parts(monkeypatch, table: str):
+    """Encoding a whole list at once would keep a leader from sending heartbeats."""
+    spec = ServiceSpec("web", task_template=TaskSpec(ContainerSpec(env=("x" * 400_000,))))
+    records = {
+        "kv": keys(40, 400_000),
+        "config": tuple(Config(id=f"c{number}", name="big", data=bytes(400_000)) for number in range(40)),
+        "service": tuple(Service(id=f"s{number}", spec=spec) for number in range(40)),
+    }[table]
+    answer, encode_message = Records(7, 3, True, records), connection.encode_message
+    encoded_in_turn = [0]
+
+    def count_bytes(message):
+        body = encode_message(message)
+        encoded_in_turn[-1] += len(body)
+        return body
+
+    async def count_turns() -> None:
+        while True:
+            await trio.lowlevel.checkpoint()
+            encoded_in_turn.append(0)
+
+    class Full(Node):
+        async def one(self, call):
+            return answer
+
+    monkeypatch.setattr(connection, "encode_message", count_bytes)
+    async with calling(node=Full()) as (caller, _), trio.open_nursery() as nursery:
+        nursery.start_soon(count_turns)
+        assert await caller.call(ListRecords((table,)), 30.0) == answer
+        nursery.cancel_scope.cancel()
+    assert max(encoded_in_turn) < 3 * 2**20
+    assert sum(encoded_in_turn) < 41 * 400_000
+
+
+async def test_a_call_does_not_time_out_while_the_parts_of_its_answer_keep_arriving(autojump_clock):
+    class Accepting:
+        ended = None
+
+        def send_and_flush(self, channel, request) -> bool:
+            nursery.start_soon(answer_slowly, request.id)
+            return True
+
+    async def answer_slowly(id: int) -> None:
+        for more in (True, True, False):
+            await trio.sleep(4)
+            caller.handle(Reply(id, Records(7, 3, True, keys(1, 1)), more=more))
+
+    caller = Caller(Accepting())
+    async with trio.open_nursery() as nursery:
+        assert len((await caller.call(ListRecords(("kv",)), 5.0)).records) == 3
 
 
 async def test_a_large_reset_is_split_into_parts_of_which_only_the_first_resets():

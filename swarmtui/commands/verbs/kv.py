@@ -127,8 +127,12 @@ async def run_delete(context: Context, arguments: Arguments) -> None:
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
     prefix = arguments.get_text("prefix")
-    records = await context.cluster.kv.list(prefix, consistency=requested_consistency(arguments))
-    rows = [_key_row(record, context.wall()) for record in sorted(records, key=lambda record: record.id)]
+    if arguments.get_flag("quiet"):
+        names = await context.cluster.kv.names(prefix, consistency=requested_consistency(arguments))
+        rows = [Row({"key": name}) for name in sorted(names)]
+    else:
+        records = await context.cluster.kv.list(prefix, consistency=requested_consistency(arguments))
+        rows = [_key_row(record, context.wall()) for record in sorted(records, key=lambda record: record.id)]
     context.out.show(Listing(KEY_COLUMNS, rows, quiet="key"))
 
 
@@ -200,7 +204,8 @@ COMMANDS: tuple[Command, ...] = (
         name=("kv", "watch"),
         summary="Stream changes to keys",
         detail="Changes arrive in commit order, even if managers fail. If the watch falls thousands of changes "
-        "behind, or starts from a very old version, it prints a note and skips to the net changes since then.",
+        "behind, or starts from a very old version, it prints a note and skips to the net changes since then. "
+        "If it cannot name the keys that were deleted meanwhile, it says so; in JSON, that line has an empty key.",
         parameters=(AFTER, positional("prefix", required=False)),
         run=run_watch,
     ),

@@ -118,3 +118,10 @@ async def test_get_stale_works_without_a_quorum(run_command, cluster):
         await run_command("kv get a")
     (got,) = (await run_command("kv get --stale a")).items
     assert got.data == b"b"
+
+
+async def test_ls_quiet_fetches_no_values(run_command, cluster, monkeypatch):
+    await run_command("kv put big/a 1")
+    monkeypatch.delattr(type(cluster.kv), "list")
+    (listing,) = (await run_command("kv ls -q big/")).items
+    assert [row.values[listing.quiet] for row in listing.rows] == ["big/a"]
