@@ -1,6 +1,7 @@
 """Parses a Procfile: one shell command per line, such as `web: python app.py`.
 
 As in foreman, `PORT` is 5000 (or the shell's `PORT`) for the first line, and rises by 100 per line and by 1 per task.
+`PS` is the name and number of the task, such as `web.1`.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ PORT_FIRST = 5000
 PORT_STEP = 100
 LINES_MAX = 10_000
 
-_LINE = re.compile(r"\s*([A-Za-z0-9_.-]+)\s*:\s*(\S.*?)\s*")
+_LINE = re.compile(r"([A-Za-z0-9_.-]+)\s*:\s*(\S.*)")  # for a stripped line; matching its end here takes quadratic time
 
 
 def is_procfile(name: str) -> bool:
@@ -40,7 +41,7 @@ def read_procfile(text: str, source: Source) -> Located:
     for number, line in enumerate(lines, 1):
         if not line.strip() or line.lstrip().startswith("#"):
             continue
-        found = _LINE.fullmatch(line)
+        found = _LINE.fullmatch(line.strip())
         if found is None:
             refuse(number, _invalid_line_message(line.strip()))
         elif found[1] in services:
@@ -50,7 +51,7 @@ def read_procfile(text: str, source: Source) -> Located:
             line = as_plain_text(found[2]).replace("$", "$$")  # the shell must receive the command unchanged
             service = {
                 "command": ["sh", "-c", line],
-                "environment": {"PORT": f"{{{{add {port - 1} .Task.Slot}}}}"},
+                "environment": {"PORT": f"{{{{add {port - 1} .Task.Slot}}}}", "PS": f"{found[1]}.{{{{.Task.Slot}}}}"},
                 "stdin_open": True,  # asset watchers such as `esbuild --watch` exit at the end of their input
             }
             services[found[1]] = locate(service, source, number)

@@ -40,14 +40,24 @@ def test_a_procfile_command_keeps_its_stdin_open():
 )
 def test_an_auto_port_replaces_the_port_of_the_procfile(keys, variables):
     file = project("web: serve", f"services: {{web: {{{keys}}}}}", names=("Procfile", "more.yaml"))
-    assert file.services["web"].task_template.container_spec.env == variables
+    assert file.services["web"].task_template.container_spec.env == (*variables, "PS=web.{{.Task.Slot}}")
 
 
 @pytest.mark.parametrize(("environment", "first"), [({}, 5000), ({"PORT": "8000"}, 8000)])
 def test_ports_are_numbered_as_in_foreman(environment: dict[str, str], first: int) -> None:
     file = procfile("web: x\nworker: y\n", **environment)
-    ports = [service.task_template.container_spec.env for service in file.services.values()]
+    ports = [service.task_template.container_spec.env[:-1] for service in file.services.values()]
     assert ports == [(f"PORT={{{{add {first - 1} .Task.Slot}}}}",), (f"PORT={{{{add {first + 99} .Task.Slot}}}}",)]
+
+
+def test_ps_names_the_process_and_its_number_as_in_foreman() -> None:
+    assert "PS=worker.{{.Task.Slot}}" in procfile("worker: y").services["worker"].task_template.container_spec.env
+
+
+@pytest.mark.timeout(20)
+def test_a_line_with_many_spaces_is_read_in_linear_time() -> None:
+    command = f"echo{' ' * 300_000}x"
+    assert procfile(f"web: {command} ").services["web"].task_template.container_spec.args[-1] == command
 
 
 def test_a_name_may_have_a_dot() -> None:
