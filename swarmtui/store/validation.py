@@ -9,6 +9,8 @@ import re
 from collections.abc import Callable, Collection, Iterator
 from typing import Any
 
+import attrs
+
 from swarmtui.objects import codec, secret_references
 from swarmtui.objects.jobs import check_job
 from swarmtui.objects.operations import (
@@ -21,6 +23,7 @@ from swarmtui.objects.operations import (
     VALUE_BYTES_MAX,
     Advance,
     Create,
+    Operation,
     Put,
     Remove,
     Require,
@@ -43,6 +46,7 @@ from swarmtui.store.batching import written_objects
 
 ID_LENGTH_MAX = 64
 LABELS_MAX = 256
+SERVICE_BYTES_MAX = TRANSACTION_BYTES_MAX - 16 * 1024  # leaves room for its status and for small changes
 PROTOCOLS = ("tcp", "udp")
 
 _ID = re.compile(r"[A-Za-z0-9_.:-]+")
@@ -69,6 +73,8 @@ def check(transaction: Transaction, encoded_bytes: int | None = None) -> str | N
             return str(error)
     if encoded_bytes > TRANSACTION_BYTES_MAX:
         return f"a transaction can be at most {TRANSACTION_BYTES_MAX} bytes, not {encoded_bytes}"
+    if 2 * encoded_bytes > SERVICE_BYTES_MAX:  # otherwise no service in it can be too large
+        return next((fault for operation in transaction.operations for fault in _check_service_size(operation)), None)
     return None
 
 
@@ -92,6 +98,22 @@ def _check_update(operation: Update) -> Faults:
     if operation.version is None and operation.spec_version is None:
         yield f"an update of {operation.record.TABLE} {operation.record.id} must name the version that it replaces"
     yield from _check_record(operation.record)
+
+
+def _check_service_size(operation: Operation) -> Faults:
+    """Check that a service with a new spec can be changed again, which stores that spec a second time, for a rollback.
+
+    Other updates pass, so that a larger service from an earlier release can still be stopped and looked after.
+    """
+    if not isinstance(operation, Create | Update) or not isinstance(service := operation.record, Service):
+        return
+    if isinstance(operation, Create) or operation.spec_version is not None:
+        size = len(codec.encode(attrs.evolve(service, previous_spec=service.spec)))
+        if size > SERVICE_BYTES_MAX:
+            yield (
+                f"service {service.name} is too large: with the copies of its settings it needs {size} bytes, "
+                f"at most {SERVICE_BYTES_MAX}; move large values to a config or a file"
+            )
 
 
 def _check_reference(operation: Remove | Require) -> Faults:

@@ -8,6 +8,7 @@ import pytest
 from swarmtui.objects.operations import Advance, Create, Operation, Put, Remove, Require, Transaction, Update
 from swarmtui.objects.records import Config, KeyValue, Node, Secret, Service, Task, TaskStatus
 from swarmtui.objects.specs import (
+    ContainerSpec,
     EndpointSpec,
     NodeSpec,
     PortConfig,
@@ -107,3 +108,18 @@ def test_an_oversized_transaction_is_refused() -> None:
     assert fault is not None
     assert "a transaction can be at most 1572864 bytes, not 2097" in fault
     assert check(large, encoded_bytes=10) is None
+
+
+@pytest.mark.parametrize(
+    ("size", "is_from_file", "is_accepted"),
+    [(750_000, False, True), (900_000, False, False), (500_000, True, True), (600_000, True, False)],
+)
+def test_a_service_is_accepted_only_if_it_can_be_changed_later(size: int, is_from_file: bool, is_accepted: bool):
+    large = service(task_template=TaskSpec(ContainerSpec(env=("x" * size,))))
+    large = attrs.evolve(large, file_spec=large.spec if is_from_file else None)
+    scaled = attrs.evolve(large, previous_spec=large.spec)
+    assert (check(Transaction((Update(scaled, spec_version=3),))) is None) == is_accepted
+    for operation in (Create(large), Update(attrs.evolve(large, previous_spec=service().spec), spec_version=3)):
+        fault = check(Transaction((operation,)))
+        assert fault is None if is_accepted else "service web is too large" in fault
+    assert check(Transaction((Update(large, version=3),))) is None, "an earlier release may have accepted it"
