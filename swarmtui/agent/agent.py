@@ -173,6 +173,9 @@ class Agent:
             return _yield_once(OutputLines(task_id, (), str(error)))
         if not directory.path.is_dir():
             return _yield_once(OutputLines(task_id, (), f"{self._node.name} has no output for task {task_id}"))
+        runner = self._runners.get(task_id)
+        if runner is not None and runner.status.state >= TaskState.STARTING and directory.is_output_deleted:
+            return _yield_once(OutputLines(task_id, (), "its output was deleted; restart the task to get new output"))
         return read_output(task_id, directory.output, tail, follow, lambda: task_id in self._runners, since)
 
     # ---- running ----

@@ -43,3 +43,16 @@ def test_output_health_checks_and_journals_change_no_file_of_the_project(cluster
     assert "line" in cluster.run("logs", "web").stdout
     cluster.run("down", "--volumes", "--yes")
     assert not output.exists()
+
+
+@pytest.mark.slow
+def test_logs_says_that_the_state_directory_was_deleted_until_the_task_is_restarted(cluster: RealCluster) -> None:
+    cluster.up(FILE)
+    output = find_output(cluster.data)
+    assert output is not None
+    output.rename(cluster.directory / "deleted")  # unlike a deletion, this cannot race with the writers
+    told = cluster.run("logs", "web").stderr
+    assert "its output was deleted; restart the task" in told
+    assert "no output since" not in told
+    cluster.run("restart", "web")
+    assert "line" in cluster.run("logs", "web").stdout

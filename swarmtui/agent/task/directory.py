@@ -71,8 +71,16 @@ class TaskDirectory:
                 for directory in (shared.parent, shared):
                     directory.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
                 return shared
-            (self.path / OUTPUT_NAME).touch(PRIVATE_FILE)  # The `output` property looks for this file.
+        (self.path / OUTPUT_NAME).touch(PRIVATE_FILE)  # `output` and `is_output_deleted` look for this file.
         return self.path
+
+    @property
+    def is_output_deleted(self) -> bool:
+        """Whether the place that `make_with_output` returned is gone, as after a deletion of the state directory."""
+        if any(self.path.glob(f"{OUTPUT_NAME}*")):
+            return False
+        shared = self._external_output_path()
+        return shared is None or not shared.is_dir()
 
     def remove(self) -> None:
         if (shared := self._external_output_path()) is not None:

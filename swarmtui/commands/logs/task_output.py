@@ -27,6 +27,7 @@ from swarmtui.commands.query.listing_options import NO_RESOLVE
 from swarmtui.commands.query.targets import EVERY_KIND, Kind
 from swarmtui.commands.query.time_span import SINCE, UNTIL
 from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
+from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
 
@@ -77,18 +78,19 @@ async def show_logs(
     def find(now: View) -> list[Source]:
         return resolve_sources(words, now, arguments, kinds, started_at)
 
+    is_explained = False
     if request.follow:
         view = await fetch_view(context, "node", "service", "task")
         await _follow_logs(context, request, view, find(view), find, lines)
     elif words:
-        await _show_from_nodes(context, request, find(await fetch_view(context, "node", "service", "task")), lines.show)
+        sources = find(await fetch_view(context, "node", "service", "task"))
+        is_explained = await _show_from_nodes(context, request, sources, lines.show)
     else:  # the status is needed only to resolve targets, and fetching it polls every node
         tables = await fetch(context, "node", "task")
-        await _show_from_nodes(
-            context, request, sources_for_tasks(tables.tasks, tables.node_names, arguments, started_at), lines.show
-        )
+        sources = sources_for_tasks(tables.tasks, tables.node_names, arguments, started_at)
+        is_explained = await _show_from_nodes(context, request, sources, lines.show)
     lines.finish()
-    if started_at and request.tail and not lines.any:
+    if started_at and request.tail and not (lines.any or is_explained):
         context.out.show(Note("no output since the cluster started; for earlier output, use: logs --all"))
 
 
@@ -111,18 +113,22 @@ async def _cluster_start_time(context: Context) -> float:
     return started_at if started_at <= context.wall() else 0.0
 
 
-async def _show_from_nodes(context: Context, request: LogRequest, sources: Sequence[Source], show: Show) -> None:
+async def _show_from_nodes(context: Context, request: LogRequest, sources: Sequence[Source], show: Show) -> bool:
     paused = await paused_nodes(context.cluster)
     skipped = {source.prefix: source.node_name for source in sources if source.task.node_id in paused}
     sources = [source for source in sources if source.task.node_id not in paused]
-    await _show_past_output(context, request, sources, show, context.cluster.stream, FIRST_RESPONSE_TIMEOUT_S)
+    is_explained = await _show_past_output(
+        context, request, sources, show, context.cluster.stream, FIRST_RESPONSE_TIMEOUT_S
+    )
     for prefix, node in skipped.items():
         context.out.show(Note(f"{prefix}: {node} is paused, so its output is not shown"))
+    return is_explained
 
 
 async def _show_past_output(
     context: Context, request: LogRequest, sources: Sequence[Source], show: Show, stream: Stream, timeout_s: float
-) -> None:
+) -> bool:
+    """Print the stored output. Return whether a note said that the output of a running task is missing."""
     past, notes = PastMerger(show, sources), _MissingOutputNotes(context)
 
     async def read(source: Source) -> None:
@@ -144,6 +150,7 @@ async def _show_past_output(
             context.out.show(Note(f"{source.prefix}: {text}"))
         await notes.flush()
         nursery.cancel_scope.cancel()
+    return notes.concern_running_task
 
 
 async def _follow_logs(
@@ -212,6 +219,7 @@ class _MissingOutputNotes:
     """
 
     _context: Context
+    concern_running_task: bool = False  # whether a note about a running task was printed
     _printed: set[str] = attrs.field(factory=set)
     _with_output: set[str] = attrs.field(factory=set)  # IDs of the tasks and services that have output
     _held: list[tuple[Source, str]] | None = attrs.field(factory=list)  # None once the past output has been printed
@@ -238,6 +246,7 @@ class _MissingOutputNotes:
         for source, missing in sources_without_output:
             cause = source.task.status.error or errors.get(source.task.id)
             text = f"{source.prefix}: {cause}; {missing}" if cause else f"{source.prefix}: {missing}"
+            self.concern_running_task |= source.task.status.state is TaskState.RUNNING
             if text not in self._printed:
                 self._printed.add(text)
                 self._context.out.show(Note(text))
