@@ -21,6 +21,7 @@ from __future__ import annotations
 
 import fcntl
 import json
+import shutil
 import tarfile
 import tempfile
 from collections.abc import Iterator
@@ -63,6 +64,20 @@ class StoredCluster:
             finally:
                 ended(real)
 
+    @contextmanager
+    def restored(self, directory: Path) -> Iterator[RealCluster]:
+        """Start a new cluster from the backup of a Compose project, on free ports."""
+        real = RealCluster(self.unpack(directory).parent)
+        shutil.rmtree(real.data)
+        file = real.directory / "compose.yaml"
+        lines = file.read_text().splitlines(keepends=True)
+        file.write_text("".join(line for line in lines if not ("address" in line or "nodes:" in line)))
+        try:
+            real.run("up", "-d", "--restore", "backup.swarm", expect=None)  # a paused update is still paused
+            yield real
+        finally:
+            ended(real)
+
 
 FORMAT_1 = StoredCluster("format-1", "shop")
 FORMAT_2 = StoredCluster("format-2", "store")
@@ -74,3 +89,13 @@ def expected(real: RealCluster, name: str) -> Any:
     """Return the parsed output that the released version printed."""
     text = (real.directory / "expected" / name).read_text()
     return [json.loads(line) for line in text.splitlines()] if name.endswith("l") else json.loads(text)
+
+
+def assert_has_the_stored_state(real: RealCluster) -> None:
+    """Compare the keys and services of VERSION_0_6 or VERSION_0_7 with what that version printed."""
+    assert real.run("kv", "ls", "--format", "json").json == expected(real, "keys.jsonl")
+    for before in expected(real, "services.json"):
+        (now,) = json.loads(real.run("service", "inspect", before["Spec"]["Name"]).stdout)
+        if before["Spec"]["Name"] in ("paused", "mail"):  # `up` starts these again, which counts as a restart
+            now["Spec"]["TaskTemplate"]["ForceUpdate"] = before["Spec"]["TaskTemplate"]["ForceUpdate"]
+        assert (now["ID"], now["Spec"]) == (before["ID"], before["Spec"])

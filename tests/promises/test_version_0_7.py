@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import json
-import shutil
 from collections.abc import Iterator
 
 import pytest
 
-from tests.cluster.conftest import RealCluster, ended
-from tests.promises.released import VERSION_0_7, expected
+from tests.cluster.conftest import RealCluster
+from tests.promises.released import VERSION_0_7, assert_has_the_stored_state
 from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -19,15 +17,6 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 def harbor(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
     with VERSION_0_7.running(tmp_path_factory.mktemp("version-0.7")) as real:
         yield real
-
-
-def assert_has_the_stored_state(real: RealCluster) -> None:
-    assert real.run("kv", "ls", "--format", "json").json == expected(real, "keys.jsonl")
-    for before in expected(real, "services.json"):
-        (now,) = json.loads(real.run("service", "inspect", before["Spec"]["Name"]).stdout)
-        if before["Spec"]["Name"] in ("paused", "mail"):  # `up` starts these again, which counts as a restart
-            now["Spec"]["TaskTemplate"]["ForceUpdate"] = before["Spec"]["TaskTemplate"]["ForceUpdate"]
-        assert (now["ID"], now["Spec"]) == (before["ID"], before["Spec"])
 
 
 def test_keys_and_services_are_unchanged(harbor: RealCluster) -> None:
@@ -61,16 +50,7 @@ def test_the_recording_has_its_failover_and_rollback(harbor: RealCluster) -> Non
 
 
 def test_the_backup_is_restored_without_repeating_its_job(tmp_path) -> None:
-    real = RealCluster(VERSION_0_7.unpack(tmp_path).parent)
-    shutil.rmtree(real.data)
-    file = real.directory / "compose.yaml"
-    file.write_text(
-        "".join(line for line in file.read_text().splitlines(True) if not ("address" in line or "nodes:" in line))
-    )
-    try:
-        real.run("up", "-d", "--restore", "backup.swarm", expect=None)  # the update of `paused` is still paused
+    with VERSION_0_7.restored(tmp_path) as real:
         real.wait_running("web", 1)
         assert_has_the_stored_state(real)
         assert (real.directory / "ran").read_text().split() == ["mail"] * 2
-    finally:
-        ended(real)
