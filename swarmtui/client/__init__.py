@@ -9,6 +9,7 @@ From the public interface down:
     temporary         `start`, which runs a project on a temporary cluster and connects to it
     discovery         finds the cluster's directory
     cluster           `Cluster`, whose methods are in kv, locks, services, nodes, tasks, secrets, events and backup
+    lock_claim        the rules of a lock, and key_changes those of a watch; the simulator runs both
     power, health     kill, stop and restart services and tasks; wait until they are healthy
     targets           resolves an argument such as leader, web or web.2
     status, quorum    query all nodes and determine the leader and the fault tolerance

@@ -24,7 +24,6 @@ from swarmtui.node.replication.writes import WriteRouter
 from swarmtui.node.reporting.log_lines import log_lines
 from swarmtui.node.reporting.observers import Observers
 from swarmtui.objects.manifest import NodeEntry
-from swarmtui.objects.operations import KEY_BYTES_MAX
 from swarmtui.objects.records import TABLES, AnyRecord, KeyValue, Record, Task
 from swarmtui.raft.attestation import Attestation
 from swarmtui.raft.configuration import Member
@@ -46,6 +45,7 @@ from swarmtui.wire.rules import NO_QUORUM, NOT_A_MANAGER, NOT_LEADER
 from swarmtui.wire.task_calls import EnterTask, SignalTask, TaskOutput
 
 REACHABLE_WITHIN_S = 1.5  # a peer is unreachable after this much silence (at least two election timeouts)
+SMALL_VALUE_BYTES = 1024  # sending such a value takes less time than copying its key without it
 
 
 @attrs.define
@@ -340,8 +340,7 @@ def _check_count(count: int, limit: int, noun: str) -> None:
 
 
 def _without_value(key: KeyValue) -> KeyValue:
-    # Copying a million small keys would take longer than sending their values.
-    return msgspec.structs.replace(key, value=b"") if len(key.value) > KEY_BYTES_MAX else key
+    return msgspec.structs.replace(key, value=b"") if len(key.value) > SMALL_VALUE_BYTES else key
 
 
 def _select_records(store: Store, table: str, call: node_calls.ListRecords) -> list[Record]:
