@@ -85,5 +85,13 @@ class NotHealthy(ClientError):
     """Services did not become healthy in time. The message ends with their last output."""
 
 
+class OldPortWarning(UserWarning):
+    """`start` replaced the published `port`, and a service that still uses it would reach another program."""
+
+    def __init__(self, text: str, port: int = 0) -> None:
+        super().__init__(text)
+        self.port = port
+
+
 class StartFailed(ClientError):
     """`start` could not run the project. If a service failed, the message ends with its last output."""

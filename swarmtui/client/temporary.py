@@ -1,16 +1,16 @@
 """`start`: runs a project on a temporary cluster and connects to it.
 
 A separate process, `swarmtui.commands.temporary`, creates and owns the cluster, so that it is removed even if the
-caller is killed. That process gets a `StartRequest` as its argument and prints a `StartReply` as one line of JSON. When
-its standard input has a byte or is closed, it removes the cluster and exits. If the removal fails, it prints a second
-reply.
+caller is killed. That process gets a `StartRequest` as its argument and prints a `StartReply` as one line of JSON,
+after one for each warning. When its standard input has a byte or is closed, it removes the cluster and exits. If the
+removal fails, it prints another reply.
 """
 
 from __future__ import annotations
 
-import json
 import os
 import subprocess
+import warnings
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
@@ -21,8 +21,8 @@ import trio
 from swarmtui.client.arguments import as_names, as_text
 from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.client.connection import Connection
-from swarmtui.client.errors import ClientError, StartFailed
-from swarmtui.objects.codec import encode_json
+from swarmtui.client.errors import ClientError, OldPortWarning, StartFailed
+from swarmtui.objects.codec import decode_json, encode_json
 from swarmtui.program import command
 
 OWNER_MODULE = "swarmtui.commands.temporary"
@@ -40,12 +40,19 @@ class StartRequest:
     timeout_s: float | None = None
 
 
+@attrs.frozen
+class PortWarning:
+    port: int
+    text: str
+
+
 @attrs.frozen(kw_only=True)
 class StartReply:
-    """The `.swarmtui/` of the healthy cluster, or an error."""
+    """The `.swarmtui/` of the healthy cluster, an error, or a warning that precedes one of these."""
 
     directory: str = ""
     error: str = ""
+    warning: PortWarning | None = None
 
 
 def start(
@@ -60,7 +67,7 @@ def start(
     timeout_s: float | None = None,
 ) -> Connection:
     """Run a project on a temporary cluster, wait until it is healthy, and connect to it. Leaving the `with` or `async
-    with` block removes the cluster and its volumes. Raises StartFailed.
+    with` block removes the cluster and its volumes. Raises StartFailed. Warns with OldPortWarning.
 
     `files`, `services`, `profiles`, `managers`, `workers` and `timeout_s` are as for `swarmtui up`. `environment` is
     added to this process's variables. `free_ports` replaces the published ports with free ones. `allow_volumes` names
@@ -92,7 +99,8 @@ async def _temporary_cluster(request: StartRequest, cwd: Path, environment: dict
         start_new_session=True,  # Ctrl-C and a closed terminal must not interrupt the owner
     )
     try:
-        reply = await _read_reply(owner)
+        while (reply := await _read_reply(owner)).warning is not None:
+            warnings.warn(OldPortWarning(reply.warning.text, reply.warning.port), stacklevel=1)
         if reply.error:
             raise StartFailed(reply.error)
         async with connect_to(Path(reply.directory)) as cluster:
@@ -108,10 +116,10 @@ async def _read_reply(owner: trio.Process) -> StartReply:
     assert owner.stdout is not None
     line = b""
     while not line.endswith(b"\n"):
-        if not (data := await owner.stdout.receive_some()):
+        if not (data := await owner.stdout.receive_some(1)):  # the next reply may follow at once
             return StartReply(error=f"{OWNER_MODULE} exited with code {await owner.wait()}")
         line += data
-    return StartReply(**json.loads(line.splitlines()[0]))
+    return decode_json(line, StartReply)
 
 
 async def _remove_cluster(owner: trio.Process) -> str:
@@ -121,5 +129,6 @@ async def _remove_cluster(owner: trio.Process) -> str:
     async with owner.stdin, owner.stdout:
         with suppress(trio.BrokenResourceError):
             await owner.stdin.send_all(b"\n")  # closing is not enough if the caller has forked
-        reply = await _read_reply(owner)
+        while not (reply := await _read_reply(owner)).error:
+            continue  # skip the replies of a start that was interrupted
         return reply.error if await owner.wait() else ""

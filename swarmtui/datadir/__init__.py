@@ -7,6 +7,7 @@ directory_identity           whether the directory was moved or copied
 credentials, certificates    loading and renewing certificates
 secrets_keys                 the key that encrypts secrets
 members                      whether a manager was removed from the cluster
+temporary_clusters           the clusters that `swarmtui.start` runs for a project
 markers/                     decisions that pass between commands, the host and agents outside Raft
 output_directory, scratch    where task output and temporary files go; user_state is the per-user directory
 """

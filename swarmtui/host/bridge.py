@@ -171,7 +171,9 @@ class BridgePorts:
         try:
             with client.socket, contextlib.suppress(*BROKEN):
                 # Linux accepts packets for any local address on any interface, so the peer's address must be checked.
-                if self._free_slots >= 0 and ipaddress.ip_address(client.socket.getpeername()[0]) in bridge.network:
+                if self._free_slots < 0 or ipaddress.ip_address(client.socket.getpeername()[0]) not in bridge.network:
+                    return
+                if await self._ports.guard.admits(client, port, is_from_container=True):
                     with self._proxy.accept(client, is_from_container=True) as connection:
                         if not await self._ports.forward_from_bridge(connection, port):
                             await self._forward_to_program(connection, address, port)

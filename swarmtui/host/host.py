@@ -28,6 +28,7 @@ from swarmtui.datadir.members import why_removed
 from swarmtui.datadir.output_directory import claim_output, journal_directory, prune_orphans
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.datadir.secrets_keys import share_key
+from swarmtui.datadir.temporary_clusters import project_directory
 from swarmtui.engine.pin_tags import pin_repository
 from swarmtui.host.answers import CallHandlers
 from swarmtui.host.bridge import BridgePorts
@@ -37,6 +38,7 @@ from swarmtui.host.feed import Feed
 from swarmtui.host.forking.spawning import ForkServer, Spawn
 from swarmtui.host.journal import HostJournal
 from swarmtui.host.leftovers import kill_leftovers, read_processes, write_processes
+from swarmtui.host.network.guard import Guard
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
@@ -102,7 +104,8 @@ class Host:
             grace_s=self._feed.longest_grace_s,
         )
         self.node_registry.set_dependencies(self.power, self._feed, self._node_client, self._start_supervisor)
-        self.ports = PublishedPorts(lambda: self._feed.best, self._is_node_usable, events, self._network.proxy)
+        guard = Guard(manifest.id, project_directory(directory, manifest), events)
+        self.ports = PublishedPorts(lambda: self._feed.best, self._is_node_usable, events, self._network.proxy, guard)
         self._bridge = BridgePorts(
             directory, lambda: self._feed.best, lambda: self._records, self._try_write, self.ports, self._network.proxy
         )

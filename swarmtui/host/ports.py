@@ -6,7 +6,7 @@ Routing uses the last known services and tasks, so it needs neither a leader nor
 node dies or is paused: it forwards nothing more to that node, and closes existing connections rather than let them
 hang. A connection that finds no task waits briefly, so replacing a task causes a delay instead of an error. A node
 drains a task here before stopping it. A connection that a network fault cuts off from every task waits until the fault
-ends (`network.proxy`).
+ends (`network.proxy`). The tasks of the project's temporary clusters are refused (`network.guard`).
 
 Connections have no idle timeout, and each costs two descriptors. All ports share a pool of connection slots. A port
 accepts a connection only while it uses fewer slots than remain free, so one busy port cannot starve the others. Further
@@ -23,6 +23,7 @@ import trio
 
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
+from swarmtui.host.network.guard import Guard
 from swarmtui.host.network.proxy import Connection, Proxy
 from swarmtui.host.network.relay import BROKEN
 from swarmtui.host.port_targets import Target, is_forwarded, select_targets
@@ -74,9 +75,9 @@ class PublishedPorts:
     """All published ports. `view` returns the known services and tasks, and `usable` whether a node is running."""
 
     def __init__(
-        self, view: Callable[[], View], usable: Callable[[str], bool], events: EventRing, proxy: Proxy
+        self, view: Callable[[], View], usable: Callable[[str], bool], events: EventRing, proxy: Proxy, guard: Guard
     ) -> None:
-        self._proxy = proxy
+        self._proxy, self.guard = proxy, guard
         self._view = view
         self._usable = usable
         self._events = events
@@ -245,8 +246,9 @@ class PublishedPorts:
     async def _serve_connection(self, client: trio.SocketStream, published: _Published) -> None:
         try:
             async with client:
-                with self._proxy.accept(client) as connection:
-                    await self._forward(connection, published)
+                if await self.guard.admits(client, published.port):
+                    with self._proxy.accept(client) as connection:
+                        await self._forward(connection, published)
         except BROKEN:
             return  # one side disconnected, and both are now closed
         finally:

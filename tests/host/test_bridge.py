@@ -15,6 +15,7 @@ from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile, local
 from swarmtui.host.bridge import BridgePorts, process_ports
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
+from swarmtui.host.network.guard import Guard
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.ports import PublishedPorts
 from swarmtui.objects.records import Service, Task, TaskStatus
@@ -49,7 +50,7 @@ async def test_a_bridge_port_opens_once_its_program_listens_and_only_to_its_netw
 
     (tmp_path / BRIDGE_NAME).write_text(f"{BRIDGE}/31")
     proxy = TaskNetwork(tmp_path, "bridge", lambda: view, set, EventRing()).proxy
-    ports = PublishedPorts(lambda: view, bool, EventRing(), proxy)
+    ports = PublishedPorts(lambda: view, bool, EventRing(), proxy, Guard("bridge", tmp_path, EventRing()))
     nursery.start_soon(BridgePorts(tmp_path, lambda: view, trio.Event, lambda write: write(), ports, proxy).run)
     await until((tmp_path / NAMES_NAME).exists, "the names")
     assert (tmp_path / NAMES_NAME).read_text() == f"{BRIDGE} web"

@@ -15,6 +15,7 @@ import trio
 from swarmtui.host import ports as ports_module
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import Feed, View
+from swarmtui.host.network.guard import Guard
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.ports import PublishedPorts
 from swarmtui.host.supervisor import NotReached
@@ -58,8 +59,9 @@ class PublishedService:
     def __attrs_post_init__(self) -> None:
         self.events = EventRing(on_event=lambda event: self.event_texts.append(event.text))
         self.network = TaskNetwork(self.directory, CLUSTER_ID, lambda: self.view, set, self.events)
+        guard = Guard(CLUSTER_ID, self.directory, self.events)
         self.ports = PublishedPorts(
-            lambda: self.view, lambda node_id: node_id not in self.dead, self.events, self.network.proxy
+            lambda: self.view, lambda node_id: node_id not in self.dead, self.events, self.network.proxy, guard
         )
         self.publish("web", self.port)
 

@@ -28,6 +28,15 @@ def describe_port_holder(port: int) -> str:
         return ""
 
 
+def host_at_port(port: int) -> Path | None:
+    """Return the `.swarmtui/` of the cluster whose host forwards the port."""
+    try:
+        process = find_listener(port)
+        return None if process is None else parse_host_directory(process.cmdline())
+    except UNREADABLE:
+        return None
+
+
 def cluster_at_port(port: int) -> Path | None:
     """Return the `.swarmtui/` of the cluster whose host or task listens on the port.
 

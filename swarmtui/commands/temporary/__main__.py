@@ -23,7 +23,7 @@ from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.temporary.directory import temporary_directory
 from swarmtui.commands.temporary.ports import Reservations, open_reservations
 from swarmtui.commands.temporary.project import start_project
-from swarmtui.datadir.user_state import state_directory
+from swarmtui.datadir.temporary_clusters import temporary_root
 from swarmtui.objects.codec import decode_json
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
@@ -36,7 +36,7 @@ def main() -> None:
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keeps build output out of the reply pipe
     signal.signal(signal.SIGTERM, lambda *_: None)  # SIGTERM must not interrupt the cleanup
     context = Context(out=Recorder(), place=Place(None, Path.cwd(), os.environ), machine=ThisMachine())
-    root = state_directory() / "temporary"
+    root = temporary_root()
     try:
         with open_reservations(root) as reservations, temporary_directory(context, root) as base:
             trio.run(_run_until_stopped, partial(_start_and_keep_cluster, context, request, base, reservations, reply))
@@ -53,7 +53,8 @@ def _send_reply(descriptor: int, reply: StartReply) -> None:
 async def _start_and_keep_cluster(
     context: Context, request: StartRequest, base: Path, reservations: Reservations, reply: Reply
 ) -> None:
-    reply(StartReply(directory=str(await start_project(context, request, base, reservations))))
+    directory = await start_project(context, request, base, reservations, lambda one: reply(StartReply(warning=one)))
+    reply(StartReply(directory=str(directory)))
     await trio.sleep_forever()
 
 

@@ -112,6 +112,16 @@ def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
     return fixed
 
 
+def moved_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
+    """Return the TCP ports that `with_own_ports` replaces, each with its service's name."""
+    changes = (change for spec in file.services.values() for change in _with_new_ports(spec, _no_port, free_ports)[1])
+    return {change.old: change.service.name for change in changes}
+
+
+def _no_port(_count: int) -> int:
+    return 0
+
+
 def with_own_ports(
     file: ClusterFile, reserve: Reserver, inherited: Mapping[str, str], *, free_ports: bool
 ) -> ClusterFile:

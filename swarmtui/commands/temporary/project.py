@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import errno
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -13,7 +13,7 @@ import trio
 
 from swarmtui.client.errors import ClientError
 from swarmtui.client.health import has_failed, last_output
-from swarmtui.client.temporary import StartRequest
+from swarmtui.client.temporary import PortWarning, StartRequest
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
 from swarmtui.commands.deploy.plan import UpPlan, cluster_name_for
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
@@ -26,6 +26,7 @@ from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.commands.temporary.isolation import isolate_project
+from swarmtui.commands.temporary.old_ports import OldPorts, survey_old_ports
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
 from swarmtui.commands.up.bring_up import up_detached
 from swarmtui.commands.up.create import create_deployment
@@ -39,14 +40,20 @@ from swarmtui.util import loopback
 PORT_WAIT_S = 120.0  # default wait for another test to release a fixed port
 
 
-async def start_project(context: Context, request: StartRequest, base: Path, reservations: Reservations) -> Path:
+async def start_project(
+    context: Context, request: StartRequest, base: Path, reservations: Reservations, warn: Callable[[PortWarning], None]
+) -> Path:
     """Start the project in `base`, wait until it is healthy, and return its `.swarmtui/`.
 
-    Raises CommandFailed with the errors, notes and last task output.
+    `warn` is called before any task starts. Raises CommandFailed with the errors, notes and last task output.
     """
     options = UpOptions(names=request.services, detach=True, quiet_build=True, wait_timeout=request.timeout_s)
-    plan = await _plan_isolated_project(context, request, base, reservations)
+    plan, old_ports = await _plan_isolated_project(context, request, base, reservations)
+    for warning in old_ports.warnings:
+        warn(warning)
     recorder = Recorder()
+    for text in old_ports.notes:
+        recorder.show(Note(text))
     context = attrs.evolve(context, out=recorder)
     try:
         deployment = create_deployment(context, options, await prepare_plan(context, options, plan))
@@ -60,7 +67,7 @@ async def start_project(context: Context, request: StartRequest, base: Path, res
 
 async def _plan_isolated_project(
     context: Context, request: StartRequest, base: Path, reservations: Reservations
-) -> UpPlan:
+) -> tuple[UpPlan, OldPorts]:
     """Read the project, ignoring its existing cluster, and give it its own names and ports."""
     place = context.place
     paths = select(context, Scope.FILES, ProjectOptions(request.files)).files
@@ -74,9 +81,8 @@ async def _plan_isolated_project(
     refuse_port_conflicts(file.services)
     await _reserve_fixed_ports(context, request, file, reservations)
     inherited = _inherited_variables(file, project, place.environment)
-    return UpPlan(
-        base, with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports), paths
-    )
+    moved = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
+    return UpPlan(base, moved, paths), survey_old_ports(context, file, project, free_ports=request.free_ports)
 
 
 async def _reserve_fixed_ports(

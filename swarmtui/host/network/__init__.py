@@ -2,10 +2,11 @@
 
    task --> published port or bridge --> proxy (finds the caller and the reachable tasks) --> relay --> other task
 
-Without a network fault no caller is looked up, and the relay only copies bytes.
+Without a network fault the proxy looks up no caller, and the relay only copies bytes.
 
-   task_network   follows the fault table and the tasks; the rest of the host uses only this and `proxy`
+   task_network   follows the fault table and the tasks; the rest of the host uses only this, `proxy` and `guard`
    proxy, relay   the forwarded connections; holding and delaying the bytes of one
+   guard          refuses the tasks of the project's temporary clusters
    callers        which task opened a connection
    task_index     the tasks at one moment, and which of them a process belongs to
    containers     the tasks' containers and their addresses

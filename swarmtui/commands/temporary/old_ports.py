@@ -1,0 +1,64 @@
+"""Finds what listens on the ports that a temporary cluster has replaced.
+
+A service whose port is in its source code, or is a library's default, still connects to the old port. The development
+cluster refuses it (`host.network.guard`). Any other listener would serve it, so `start` warns about those.
+"""
+
+from __future__ import annotations
+
+import errno
+from pathlib import Path
+
+import attrs
+
+from swarmtui.client.temporary import PortWarning
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.machine.port_holders import host_at_port
+from swarmtui.commands.temporary.ports import moved_ports
+from swarmtui.datadir.host_info import is_same_directory, running_host
+from swarmtui.datadir.temporary_clusters import project_directory, temporary_root
+from swarmtui.platforms import IS_LINUX
+from swarmtui.platforms.ports import bind_error
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.util import loopback
+from swarmtui.version import rank
+
+FIRST_GUARDING_RELEASE = "0.8.0"
+
+
+@attrs.frozen
+class OldPorts:
+    warnings: tuple[PortWarning, ...]  # about the listeners that would serve a task
+    notes: tuple[str, ...]  # about those that refuse it, which may explain a failed start
+
+
+def survey_old_ports(context: Context, file: ClusterFile, project: Path, *, free_ports: bool) -> OldPorts:
+    warnings, notes = [], []
+    # Containers in a virtual machine connect through the engine's proxy, which hides whose they are.
+    are_tasks_visible = IS_LINUX or not any(one.task_template.is_container for one in file.services.values())
+    for port, service in sorted(moved_ports(file, free_ports=free_ports).items()):
+        if all(bind_error(address, port) != errno.EADDRINUSE for address in loopback.ADDRESSES):
+            continue
+        holder = context.machine.describe_port_holder(port) or "another program"
+        moved = f"{service} has a new port instead of {port}, which is taken by {holder}"
+        advice = f"take the address of {service} from a variable"
+        if are_tasks_visible and _is_guarded(context, port, project):
+            notes.append(f"{moved}; a service that still uses port {port} is refused, so {advice}")
+        else:
+            text = f"{moved}; a service that still uses port {port} can change its data, so {advice}"
+            warnings.append(PortWarning(port, text))
+    return OldPorts(tuple(warnings), tuple(notes))
+
+
+def _is_guarded(context: Context, port: int, project: Path) -> bool:
+    """Whether the port is forwarded by a host that refuses the tasks of this project's temporary clusters."""
+    directory = host_at_port(port)
+    host = running_host(directory) if directory is not None else None
+    if directory is None or host is None or rank(host.version) < rank(FIRST_GUARDING_RELEASE):
+        return False
+    if directory.is_relative_to(temporary_root().resolve()):
+        return False
+    # A cluster that is not listed here has another state directory, so it does not find the temporary clusters.
+    if not any(is_same_directory(one.directory, directory) for one in context.machine.clusters()):
+        return False
+    return is_same_directory(project_directory(directory, context.machine.manifest(directory)), project)

@@ -1,0 +1,182 @@
+"""Keeps the tasks of the project's temporary clusters (`swarmtui.start`) away from this cluster's forwarded ports.
+
+A temporary cluster gets ports of its own, but a port in source code or a library's default still leads here, where a
+test would change the development data. Callers are looked up only while such a cluster runs. A caller that may be one
+of its tasks is refused too.
+"""
+
+from __future__ import annotations
+
+import enum
+import math
+from collections.abc import Collection, Sequence
+from contextlib import aclosing, suppress
+from http import HTTPStatus
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.agent.launcher.task_labels import label_belongs_to, read_label
+from swarmtui.agent.launcher.trees import read_mark
+from swarmtui.datadir.temporary_clusters import TemporaryCluster, running_temporary_clusters, temporary_root
+from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+from swarmtui.engine.labels import CLUSTER
+from swarmtui.engine.leftovers import node_engines
+from swarmtui.engine.responses import Json
+from swarmtui.host.events import EventRing
+from swarmtui.host.network.callers import RECENT_MAX
+from swarmtui.host.network.containers import LIST_TIMEOUT_S
+from swarmtui.host.network.task_index import ANCESTORS_MAX
+from swarmtui.platforms.connections import HIDDEN, Ends, find_socket_owners
+from swarmtui.platforms.containers import container_of_process
+from swarmtui.platforms.processes import read_process
+from swarmtui.util.threads import run_in_thread
+
+REPORT_INTERVAL_S = 60.0  # between events about the same port and cluster, because a refused client keeps retrying
+
+
+class Match(enum.Enum):
+    """Whether a caller is a task of a temporary cluster."""
+
+    NO = enum.auto()
+    PERHAPS = enum.auto()
+    YES = enum.auto()
+
+
+@attrs.frozen
+class Process:
+    """A caller that this user can inspect. `marks` and `labels` are those of the process and its ancestors."""
+
+    marks: Collection[str] = ()
+    labels: Collection[int] = ()
+    container_id: str = ""
+
+
+@attrs.frozen
+class BridgePeer:
+    """A container that connects through a bridge."""
+
+    address: str
+
+
+class Unseen(enum.Enum):
+    GONE = enum.auto()  # It closed its socket before the lookup, perhaps after sending data.
+    HIDDEN = enum.auto()  # It runs as another user, as the processes of containers usually do.
+
+
+Origin = Process | BridgePeer | Unseen
+
+
+def may_be_container(origin: Origin) -> bool:
+    return bool(origin.container_id) if isinstance(origin, Process) else origin is not Unseen.GONE
+
+
+def match_caller(origin: Origin, cluster_id: str, containers: Sequence[Json] | None) -> Match:
+    """Decide whether the caller is a task of the cluster that runs `containers`, which is None if they are unknown."""
+    if isinstance(origin, Process) and _is_marked(origin, cluster_id):
+        return Match.YES
+    if origin is Unseen.GONE or (containers is None and may_be_container(origin)):
+        return Match.PERHAPS
+    for container in containers or ():
+        networks = (container.get("NetworkSettings") or {}).get("Networks") or {}
+        if isinstance(origin, Process) and origin.container_id == container["Id"]:
+            return Match.YES
+        if isinstance(origin, BridgePeer) and origin.address in [one.get("IPAddress") for one in networks.values()]:
+            return Match.YES
+        if origin is Unseen.HIDDEN and (container.get("HostConfig") or {}).get("NetworkMode") == "host":
+            return Match.PERHAPS  # No other container can connect from this machine's loopback address.
+    return Match.NO
+
+
+def _is_marked(process: Process, cluster_id: str) -> bool:
+    has_mark = any(mark.startswith(f"{cluster_id}/") for mark in process.marks)
+    return has_mark or any(label_belongs_to(label, cluster_id) for label in process.labels)
+
+
+class Guard:
+    """Decides which connections the cluster with this ID accepts. It runs the project in the directory `project`."""
+
+    def __init__(self, cluster_id: str, project: Path, events: EventRing) -> None:
+        self._cluster_id, self._project, self._events = cluster_id, project, events
+        self._root = temporary_root()
+        self._recent: list[int] = []  # the pids of the latest callers, which are searched first
+        self._reported_at: dict[tuple[int, str, Match], float] = {}
+
+    async def admits(self, client: trio.SocketStream, port: int, *, is_from_container: bool = False) -> bool:
+        """Whether to forward this new connection. A refusal is reported in an event."""
+        clusters = running_temporary_clusters(self._root, self._project)
+        # A temporary cluster refuses nobody, or tests that run in parallel would affect each other.
+        if not clusters or any(one.id == self._cluster_id for one in clusters):
+            self._reported_at.clear()
+            return True
+        origin = await self._find_origin(client, is_from_container)
+        for cluster in clusters:
+            containers = await _list_containers(cluster) if may_be_container(origin) else []
+            if (match := match_caller(origin, cluster.id, containers)) is not Match.NO:
+                self._report(port, cluster, match)
+                return False
+        return True
+
+    async def _find_origin(self, client: trio.SocketStream, is_from_container: bool) -> Origin:
+        with suppress(OSError):  # The connection was reset, or there are no descriptors for the search.
+            ends = Ends(client.socket.getpeername()[:2], client.socket.getsockname()[:2])
+            return BridgePeer(ends.local[0]) if is_from_container else await run_in_thread(self._find_process, ends)
+        return Unseen.GONE
+
+    def _find_process(self, ends: Ends) -> Origin:
+        pid = find_socket_owners([ends], self._recent).get(ends)
+        if pid is None or pid == HIDDEN:
+            return Unseen.GONE if pid is None else Unseen.HIDDEN
+        self._recent = list(dict.fromkeys([pid, *self._recent]))[:RECENT_MAX]
+        line = _pid_and_ancestors(pid)
+        found = Process(set(map(read_mark, line)), set(map(read_label, line)), container_of_process(pid))
+        process = read_process(pid)  # after the reads above, which find nothing if the process has exited
+        return Unseen.GONE if process is None or process.zombie else found
+
+    def _report(self, port: int, cluster: TemporaryCluster, match: Match) -> None:
+        key, now = (port, cluster.id, match), trio.current_time()
+        if now < self._reported_at.get(key, -math.inf) + REPORT_INTERVAL_S:
+            return
+        self._reported_at[key] = now
+        who = "a task of" if match is Match.YES else "an unidentified caller, which may be a task of"
+        text = f"port {port} refused {who} the temporary cluster {cluster.name}; a test must use that cluster's port"
+        self._events.emit("host", text, data={"port": port})
+
+
+def _pid_and_ancestors(pid: int) -> list[int]:
+    line = [pid]
+    while len(line) < ANCESTORS_MAX and (process := read_process(line[-1])) is not None and process.parent > 1:
+        line.append(process.parent)
+    return line
+
+
+async def _list_containers(cluster: TemporaryCluster) -> list[Json] | None:
+    """Return the cluster's running containers, or None if an engine does not list them."""
+    found: list[Json] = []
+    with trio.move_on_after(LIST_TIMEOUT_S), suppress(EngineAway, EngineRefused):
+        for address in node_engines(cluster.directory):
+            async with aclosing(Engine(address)) as engine:
+                found += await _running_containers(engine, cluster.id)
+        return found
+    return None
+
+
+async def _running_containers(engine: Engine, cluster_id: str) -> list[Json]:
+    """Raises EngineAway and EngineRefused.
+
+    A container can connect before the engine lists it as running. Inspecting it waits until its start is complete.
+    """
+    found = []
+    for listed in await engine.list_containers({CLUSTER: cluster_id}):
+        if listed["State"] in ("running", "paused"):
+            found.append(listed)
+            continue
+        try:
+            inspected = await engine.inspect(listed["Id"])
+        except EngineRefused as error:
+            if error.status != HTTPStatus.NOT_FOUND:
+                raise
+        else:
+            found += [inspected] if inspected["State"]["Running"] else []
+    return found

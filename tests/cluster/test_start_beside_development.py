@@ -1,0 +1,128 @@
+"""A temporary cluster's tasks do not reach the development cluster through the ports that `start` replaced."""
+
+from __future__ import annotations
+
+import socket
+import warnings
+from pathlib import Path
+
+import pytest
+
+import swarmtui
+from swarmtui.client import OldPortWarning, StartFailed
+from tests.cluster.conftest import RealCluster
+from tests.cluster.test_start import WEB, page, project  # noqa: F401  (a fixture)
+from tests.container_engine import IMAGE, OwnEngine, why_unavailable
+from tests.ports import free_port
+from tests.waiting import wait_for
+
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.filterwarnings("error::swarmtui.client.OldPortWarning"),
+]
+
+# The port is in a file, where `start` cannot replace it.
+FETCH = """
+import urllib.request
+print(urllib.request.urlopen(f"http://127.0.0.1:{open('port').read()}/word").read().decode(), flush=True)
+open("reached", "w").close()
+"""
+PROCESS = """
+  seed:
+    command: [sh, -c, "python fetch.py && exec sleep 100"]
+    healthcheck: {output: hello}
+    depends_on: {web: {condition: service_healthy}}
+    profiles: [seed]
+"""
+CONTAINER = f"""
+  seed:
+    image: {IMAGE}
+    command: [sh, -c, "wget -q -O- http://$$HOST:$$(cat /project/port)/word && echo || echo refused; exec sleep 100"]
+    volumes: [".:/project:ro"]
+    depends_on: {{web: {{condition: service_healthy}}}}
+    stop_signal: SIGKILL
+"""
+ON_HOST = "    network_mode: host\n    environment: [HOST=127.0.0.1]\n"
+ON_BRIDGE = """    environment: [HOST=$SEED_HOST]
+networks: {default: {name: shared, external: $IS_TEST}}
+"""
+
+
+@pytest.fixture
+def port(project: RealCluster) -> int:  # noqa: F811
+    port = free_port()
+    Path(".env").write_text(f"WEB_PORT={port}\n")
+    Path("port").write_text(str(port))
+    Path("fetch.py").write_text(FETCH)
+    Path("compose.yaml").write_text(WEB + PROCESS)
+    return port
+
+
+def refusals(cluster: RealCluster) -> list[str]:
+    return [line for line in (cluster.data / "host.log").read_text().splitlines() if " refused a" in line]
+
+
+def test_a_process_of_a_test_is_refused_and_other_callers_are_served(cluster: RealCluster, port: int) -> None:
+    cluster.run("up", "-d")
+    with pytest.raises(StartFailed, match=f"uses port {port} is refused"), swarmtui.start(profiles=["seed"]):
+        pytest.fail("it started")
+    assert not Path("reached").exists()
+    assert f"port {port} refused a task of the temporary cluster" in refusals(cluster)[0]
+    with swarmtui.start():
+        assert page(f"127.0.0.1:{port}") == "hello"
+        cluster.run("up", "-d", "seed")
+    assert Path("reached").exists()
+
+
+@pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
+@pytest.mark.parametrize("is_on_host", [True, False], ids=["host network", "shared network"])
+def test_a_container_of_a_test_is_refused(cluster: RealCluster, port: int, engine: OwnEngine, is_on_host: bool) -> None:
+    Path("compose.yaml").write_text(WEB + CONTAINER + (ON_HOST if is_on_host else ON_BRIDGE))
+    cluster.environment |= {"DOCKER_HOST": engine.address, "SEED_HOST": "web", "IS_TEST": "false"}
+    cluster.run("up", "-d")
+    variables = {"DOCKER_HOST": engine.address, "IS_TEST": "true"}
+    if not is_on_host:
+        gateway = engine.docker("network", "inspect", "--format", "{{(index .IPAM.Config 0).Gateway}}", "shared")
+        variables["SEED_HOST"] = gateway.stdout.decode().strip()
+
+    def development_is_served() -> bool:
+        fetch = f"wget -q -O- http://$HOST:{port}/word"
+        return cluster.run("exec", "seed", "sh", "-c", fetch, expect=None).stdout == "hello"
+
+    wait_for("the forwarded port", development_is_served)
+    with swarmtui.start(environment=variables) as test:
+        outcomes = {"hello", "refused"}
+        assert wait_for("the fetch", lambda: outcomes & {one.line.text for one in test.tasks.output("seed.1")}) == {
+            "refused"
+        }
+        assert any(f"port {port} refused a task of" in line for line in refusals(cluster))
+        assert development_is_served()
+    cluster.run("down")
+
+
+def test_start_warns_about_another_listener_and_can_be_made_to_fail(port: int) -> None:
+    with socket.create_server(("127.0.0.1", port)):
+        with pytest.warns(OldPortWarning, match="web has a new port") as caught, swarmtui.start():
+            assert [one.message.port for one in caught if one.category is OldPortWarning] == [port]
+        with warnings.catch_warnings(action="error", category=OldPortWarning):  # noqa: SIM117
+            with pytest.raises(OldPortWarning), swarmtui.start():
+                pytest.fail("it started")
+
+
+@pytest.mark.parametrize("other", ["project", "state directory"])
+def test_start_warns_about_a_cluster_that_would_not_refuse_it(cluster: RealCluster, port: int, other: str) -> None:
+    cluster.run("up", "-d")
+    files, environment = [], {"WEB_PORT": str(port)}
+    if other == "project":
+        Path("other").mkdir()
+        Path("other/word").write_text("other")
+        files.append(Path("other/compose.yaml"))
+        files[0].write_text(WEB)
+    else:
+        environment["XDG_STATE_HOME"] = str(cluster.directory / "other-state")
+    with (
+        pytest.raises(OldPortWarning, match="taken by the cluster in"),
+        swarmtui.start(*files, environment=environment),
+    ):
+        pytest.fail("it started")

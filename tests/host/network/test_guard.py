@@ -1,0 +1,49 @@
+"""Which callers count as tasks of a temporary cluster."""
+
+from __future__ import annotations
+
+import pytest
+
+from swarmtui.agent.launcher.task_labels import label_for
+from swarmtui.engine.api import EngineRefused
+from swarmtui.host.network.guard import BridgePeer, Match, Process, Unseen, _running_containers, match_caller
+
+NO, PERHAPS, YES = Match.NO, Match.PERHAPS, Match.YES
+ON_BRIDGE = {"Id": "a", "NetworkSettings": {"Networks": {"shared": {"IPAddress": "10.0.0.2"}}}}
+ON_HOST = {"Id": "b", "HostConfig": {"NetworkMode": "host"}, "NetworkSettings": {"Networks": {"host": {}}}}
+CONTAINERS = ([], [ON_BRIDGE], [ON_BRIDGE, ON_HOST], None)
+"""The cluster's containers in each column below. With None, its engine does not answer."""
+
+
+@pytest.mark.parametrize(
+    ("origin", "expected"),
+    [
+        (Process(), (NO, NO, NO, NO)),
+        (Process(["dev/n1/t1"], [label_for("dev/n1/t1")]), (NO, NO, NO, NO)),
+        (Process(["", "test/n1/t1"]), (YES, YES, YES, YES)),
+        (Process(["dev/n1/t1", "test/n1/t1.health"]), (YES, YES, YES, YES)),
+        (Process([""], [label_for("test/n1/t1")]), (YES, YES, YES, YES)),
+        (Process(container_id="b"), (NO, NO, YES, PERHAPS)),
+        (Process(container_id="of development"), (NO, NO, NO, PERHAPS)),
+        (BridgePeer("10.0.0.2"), (NO, YES, YES, PERHAPS)),
+        (BridgePeer("10.0.0.3"), (NO, NO, NO, PERHAPS)),
+        (Unseen.HIDDEN, (NO, NO, PERHAPS, PERHAPS)),
+        (Unseen.GONE, (PERHAPS, PERHAPS, PERHAPS, PERHAPS)),
+    ],
+)
+def test_only_a_caller_that_cannot_be_a_task_of_the_test_is_cleared(origin, expected):
+    assert tuple(match_caller(origin, "test", containers) for containers in CONTAINERS) == expected
+
+
+async def test_a_container_counts_even_before_the_engine_lists_it_as_running():
+    class Engine:
+        async def list_containers(self, labels):
+            states = {"listed": "running", "starting": "created", "reused": "exited", "ended": "exited", "gone": "dead"}
+            return [{"Id": id, "State": state} for id, state in states.items()]
+
+        async def inspect(self, id):
+            if id == "gone":
+                raise EngineRefused(404, "no such container")
+            return {"Id": id, "State": {"Running": id != "ended"}}
+
+    assert [one["Id"] for one in await _running_containers(Engine(), "test")] == ["listed", "starting", "reused"]
