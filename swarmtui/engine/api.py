@@ -334,6 +334,10 @@ class Engine:
         body = {"Cmd": list(argv), "AttachStdout": True, "AttachStderr": True, **(settings or {})}
         return str((await self._request("POST", f"/containers/{container}/exec", None, body))["Id"])
 
+    async def start_exec(self, id: str) -> None:
+        """Start an exec instance without waiting for it."""
+        await self._request("POST", f"/exec/{id}/start", None, {"Detach": True, "Tty": False})
+
     async def run_exec(self, id: str) -> str:
         """Run an exec instance and return its last line of output. The API cannot stop it, even on cancellation."""
         written = b""

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import secrets
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 
 import trio
@@ -16,6 +18,19 @@ from swarmtui.objects.states import PublishMode
 from swarmtui.util import loopback
 
 SHELL = "/bin/sh"
+MARK_VARIABLE = "SWARMTUI_HEALTH_CHECK"
+HUNG_CHECKS_MAX = 16  # keeps a container without a shell from filling up with checks
+
+# Kills the processes whose environment has one of the arguments. It uses only builtins; `read` skips the NUL bytes.
+_KILL_SCRIPT = """
+for process in /proc/[0-9]*; do
+    variables= line=
+    while IFS= read -r line; do variables=$variables$line; done < "$process/environ"
+    for mark; do
+        case $variables$line in *"$mark"*) kill -9 "${process#/proc/}" ;; esac
+    done
+done
+"""
 
 
 def make_container_probe(plan: ContainerPlan, engine: Engine, container: Callable[[], str]) -> Probe:
@@ -57,21 +72,48 @@ async def _always_pass() -> str:
 class _CommandProbe:
     """A health check that runs a command in the container.
 
-    The engine cannot kill such a command, so no new check is started while the previous one is still running.
+    The engine kills its own checks at their timeout, but has no request to kill ours. So each run marks its processes
+    with a variable, and the next run has the container's shell kill those that are left. It does not wait for that.
     """
 
     def __init__(self, engine: Engine, container: Callable[[], str], argv: tuple[str, ...]) -> None:
         self._engine, self._container, self._argv = engine, container, argv
-        self._exec_id = ""
+        self._unfinished: dict[str, str] = {}  # the mark of each run that was cancelled, by exec ID
 
     async def run(self) -> str:
         try:
-            if self._exec_id and await self._engine.exec_exit_code(self._exec_id) is None:
-                return "the previous health check is still running"
-            self._exec_id = await self._engine.create_exec(self._container(), self._argv)
-            last_line = await self._engine.run_exec(self._exec_id)
-            code = await self._engine.exec_exit_code(self._exec_id)
+            self._unfinished = {id: mark for id, mark in self._unfinished.items() if await self._is_running(id)}
         except (EngineAway, EngineRefused) as error:
             return str(error)
-        self._exec_id = ""
+        failure = f"{HUNG_CHECKS_MAX} earlier health checks still hang, and could not be killed"
+        async with trio.open_nursery() as nursery:
+            if self._unfinished:
+                nursery.start_soon(self._kill, list(self._unfinished.values()))
+            if len(self._unfinished) < HUNG_CHECKS_MAX:
+                failure = await self._check()
+        return failure
+
+    async def _check(self) -> str:
+        mark = f"{MARK_VARIABLE}={secrets.token_hex(8)}"
+        try:
+            id = await self._engine.create_exec(self._container(), self._argv, {"Env": [mark]})
+            self._unfinished[id] = mark
+            last_line = await self._engine.run_exec(id)
+            code = await self._engine.exec_exit_code(id)
+        except (EngineAway, EngineRefused) as error:
+            return str(error)
+        del self._unfinished[id]
         return "" if code == 0 else last_line or f"the health check exited with code {code}"
+
+    async def _is_running(self, id: str) -> bool:
+        try:
+            return await self._engine.exec_exit_code(id) is None
+        except EngineRefused as error:
+            if error.status != 404:  # The engine forgets its exec instances when it restarts.
+                raise
+            return False
+
+    async def _kill(self, marks: list[str]) -> None:
+        with suppress(EngineAway, EngineRefused):  # for example, the image has no shell
+            argv = (SHELL, "-c", _KILL_SCRIPT, SHELL, *marks)
+            await self._engine.start_exec(await self._engine.create_exec(self._container(), argv))

@@ -13,6 +13,7 @@ import attrs
 import pytest
 import trio
 
+from swarmtui.agent.containers import probe
 from swarmtui.agent.containers.executor import ContainerExecutor
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected, ignore_progress
@@ -205,6 +206,33 @@ async def test_a_health_check_command_runs_inside_the_container(tmp_path: Path, 
             while await workload.probe():
                 await trio.sleep(0.01)
         await workload.stop()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_shell", [True, False], ids=["with a shell", "without one"])
+async def test_a_health_check_that_hangs_does_not_prevent_the_next(
+    tmp_path: Path, engine: OwnEngine, monkeypatch: pytest.MonkeyPatch, has_shell: bool
+) -> None:
+    if not has_shell:
+        monkeypatch.setattr(probe, "SHELL", "/nosuch")
+    check = HealthConfig(("CMD", "sh", "-c", "test -e /data/asked || { sleep 777 & touch /data/asked; wait; }"))
+    bind = Mount(MountType.BIND, "data", "/data")
+    task = container("exec sleep 100", healthcheck=check, mounts=(bind,), stop_grace_period_ns=1)
+    async with executor(tmp_path, engine) as runner, trio.open_nursery() as nursery:
+        workload = await runner.prepare(task, {}, ignore_progress)
+        await workload.start()
+        nursery.start_soon(workload.wait)
+        async with trio.open_nursery() as first:
+            first.start_soon(workload.probe)
+            await until((tmp_path / "data/asked").exists, "the first check to hang")
+            first.cancel_scope.cancel()
+        try:
+            assert await workload.probe() == ""
+            if has_shell:
+                id = workload.engine_and_container_id[1]
+                await until(lambda: b"sleep 777" not in engine.docker("top", id).stdout, "it to be killed")
+        finally:
+            await workload.stop()
 
 
 @pytest.mark.parametrize("killed", [False, True])
