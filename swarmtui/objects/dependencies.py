@@ -127,6 +127,8 @@ def _is_alive(task: Task, lookup: RecordLookup) -> bool:
 
 
 def _has_started(task: Task, lookup: RecordLookup) -> bool:
+    if task.status.state is TaskState.STARTING and task.spec.is_container and not task.status.container_id:
+        return False  # A dependent that shares its network or volumes would get those of the old container.
     if task.status.state in (TaskState.STARTING, TaskState.RUNNING):
         return _is_alive(task, lookup)
     return task.status.state is TaskState.COMPLETE or (task.status.state is TaskState.FAILED and _has_failed(task))

@@ -88,3 +88,18 @@ def test_a_shared_network_follows_its_service(cluster: RealCluster, engine: OwnE
     engine.docker("rm", "--force", *engine.names("label=swarmtui.service=db"))
     wait_for_word(engine, "sidecar", "127.0.0.1", "one")
     cluster.run("down")
+
+
+@pytest.mark.parametrize("order", ["stop-first", "start-first"])
+def test_a_shared_network_follows_an_update_without_a_restart_policy(
+    cluster: RealCluster, engine: OwnEngine, order: str
+) -> None:
+    db = f"{{<<: *server, deploy: {{update_config: {{order: {order}, monitor: 0s}}}}}}"
+    sidecar = '{<<: *box, restart: "no", network_mode: "service:db"}'
+    write_project(cluster, engine, f"services: {{db: {db}, sidecar: {sidecar}}}")
+    for word in ("one", "two", "three"):
+        cluster.environment["WORD"] = word
+        cluster.run("up", "-d")
+        wait_for_word(engine, "sidecar", "127.0.0.1", word)
+    assert not [task["Error"] for task in cluster.tasks("sidecar") if task["Error"]]
+    cluster.run("down")

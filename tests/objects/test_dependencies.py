@@ -28,7 +28,7 @@ from swarmtui.objects.specs import (
     ServiceSpec,
     TaskSpec,
 )
-from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
+from swarmtui.objects.states import DependencyCondition, NodeState, Runtime, TaskState
 
 STARTED, HEALTHY, COMPLETED = DependencyCondition
 CHECKED = TaskSpec(ContainerSpec(healthcheck=HealthConfig(("CMD", "true"))))
@@ -138,3 +138,11 @@ def test_cycles_are_found_and_services_are_sorted_topologically() -> None:
     assert find_cycle("own", graph) == ["own", "own"]
     assert topological_groups("abc", graph) == [["c"], ["b"], ["a"]]
     assert topological_groups(["own", "y", "z"], graph) == [["own"], ["y", "z"]]
+
+
+@pytest.mark.parametrize(("container_id", "expected"), [("", math.inf), ("c1", 0)])
+def test_a_container_has_started_only_once_it_exists(container_id: str, expected: float) -> None:
+    template = TaskSpec(ContainerSpec("box"), runtime=Runtime.CONTAINER)
+    starting = task(TaskState.STARTING, spec=template)
+    starting = attrs.evolve(starting, status=attrs.evolve(starting.status, container_id=container_id))
+    assert seconds_until_met(Dependency("db", STARTED), lookup(db(template=template), starting)) == expected

@@ -170,8 +170,11 @@ async def _wait_for_peer(engine: Engine, service: str, cluster_id: str) -> Peer:
 
 async def _running_peers(engine: Engine, service: str, cluster_id: str) -> list[Peer]:
     listed = await engine.list_containers({CLUSTER: cluster_id, SERVICE: service}, status=("running", "paused"))
-    return [
-        Peer(service, cluster_id, one["Id"], (await engine.inspect(one["Id"]))["State"]["StartedAt"])
-        for one in listed
-        if one["Labels"].get(NODE)  # Skip containers of `swarmtui run`, which have no node label.
-    ]
+    peers = []
+    for id in (one["Id"] for one in listed if one["Labels"].get(NODE)):  # Those of `swarmtui run` have no node label.
+        try:
+            peers.append(Peer(service, cluster_id, id, (await engine.inspect(id))["State"]["StartedAt"]))
+        except EngineRefused as error:
+            if error.status != 404:  # An update may have removed it since the listing.
+                raise
+    return peers

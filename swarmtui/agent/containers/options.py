@@ -120,7 +120,7 @@ async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
 async def _wait_for_container(engine: Engine, service: str, labels: Mapping[str, str], states: tuple[str, ...]) -> str:
     """Return the ID of the service's newest task container in one of `states`.
 
-    This polls, because a dependency counts as started shortly before its container exists.
+    This polls, because the service may be between two containers.
     """
     wanted = {CLUSTER: labels[CLUSTER], SERVICE: prefix_of(stack_of(labels)) + service}
     with trio.move_on_after(PEER_LIMIT_S):

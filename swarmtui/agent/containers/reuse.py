@@ -119,8 +119,8 @@ async def _inspect_for_reuse(engine: Engine, last: _StartedTask) -> ReusedContai
         found = await engine.inspect(last.stopped)
         for field in _SHARED_NAMESPACES:
             mode, _, peer = (found["HostConfig"].get(field) or "").partition(":")
-            if mode == "container":
-                await engine.inspect(peer)
+            if mode == "container" and await _is_superseded(engine, peer):
+                return None
         joined = found["NetworkSettings"].get("Networks") or {}
         # Check the networks, which `docker compose down` may have removed. Skip `bridge`, whose ID is not stable.
         ids = [one["NetworkID"] for name, one in joined.items() if one.get("NetworkID") and name != "bridge"]
@@ -130,6 +130,16 @@ async def _inspect_for_reuse(engine: Engine, last: _StartedTask) -> ReusedContai
     has_ports = found["State"]["Running"] or all(is_free(port.published_port) for port in last.plan.ports)
     can_start = has_ports and has_networks and hidden_directories_exist(found)
     return ReusedContainer(last.stopped, found["State"]["StartedAt"]) if can_start else None
+
+
+async def _is_superseded(engine: Engine, container: str) -> bool:
+    """Whether a newer container runs in this one's slot, as in a start-first update. Raises EngineRefused."""
+    found = await engine.inspect(container)
+    labels = found["Config"].get("Labels") or {}
+    if SLOT not in labels:
+        return False
+    running = await engine.list_containers({key: labels[key] for key in (CLUSTER, SLOT)}, status=("running", "paused"))
+    return bool(running) and running[0]["Id"] != found["Id"]
 
 
 def _mount_through_symlink(plan: ContainerPlan, link: Path) -> ContainerPlan:

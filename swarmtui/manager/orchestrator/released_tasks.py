@@ -171,7 +171,8 @@ def _may_unblock_dependents(before: object, after: object) -> bool:
     """Whether a change to a task may satisfy a dependency on its service."""
     if not isinstance(before, Task) or not isinstance(after, Task):
         return True
-    return before.status.state < after.status.state >= TaskState.STARTING
+    has_new_container = before.status.container_id != after.status.container_id
+    return has_new_container or before.status.state < after.status.state >= TaskState.STARTING
 
 
 def _is_waiting(task: Task) -> bool:
