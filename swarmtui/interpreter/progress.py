@@ -44,7 +44,7 @@ class PlainProgress:
 
     def __init__(self, stream: IO[str]) -> None:
         self._stream = stream
-        self._last_line = ""
+        self._summaries: dict[str, str] = {}  # by title, because several services may be awaited at once
         self._states: dict[str, str] = {}
 
     def show(self, progress: Progress | ProjectProgress) -> None:
@@ -57,8 +57,8 @@ class PlainProgress:
             return
         text = progress.text or next((f"{slot.name}: {slot.text}" for slot in progress.slots if slot.trouble), "")
         summary = f"{progress.title}: {progress.running} of {progress.wanted} {progress.word}{_in_parentheses(text)}"
-        if summary != self._last_line:
-            self._last_line = summary
+        if summary != self._summaries.get(progress.title):
+            self._summaries[progress.title] = summary
             self._write_line(summary)
 
     def _write_line(self, text: str) -> None:
@@ -81,6 +81,7 @@ class LiveProgress:
         self._stream, self._colours, self._clock = stream, colours, clock
         self._default_size = os.terminal_size((columns or DEFAULT_COLUMNS, DEFAULT_ROWS))
         self._spinner, self._signs = (_ASCII_SPINNER, _ASCII_SIGNS) if ascii_only else (_SPINNER, _SIGNS)
+        self._ellipsis = "..." if ascii_only else "…"
         self._drawn: list[_Row] = []
         self._project: ProjectProgress | None = None  # the latest project progress, until it is done
         self._began = 0.0
@@ -94,7 +95,7 @@ class LiveProgress:
             self._project = None if progress.done else progress
         else:
             rows = _slot_rows(progress, size.lines)
-        rows = [(_truncate(text, size.columns - 1), mark) for text, mark in rows]
+        rows = [(_truncate(text, size.columns - 1, self._ellipsis), mark) for text, mark in rows]
         if not self._drawn:
             self._write("".join(f"{self._colourise(row)}\n" for row in rows))
         elif rows != self._drawn:
@@ -185,8 +186,11 @@ def _in_parentheses(text: str) -> str:
     return f" ({text})" if text else ""
 
 
-def _truncate(text: str, columns: int) -> str:
-    return text[: sum(used <= columns for used in accumulate(map(_cell_width, text)))]
+def _truncate(text: str, columns: int, ellipsis: str) -> str:
+    if sum(map(_cell_width, text)) <= columns:
+        return text
+    kept = sum(used <= columns - len(ellipsis) for used in accumulate(map(_cell_width, text)))
+    return text[:kept].rstrip() + ellipsis[:columns]
 
 
 def _cell_width(character: str) -> int:

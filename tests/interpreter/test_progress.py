@@ -8,7 +8,7 @@ import re
 
 import pytest
 
-from swarmtui.commands.framework.output import Failure, Line, Note, ProgressLine, ProjectProgress
+from swarmtui.commands.framework.output import Failure, Line, Note, Progress, ProgressLine, ProjectProgress
 from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.interpreter.formats import Format, parse_format
 from swarmtui.interpreter.progress import LiveProgress
@@ -115,9 +115,9 @@ def test_nothing_is_left_over_when_the_terminal_becomes_narrower(screen):
     terminal = live(screen)
     terminal.show(Line("before"))
     terminal.show(up(STARTING, WAITING))
-    screen.resize(16, 24)
+    screen.resize(17, 24)
     terminal.show(up(HEALTHY, WAITING))
-    assert screen.lines == ["before", "[+] up 1/2", "✔ db healthy", "web waiting"]
+    assert screen.lines == ["before", "[+] up 1/2", "✔ db healthy…", "web waiting…"]
 
 
 def test_the_time_of_a_finished_service_stops(screen):
@@ -153,3 +153,19 @@ def test_json_in_a_pipe_has_no_progress():
     both = io.StringIO()
     Terminal(both, both, form=parse_format("json")).show(up(STARTING))
     assert both.getvalue() == ""
+
+
+def test_a_pipe_gets_no_repetitions_from_services_that_take_turns():
+    error = io.StringIO()
+    terminal = Terminal(io.StringIO(), error)
+    for name in ("web", "db") * 3:
+        terminal.show(Progress(name, (), 0, 1))
+    assert error.getvalue().splitlines() == ["web: 0 of 1 ready", "db: 0 of 1 ready"]
+
+
+@pytest.mark.parametrize(("ascii_only", "end"), [(False, "…"), (True, "...")])
+def test_a_line_that_is_cut_says_so(screen, ascii_only, end):
+    live(screen, form=Format(ascii_only=ascii_only)).show(
+        up(ProgressLine("db", SlotMark.FAILED, "failed", "word" * 40))
+    )
+    assert screen.lines[-1].endswith(end)
