@@ -7,10 +7,13 @@ from collections.abc import Sequence
 import attrs
 
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Line
 from swarmtui.commands.query.convergence import compute_convergence, paused_update_advice
-from swarmtui.commands.query.targets import find_service
-from swarmtui.commands.query.views import fetch
+from swarmtui.commands.query.targets import find_service, has_process
+from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.waiting.dependencies import Obstacle, find_obstacle, wait_for_one_shots
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
@@ -39,34 +42,78 @@ async def spec_for_restart(context: Context, service: Service) -> ServiceSpec:
     return await upload_changed_files(context, service.spec)
 
 
+def refuse_if_kept_down(context: Context, service: Service, view: View | Tables) -> None:
+    """Raise CommandFailed if a restart would stop working tasks whose replacements could not start."""
+    if obstacle := _obstacle_to_restart(context, service, view):
+        advice = f"{obstacle.trouble.see}, or restart both: swarmtui restart {obstacle.trouble.service} {service.name}"
+        raise CommandFailed(f"cannot restart {service.name}: it would stay down, because {obstacle}; {advice}")
+
+
+def _obstacle_to_restart(context: Context, service: Service, view: View | Tables) -> Obstacle | None:
+    is_running = any(task.service_id == service.id and has_process(task) for task in view.tasks)
+    return find_obstacle(service, view, context.wall()) if is_running else None
+
+
 class Restarts:
     """The restarts of one command.
 
     All are requested before any is awaited. Otherwise a service that the leader restarts along with its dependency
-    would be restarted twice.
+    would be restarted twice. The exception is a service that a failing dependency would keep down: its turn comes after
+    the others, which may have cured that dependency.
     """
 
     def __init__(self, context: Context) -> None:
         self._context = context
         self._written: list[Service] = []
+        self._restarted: set[str] = set()  # the names of all that were ever in `_written`
+        self._postponed: dict[str, Service] = {}  # by name
 
-    async def request(self, service: Service) -> None:
+    async def request(self, service: Service, view: View) -> None:
+        """Restart the service, now or in `wait`. `view` shows the cluster before this command changed it."""
+        await self._refuse_if_update_paused(service)
+        if _obstacle_to_restart(self._context, service, view):
+            self._postponed[service.name] = service
+        else:
+            await self._write(service)
+
+    async def _write(self, service: Service) -> None:
         from swarmtui.client.changes import change_service
 
-        await self._refuse_if_update_paused(service)
         spec = await spec_for_restart(self._context, service)
 
         def change(current: Service) -> Service:
             return apply_restart(current, spec if current.spec == service.spec else None)
 
         self._written.append(await change_service(self._context.cluster, service, change))
+        self._restarted.add(service.name)
+        self._context.out.show(Line(service.name))
 
     async def wait(self) -> None:
         """Wait for the restarted services and the dependents that restart too. Raises CommandFailed if one fails."""
-        if self._written:
-            await wait_for_changed_services(self._context, self._written)
+        await self._wait_for_written()
+        for group in topological_groups(self._postponed, dependency_graph(s.spec for s in self._postponed.values())):
+            await self._wait_for_rerun_one_shots(group)
+            tables = await fetch(self._context, "service", "task", "node")
+            for service in tables.services:
+                # A service whose spec has changed was restarted by the leader, along with its dependency.
+                if service.name in group and service.spec == self._postponed[service.name].spec:
+                    refuse_if_kept_down(self._context, service, tables)
+                    await self._write(service)
+            await self._wait_for_written()
+
+    async def _wait_for_written(self) -> None:
+        written, self._written = self._written, []
+        if written:
+            await wait_for_changed_services(self._context, written)
             services = (await fetch(self._context, "service")).services
-            await wait_for_services(self._context, _restarted_dependents(self._written, services))
+            await wait_for_services(self._context, _restarted_dependents(written, services))
+
+    async def _wait_for_rerun_one_shots(self, names: Sequence[str]) -> None:
+        """Wait for the migrations that these services need, because one that has just failed may fail again."""
+        needed = {one.service for name in names for one in self._postponed[name].spec.depends_on}
+        services = (await fetch(self._context, "service")).services
+        ids = [one.id for one in services if one.name in names or one.name in needed & self._restarted]
+        await wait_for_one_shots(self._context, ids, quiet=False)
 
     async def _refuse_if_update_paused(self, service: Service) -> None:
         """Raise CommandFailed if an update is paused halfway: a restart would give every task the failed spec."""

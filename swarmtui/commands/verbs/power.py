@@ -14,7 +14,7 @@ from functools import partial
 import attrs
 import trio
 
-from swarmtui.commands.deploy.restart import Restarts, spec_for_restart
+from swarmtui.commands.deploy.restart import Restarts, refuse_if_kept_down, spec_for_restart
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -48,6 +48,7 @@ from swarmtui.commands.query.targets import (
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services
+from swarmtui.commands.waiting.dependencies import find_obstacle
 from swarmtui.commands.waiting.stop_start import (
     start_exited_replicas,
     start_service,
@@ -94,8 +95,9 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
             await _start_node(context, target.name, action)
         elif isinstance(target, NodeTarget):
             await context.cluster.host.power(target.name, action, for_s=arguments.get(FOR), order=order)
-        elif isinstance(target, ServiceTarget) and action == "restart" and not target.service.stopped:
-            await restarts.request(target.service)
+        elif view and isinstance(target, ServiceTarget) and action == "restart" and not target.service.stopped:
+            await restarts.request(target.service, view)
+            return  # `restarts` shows the name, once the restart is accepted
         else:
             _reject_duration_option(arguments, target)
             await stop_with_timeout(
@@ -165,10 +167,10 @@ async def _apply_to_service_or_task(
     else:
         tasks = [target.task if action == "start" else live_task(view, target)]
         if action == "restart":
-            _refuse_during_update(view, tasks[0])
+            _refuse_task_restart(context, view, tasks[0])
     names = node_names(view)
     if action == "start":
-        _require_running_task(target, tasks)
+        _require_running_task(target, tasks, view, context.wall())
         return
     if not tasks and action in ("pause", "kill", "stop"):
         raise CommandFailed(f"{target.name} has no running task")
@@ -178,10 +180,11 @@ async def _apply_to_service_or_task(
             await wait_until_replaced(context, task)
 
 
-def _refuse_during_update(view: View, task: Task) -> None:
-    """Refuse to restart a task during an update, which would count the exit as a failure and pause or roll back."""
-    for service in view.services:
-        if service.id == task.service_id and phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK):
+def _refuse_task_restart(context: Context, view: View, task: Task) -> None:
+    """Refuse to restart a task that would stay down, or during an update, which would count the exit as a failure."""
+    for service in (one for one in view.services if one.id == task.service_id):
+        refuse_if_kept_down(context, service, view)
+        if phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK):
             advice = f"wait for that, or restart all its tasks with: swarmtui restart {service.name}"
             raise CommandFailed(f"{service.name} is being updated; {advice}")
 
@@ -198,13 +201,15 @@ async def _try_service_action(context: Context, view: View, service: Service, ac
     return action == "start" and await start_exited_replicas(context, service)
 
 
-def _require_running_task(target: TaskTarget | ServiceTarget, tasks: Sequence[Task]) -> None:
+def _require_running_task(target: TaskTarget | ServiceTarget, tasks: Sequence[Task], view: View, now: float) -> None:
     """Raise an error with advice if none of the tasks is running. Only the managers can start tasks."""
     if any(map(has_process, tasks)):
         return
     service = target.service.name if isinstance(target, ServiceTarget) else target.task.service_name
     if isinstance(target, TaskTarget) and target.task.status.state.is_terminal:
         raise CommandFailed(f"{target.name} is not running; start exited replicas with: swarmtui start {service}")
+    if obstacle := next((find_obstacle(one, view, now) for one in view.services if one.name == service), None):
+        raise CommandFailed(f"{target.name} is not running, because {obstacle}; {obstacle.trouble.see}")
     raise CommandFailed(
         f"{target.name} is not running; to see why the managers have not started it: swarmtui service ps {service}"
     )

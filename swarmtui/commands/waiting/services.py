@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
+import attrs
 import trio
 
 from swarmtui.commands.framework.command import Context
@@ -22,7 +23,7 @@ from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wa
 from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.objects.crashing import crash_loop, failure_hint, list_exits
-from swarmtui.objects.dependencies import make_lookup, why_not_running
+from swarmtui.objects.dependencies import Condition, make_lookup, why_not_running
 from swarmtui.objects.health import enabled_health_check, fails_health_check
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.quantities import SECOND_NS
@@ -84,6 +85,8 @@ async def wait_for_service(
         known = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
         waits = next(filter(None, (why_not_running(task, known) for task in own)), "")
         progress = _build_progress(service, standing, done, wait.has_converged, tables.stale, waits)
+        if done and standing.running and not quiet and await _must_complete(context, service):
+            progress = attrs.evolve(progress, text=f"{service.name} is running, and has not completed yet")
         if not quiet:
             context.out.show(progress)
         if done:
@@ -92,6 +95,12 @@ async def wait_for_service(
             return
         observe_with_dependencies(wait.poller, service, tables, known)
         wait.fail_if_stalled(service, standing, progress.text)
+
+
+async def _must_complete(context: Context, service: Service) -> bool:
+    """Whether another service waits for this one to exit, so that running is not yet a success."""
+    needed = (one for other in (await fetch(context, "service")).services for one in other.spec.depends_on)
+    return any(one.service == service.name and one.condition is Condition.COMPLETED for one in needed)
 
 
 class UpdateOutcome:

@@ -11,8 +11,9 @@ import trio
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY
 from swarmtui.objects.operations import Advance, Remove, Update
-from swarmtui.objects.records import Task, UpdateStatus
-from swarmtui.objects.states import TaskState, UpdateState
+from swarmtui.objects.records import Task, TaskStatus, UpdateStatus
+from swarmtui.objects.specs import Dependency
+from swarmtui.objects.states import DependencyCondition, TaskState, UpdateState
 from swarmtui.objects.updates import apply_rollback
 from tests.commands.fakes import FakeCluster
 from tests.commands.verbs.test_update import FAILED, set_state
@@ -140,3 +141,84 @@ async def test_a_manual_rollback_succeeds(run_command, cluster, autojump_clock):
     cluster.play = complete
     await run_command("service rollback web")
     assert cluster.service("web").spec.task_template.container_spec.args == ("v1",)
+
+
+async def create_web_after_db(run_command, cluster: FakeCluster, condition: DependencyCondition) -> None:
+    for name in ("db", "web"):
+        await run_command(f"service create -d --name {name} --restart-condition none -- x")
+    web = cluster.service("web")
+    spec = attrs.evolve(web.spec, depends_on=(Dependency("db", condition),))
+    cluster.write(Update(attrs.evolve(web, spec=spec), version=web.version))
+    cluster.run_services()
+
+
+def change_db(cluster: FakeCluster, **status) -> None:
+    for task in cluster.store.tasks(service_id=cluster.service("db").id):
+        if task.status.state is TaskState.RUNNING:
+            changed = attrs.evolve(task.status, timestamp=task.status.timestamp + 1, **status)
+            cluster.write(Advance(task.id, changed, TaskState.SHUTDOWN if changed.state.is_terminal else None))
+
+
+make_db_unhealthy = partial(change_db, message=CHECK_FAILED, error=f"{UNHEALTHY}no answer")
+make_db_fail = partial(change_db, state=TaskState.FAILED, error="task: non-zero exit (1)", pid=0)
+
+
+@pytest.mark.parametrize("target", ["web", "web.1"])
+@pytest.mark.parametrize(
+    ("condition", "spoil"),
+    [(DependencyCondition.HEALTHY, make_db_unhealthy), (DependencyCondition.COMPLETED, make_db_fail)],
+)
+async def test_restart_does_not_stop_a_service_that_its_dependency_would_keep_down(
+    run_command, cluster, autojump_clock, target, condition, spoil
+):
+    await create_web_after_db(run_command, cluster, condition)
+    spoil(cluster)
+    before = cluster.service("web")
+    with pytest.raises(CommandFailed, match=r"cannot restart web.*would stay down.* db.*swarmtui restart db web"):
+        await run_command(f"restart {target}")
+    assert cluster.service("web") == before
+
+
+@pytest.mark.parametrize("words", ["restart", "restart db web", "restart web db"])
+@pytest.mark.parametrize("recovers", [True, False])
+async def test_a_service_is_restarted_with_its_unhealthy_dependency_only_if_that_recovers(
+    run_command, cluster, autojump_clock, words, recovers
+):
+    await create_web_after_db(run_command, cluster, DependencyCondition.HEALTHY)
+    make_db_unhealthy(cluster)
+    before = cluster.service("web")
+    if recovers:
+        await run_command(words)
+    else:
+        cluster.play = lambda cluster: (cluster.run_services(), make_db_unhealthy(cluster))
+        with pytest.raises(CommandFailed, match="db is unhealthy"):
+            await run_command(words)
+    assert (cluster.service("web") != before) == recovers
+
+
+async def test_an_unhealthy_dependency_that_only_has_to_start_is_no_obstacle(run_command, cluster, autojump_clock):
+    await create_web_after_db(run_command, cluster, DependencyCondition.STARTED)
+    make_db_unhealthy(cluster)
+    await run_command("restart web")
+    assert cluster.service("web").restarted
+
+
+async def test_start_names_the_dependency_that_has_failed(run_command, cluster, autojump_clock):
+    await create_web_after_db(run_command, cluster, DependencyCondition.COMPLETED)
+    freeze_managers(cluster)
+    make_db_fail(cluster)
+    (web,) = cluster.store.tasks(service_id=cluster.service("web").id)
+    held = attrs.evolve(
+        web, id="held".ljust(25, "x"), status=TaskStatus(TaskState.READY), desired_state=TaskState.READY
+    )
+    cluster.write(Remove(Task.TABLE, web.id))
+    cluster.add_task(held)
+    with pytest.raises(CommandFailed, match=r"web is not running.*waits for db to complete.*non-zero exit"):
+        await run_command("start web")
+
+
+async def test_a_migration_that_still_runs_is_not_called_converged(run_command, cluster, autojump_clock):
+    await create_web_after_db(run_command, cluster, DependencyCondition.COMPLETED)
+    shown = str(await run_command("restart db"))
+    assert "db is running, and has not completed yet" in shown
+    assert "converged" not in shown
