@@ -27,6 +27,7 @@ from swarmtui.engine.responses import (
     EngineAway,
     Json,
     Output,
+    Signals,
     demultiplex,
     describe_error,
     parse_json_object,
@@ -35,7 +36,7 @@ from swarmtui.engine.responses import (
     read_lines,
 )
 
-__all__ = ["Attachment", "Engine", "EngineAway", "EngineRefused", "Output"]
+__all__ = ["Attachment", "Engine", "EngineAway", "EngineRefused", "Output", "Signals"]
 
 API_MINOR = 41
 IMAGE_PLATFORM_MINOR = 49  # from this version on, an image can be inspected for a platform
@@ -47,7 +48,7 @@ EVENTS_TIMEOUT_S = 3.0  # how long to wait for past events, which the engine may
 OOM_EVENT_TIMEOUT_S = 1.0  # on a busy machine, the `oom` event comes about 0.1 s after the exit
 NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # rarely typed; Docker's default would delay every Ctrl-P
 PIECE_BYTES = 64 * 1024
-CONNECTIONS_MAX = 4096  # each running container uses two
+CONNECTIONS_MAX = 4096  # each running container uses three
 
 
 class EngineRefused(Exception):
@@ -196,32 +197,29 @@ class Engine:
 
         This reads up to the `die` event instead of up to a time, because the engine's clock may be minutes off ours.
         """
-        found = []
-        with trio.move_on_after(EVENTS_TIMEOUT_S), suppress(EngineRefused):
-            async with self._events(id, started_at, "kill", "die") as lines:
-                async for line in lines:
-                    event = parse_json_object(line)
-                    if event.get("Action") == "die":
-                        break
-                    if signal := ((event.get("Actor") or {}).get("Attributes") or {}).get("signal"):
-                        found.append(str(signal))
-        return found
+        with suppress(EngineRefused):
+            async with aclosing(await self.signals(id, started_at)) as signals:
+                return await signals.read(EVENTS_TIMEOUT_S)
+        return []
+
+    async def signals(self, id: str, since: str | None = None) -> Signals:
+        """Subscribe to a container's signals, from the time `since` or else from now. The caller must close them."""
+        query = {"filters": json.dumps({"container": [id], "event": ["kill", "die"]})}
+        query |= {} if since is None else {"since": _unix_time(since)}
+        return Signals(await self._send("GET", "/events", query))
 
     async def wait_for_oom_event(self, id: str, started_at: str) -> bool:
         """Wait briefly for the engine to report an out-of-memory kill since `started_at`. Return whether it did."""
+        query = {"since": _unix_time(started_at), "filters": json.dumps({"container": [id], "event": ["oom"]})}
         with trio.move_on_after(OOM_EVENT_TIMEOUT_S), suppress(EngineRefused, EngineAway):
-            async with self._events(id, started_at, "oom") as lines:
+            async with (
+                self._open_response("GET", "/events", query) as response,
+                aclosing(read_lines(response)) as lines,
+            ):
                 async for line in lines:
                     if parse_json_object(line).get("Action") == "oom":
                         return True
         return False
-
-    @asynccontextmanager
-    async def _events(self, id: str, since: str, *actions: str) -> AsyncIterator[AsyncIterator[bytes]]:
-        """Yield a container's past and future events of these kinds, as lines of JSON."""
-        query = {"since": _unix_time(since), "filters": json.dumps({"container": [id], "event": actions})}
-        async with self._open_response("GET", "/events", query) as response, aclosing(read_lines(response)) as lines:
-            yield lines
 
     async def rename(self, id: str, name: str) -> None:
         await self._request("POST", f"/containers/{id}/rename", {"name": name})

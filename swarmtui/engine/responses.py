@@ -5,10 +5,11 @@ from __future__ import annotations
 import json
 import socket
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator
-from contextlib import contextmanager
+from contextlib import aclosing, contextmanager
 from typing import Any
 
 import httpcore
+import trio
 
 READ_BYTES = 64 * 1024
 RESPONSE_BYTES_MAX = 16 * 1024 * 1024
@@ -125,3 +126,26 @@ def parse_json_object(line: bytes) -> Json:
     except ValueError:
         return {}
     return parsed if isinstance(parsed, dict) else {}
+
+
+class Signals:
+    """The `kill` and `die` events of one container. They wait in the connection, so they outlast the engine."""
+
+    def __init__(self, response: httpcore.Response) -> None:
+        self._response = response
+
+    async def read(self, timeout_s: float) -> list[str]:
+        """Return the signals up to the container's exit, or those that arrive in time. Raises EngineAway."""
+        found = []
+        with trio.move_on_after(timeout_s):
+            async with aclosing(read_lines(self._response)) as lines:
+                async for line in lines:
+                    event = parse_json_object(line)
+                    if event.get("Action") == "die":
+                        break
+                    if signal := ((event.get("Actor") or {}).get("Attributes") or {}).get("signal"):
+                        found.append(str(signal))
+        return found
+
+    async def aclose(self) -> None:
+        await self._response.aclose()

@@ -34,7 +34,7 @@ from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFaile
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.datadir.markers.synced_files import load_sync_list
 from swarmtui.engine.address import unreachable_text
-from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output
+from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output, Signals
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.engine.synced_archive import files_outside_binds, pack_tar
 from swarmtui.objects.quantities import SECOND_NS
@@ -49,6 +49,7 @@ REMOVE_LIMIT_S = 10.0
 SHUTDOWN_LIMIT_S = 15.0  # how long an engine waits for its containers when it shuts down
 RESTART_LIMIT_S = 2.0  # how long `docker restart` may take between killing and starting a container
 RESTART_POLL_S = 0.2
+LAST_EVENTS_LIMIT_S = 1.0  # how long to wait for events that the engine sent before it became unreachable
 HOOK_LIMIT_S = 300.0  # limits `post_start` and `pre_stop` commands, since a starting task cannot be stopped
 _REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # Linux's numbers, which engines use on every platform
 KILLED_CODES = (137, 143, 255)  # exit codes after SIGKILL, SIGTERM, and a crash of the engine's machine
@@ -107,6 +108,7 @@ class ContainerWorkload:
         self._recording: Child | None = None
         self._pipes: dict[int, trio.lowlevel.FdStream] = {}  # 1 is stdout and 2 is stderr, as in the engine
         self._output: Output | None = None
+        self._signals: Signals | None = None
         self._networking = Networking()
         self._failure = ""  # why swarmtui stopped the container on its own initiative
         self._ended = trio.Event()
@@ -158,7 +160,7 @@ class ContainerWorkload:
             await retry_while_engine_down(self._engine, self._on_progress, self._create_and_start)
         except (EngineRefused, LauncherLost, LauncherRefused, OSError) as error:
             with trio.CancelScope(shield=True):
-                await self._close_output_stream()
+                await self._close_streams()
                 await self._finish_output()
                 await self._remove(may_keep=self._reused is not None)
             raise TaskFailed(str(error)) from None
@@ -184,13 +186,14 @@ class ContainerWorkload:
 
     async def _create_and_start(self) -> None:
         """Create the container, attach to its output and start it, skipping the steps that are already done."""
-        await self._close_output_stream()
+        await self._close_streams()
         state = await self._inspect_state()
         if self._id and await self._has_finished(state):
             return
         if state is None:
             self._id = await self._create()
         self._output = await self._engine.output(self._id, is_terminal=self._plan.config["Tty"])
+        await self._subscribe_to_signals()
         if state is None or not state.get("Running"):
             await rename_container(self._engine, self._id, self._plan.config["Labels"])
             await self._networking.connect(self._engine, self._id)
@@ -198,6 +201,22 @@ class ContainerWorkload:
             await self._engine.start(self._id)
             await _run_hooks(self._engine, self._id, "post_start", self._plan.task.spec.container_spec.post_start)
         self._interrupted = False
+
+    async def _subscribe_to_signals(self) -> None:
+        """Prepare to learn whether the engine stops the container because it shuts down.
+
+        A current Docker Engine accepts no request by then, and has forgotten its events when it is back. Podman leaves
+        containers running when its service stops.
+        """
+        with contextlib.suppress(EngineRefused):
+            if not await self._engine.is_podman():
+                self._signals = await self._engine.signals(self._id)
+
+    async def _note_interruption(self) -> None:
+        """Check whether an engine that has become unreachable sent the stop signal first."""
+        with contextlib.suppress(EngineAway):
+            sent = await self._signals.read(LAST_EVENTS_LIMIT_S) if self._signals is not None else []
+            self._interrupted |= signal_number(self._plan.config["StopSignal"]) in sent
 
     async def _has_finished(self, state: dict[str, Any] | None) -> bool:
         """Whether the container exited by itself while the engine was unreachable, and so must not be started again.
@@ -268,7 +287,7 @@ class ContainerWorkload:
                 ended = await self._wait_for_final_exit()
         finally:
             with trio.CancelScope(shield=True):
-                await self._close_output_stream()
+                await self._close_streams()
         with trio.CancelScope(shield=True):
             last_line = await self._finish_output()
             await self._remove(may_keep=not self._lost)
@@ -283,7 +302,9 @@ class ContainerWorkload:
                 if isinstance(outcome, Exit):
                     return outcome
                 await self._read_log_since(outcome.finished_at)
+                await self._subscribe_to_signals()
             except EngineAway:
+                await self._note_interruption()
                 try:
                     await retry_while_engine_down(self._engine, self._on_progress, self._create_and_start)
                 except (EngineRefused, OSError) as error:
@@ -291,7 +312,7 @@ class ContainerWorkload:
 
     async def _read_log_since(self, time: str) -> None:
         """Read the output from the engine's log, since attaching would miss the first lines. Raises EngineAway."""
-        await self._close_output_stream()
+        await self._close_streams()
         is_terminal = self._plan.config["Tty"]
         try:
             self._output = await self._engine.logs(self._id, time, is_terminal=is_terminal)
@@ -393,10 +414,13 @@ class ContainerWorkload:
         if self._lost:
             await self._try_action(TaskAction.KILL)
 
-    async def _close_output_stream(self) -> None:
+    async def _close_streams(self) -> None:
         if self._output is not None:
             await self._output.aclose()
             self._output = None
+        if self._signals is not None:
+            await self._signals.aclose()
+            self._signals = None
 
     async def _finish_output(self) -> str:
         """Close the output pipes and return the last line of standard error."""
