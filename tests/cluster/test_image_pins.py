@@ -158,3 +158,14 @@ def test_a_rollback_that_was_not_refused_pauses_instead_of_running_the_newer_ima
     assert "is no longer on the engine" in built.run("service", "ps", "--no-trunc", "web").stdout
     built.up("three")
     assert built.word() == "three"
+
+
+def test_up_replaces_a_container_whose_image_has_lost_every_name(project: RealCluster, engine: OwnEngine) -> None:
+    built = BuiltProject(project, engine)
+    compose(project, {"web": WEB})
+    for word in ("one", "two"):
+        built.set_word(word)
+        engine.docker("build", "--tag", "app:latest", str(project.directory))
+        built.run("up", "-d")
+        assert built.word() == word
+        engine.docker("rmi", wait_for("the tag", built.tags)[word])  # as if an earlier release had started it

@@ -4,17 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Context
+from swarmtui.engine.labels import CLUSTER, SERVICE
 from swarmtui.objects.records import Service
 from swarmtui.objects.updates import is_rolling_back
+
+if TYPE_CHECKING:
+    from swarmtui.engine.api import Engine
 
 
 async def newer_images(context: Context, services: Iterable[Service]) -> dict[str, str]:
     """Return the tag's current image ID for each outdated service, by service ID.
 
     A service whose pinned image is gone from the engine needs no update, because its next task resolves the tag anyway.
-    The tasks of a rollback do not.
+    That does not hold in a rollback, or while a container still runs that image, as the containerd image store allows.
     """
     pinned = [service for service in services if service.image_id]
     if not pinned:
@@ -31,9 +36,17 @@ async def newer_images(context: Context, services: Iterable[Service]) -> dict[st
                     image = images[_image_name(service)]
                     if image is None or image["Id"] == service.image_id:
                         continue
-                    if is_rolling_back(service) or await engine.image(service.image_id):
+                    if is_rolling_back(service) or await _is_pin_usable(engine, service, context.cluster.manifest.id):
                         newer[service.id] = str(image["Id"])
     return newer
+
+
+async def _is_pin_usable(engine: Engine, service: Service, cluster_id: str) -> bool:
+    """Whether the service's pinned image still exists, by itself or in one of the service's running containers."""
+    if await engine.image(service.image_id):
+        return True
+    running = await engine.list_containers({CLUSTER: cluster_id, SERVICE: service.name}, status=("running", "paused"))
+    return any(container.get("ImageID") == service.image_id for container in running)
 
 
 def engine_addresses(context: Context) -> list[str]:
