@@ -7,6 +7,7 @@ import hashlib
 import http.server
 import io
 import json
+import socket
 import tarfile
 import threading
 from collections.abc import Iterator
@@ -15,6 +16,7 @@ from contextlib import contextmanager
 from tests.web_server import WebServer
 
 MANIFEST = "application/vnd.docker.distribution.manifest.v2+json"
+TLS_HANDSHAKE = b"\x16"  # the first byte that a TLS client sends
 
 
 def _digest(data: bytes) -> str:
@@ -48,6 +50,14 @@ def own_registry() -> Iterator[str]:
     manifest, blobs = _build_image()
 
     class Registry(http.server.BaseHTTPRequestHandler):
+        def handle(self) -> None:
+            """Reject TLS with a status line. Only then does containerd try again without it."""
+            if self.request.recv(1, socket.MSG_PEEK) == TLS_HANDSHAKE:
+                self.rfile.read1()
+                self.wfile.write(b"HTTP/1.0 400 Bad Request\r\n\r\n")
+            else:
+                super().handle()
+
         def do_GET(self) -> None:
             last = self.path.rpartition("/")[2]
             data = manifest if "/manifests/" in self.path else blobs.get(last, b"{}")

@@ -99,7 +99,7 @@ def test_images_are_pulled_and_only_named_builds_are_pushed(cluster, engine):
         run("pull -q")
         assert run("images --format {{.Service}}") == "db"
         (cluster.directory / "named.yaml").write_text(f"services: {{app: {{image: '{image}', build: .}}}}")
-        assert f"docker push {image}" in run("-f named.yaml push", 1)  # the registry is read-only
+    assert f"docker push {image}" in run("-f named.yaml push", 1)  # the registry is gone
     run("pull --policy missing")
     assert f"docker pull {image}" in run("pull db", 1)
     run("pull --ignore-pull-failures")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import signal
 import sys
@@ -64,9 +65,10 @@ class Shop:
         return self.inside(service, "timeout", "1", "wget", "-Y", "off", "-qO-", f"http://{host}/word")
 
     def addresses(self, service: str) -> list[str]:
-        each = "{{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}} {{end}}"
-        found = self.engine.docker("inspect", "--format", each, self.container(service)).stdout.decode().split()
-        return [f"[{one}]" if ":" in one else one for one in found]
+        (inspected,) = json.loads(self.engine.docker("inspect", self.container(service)).stdout)
+        networks = inspected["NetworkSettings"]["Networks"].values()
+        found = (network[key] for network in networks for key in ("IPAddress", "GlobalIPv6Address"))
+        return [f"[{one}]" if ":" in one else one for one in found if one]
 
     def wait_reaches(self, service: str, host: str) -> None:
         wait_for(f"{service} to reach {host}", lambda: self.get(service, host) == ANSWERED)
