@@ -6,6 +6,8 @@ recomputed whenever faults or tasks change, and every second, because the engine
 A new container blocks nothing at first, so its peers must do the blocking. They keep blocking a stopped container's
 address, because the replacement usually gets the same one. A replacement with a new address can exchange traffic until
 the next poll; an event reports this.
+
+Podman lets no helper join a paused container. Its peers block it at once, and it is updated when it has resumed.
 """
 
 from __future__ import annotations
@@ -66,6 +68,7 @@ class ContainerCuts:
         # The addresses that each container blocks, keyed by `Container.run`; None while unknown.
         self._blocked: dict[str, frozenset[str] | None] = {}
         self._seen: set[str] | None = None  # the `Container.run` values at the last poll; None if no cut is active
+        self._awaiting_resume: set[str] = set()  # the `Container.run` values of paused ones that could not be updated
         self._may_pull = False  # the helper image is pulled at most once per change of the faults
         self._lock = trio.StrictFIFOLock()
         self._changed = trio.Event()
@@ -116,7 +119,8 @@ class ContainerCuts:
                 await self._poll(rules)
                 if rules is self._rules:
                     self._settled.set()
-            with trio.move_on_after(RETRY_S if self.failure else POLL_INTERVAL_S if rules else math.inf):
+            must_poll = rules or self._awaiting_resume
+            with trio.move_on_after(RETRY_S if self.failure else POLL_INTERVAL_S if must_poll else math.inf):
                 await self._changed.wait()
 
     async def _poll(self, rules: Sequence[TrafficRule]) -> None:
@@ -138,7 +142,9 @@ class ContainerCuts:
         wanted = self._addresses_to_block(rules, containers)
         running = {container.run for container in containers}
         self._blocked = {run: blocked for run, blocked in self._blocked.items() if run in running}
-        due = [one for one in containers if self._blocked.get(one.run, frozenset()) != wanted[one.run]]
+        self._awaiting_resume &= {container.run for container in containers if container.is_paused}
+        ready = (container for container in containers if container.run not in self._awaiting_resume)
+        due = [one for one in ready if self._blocked.get(one.run, frozenset()) != wanted[one.run]]
         new = [one for one in due if self._seen is not None and one.run not in self._seen]
         self._seen = running
         for address in {container.engine for container in due}:
@@ -184,10 +190,11 @@ class ContainerCuts:
         async with trio.open_nursery() as nursery:
             for container in containers:
                 nursery.start_soon(block, container)
-        for container in (
-            await self._list_containers() if failures else ()
-        ):  # Ignore containers that have stopped meanwhile.
-            if container.run in failures:
+        # Ignore containers that have stopped meanwhile.
+        failed = [one for one in await self._list_containers() if one.run in failures] if failures else []
+        self._awaiting_resume |= {container.run for container in failed if container.is_paused}
+        for container in failed:
+            if not container.is_paused:
                 raise _CutFailed(failures[container.run])
 
     async def _list_containers(self) -> Sequence[Container]:

@@ -44,6 +44,7 @@ class Container:
     addresses: Mapping[str, str]
     all_addresses: tuple[Address, ...] = ()
     run: str = ""
+    is_paused: bool = False
 
 
 async def running_containers(
@@ -87,4 +88,5 @@ def _parse_container(listed: Mapping[str, Any], engine: str, task: Task | None) 
     addresses = tuple(Address(network, ip) for network, ip in (*ipv4.items(), *ipv6.items()))
     # Podman has no endpoint IDs, but a new MAC address at each start.
     interfaces = sorted(f"{one.get('EndpointID')}/{one.get('MacAddress')}" for one in endpoints.values())
-    return Container(listed["Id"], engine, task, ipv4, addresses, " ".join((listed["Id"], *interfaces)))
+    run = " ".join((listed["Id"], *interfaces))
+    return Container(listed["Id"], engine, task, ipv4, addresses, run, is_paused=listed.get("State") == "paused")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
 
+import attrs
 import pytest
 import trio
 
@@ -35,7 +36,7 @@ class FakeContainers:
         self.blocked: dict[str, set[str]] = {}
         self.broken: set[str] = set()
         self.has_image = True
-        self.pulls = 0
+        self.pulls = self.refusals = 0
         self.events: list[str] = []
         self.cuts = ContainerCuts("cluster", self._list, lambda task: Place.of(task, "n1"), self.events.append)
         monkeypatch.setattr(container_cuts, "set_blocked_peers", self._set)
@@ -50,6 +51,9 @@ class FakeContainers:
     def stop(self, id: str) -> None:
         del self.containers[id]
         self.blocked.pop(id, None)
+
+    def set_paused(self, id: str, is_paused: bool) -> None:
+        self.containers[id] = attrs.evolve(self.containers[id], is_paused=is_paused)
 
     async def set_rules(self, *rules: TrafficRule) -> None:
         self.cuts.set_rules(rules)
@@ -68,6 +72,9 @@ class FakeContainers:
 
     async def _set(self, engine: object, id: str, addresses: Iterable[str], cluster_id: str) -> None:
         await trio.sleep(0.1)
+        if id in self.containers and self.containers[id].is_paused:  # as on Podman
+            self.refusals += 1
+            raise EngineRefused(500, "some dependencies are not started")
         if id in self.broken and addresses:
             raise EngineRefused(500, "operation not permitted")
         self.blocked[id] = set(addresses)
@@ -178,3 +185,25 @@ def test_a_partition_warns_only_of_a_sidecar_on_another_side_than_its_service() 
         rule = cut(side, "", has_rest=True)
         assert coverage().why_refused(rule) == ""
         assert len(list(coverage().gap_warnings(rule, places, ()))) == count
+
+
+async def test_a_paused_container_that_cannot_be_changed_is_cut_or_healed_when_it_resumes(
+    containers: FakeContainers, autojump_clock
+) -> None:
+    async def resume_later() -> None:
+        await trio.sleep(2 * RETRY_S)
+        containers.set_paused("db1", False)
+        await trio.sleep(2 * POLL_INTERVAL_S)
+
+    async with containers.running():
+        containers.set_paused("db1", True)
+        await containers.cuts.prepare(cut("web", "db"))
+        await containers.set_rules(cut("web", "db"))
+        assert containers.blocked == {"web1": {".3"}}
+        await resume_later()
+        assert containers.blocked == {"web1": {".3"}, "db1": {".2"}}
+        containers.set_paused("db1", True)
+        await containers.set_rules()
+        assert (containers.blocked, containers.cuts.failure) == ({"db1": {".2"}}, "")
+        await resume_later()
+    assert (containers.blocked, containers.events, containers.refusals) == ({}, [], 2)
