@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Mapping
 from typing import Any
 
@@ -10,7 +11,9 @@ import trio
 from swarmtui.commands.docker_swarm.deploy_plan import Plan
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import Refused, Unreachable
-from swarmtui.engine.registry_login import Login, image_registry, read_registry_login
+from swarmtui.engine.registry_login import DOCKER_HUB, Login, image_registry, read_registry_login
+
+_NEEDS_LOGIN = re.compile("credentials|unauthorized|authentication|denied", re.IGNORECASE)  # in a registry's refusal
 
 
 async def find_login(image: str, environment: Mapping[str, str]) -> Login:
@@ -60,7 +63,8 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], r
         old = deployed.get(plan.full_name(key))
         in_use = old["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] if old else ""
         is_unchanged = bool({image, f"{image}:latest"} & {in_use, in_use.partition("@")[0]})
-        if is_unchanged and "@" in in_use and plan.sends_logins and not (await registries.get_login(image)).header:
+        may_lose_login = is_unchanged and plan.sends_logins and may_have_login(in_use, refusal)
+        if may_lose_login and not (await registries.get_login(image)).header:
             plan.errors.append(
                 f"{problem}; run docker login, or this deploy would erase the login that the service has"
             )
@@ -75,6 +79,16 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], r
             plan.errors.append(
                 f"{problem}; push it or run docker login, or use --resolve-image never if the nodes have it"
             )
+
+
+def may_have_login(image_in_use: str, refusal: str) -> bool:
+    """Whether a service whose image we cannot pull probably has a login for it. Docker does not show that login.
+
+    A digest proves that someone reached the image, but a current docker command does not always add one. Docker Hub
+    also asks for a login for the images that exist only on the nodes, so its refusal proves nothing.
+    """
+    is_private = image_registry(image_in_use) != DOCKER_HUB and bool(_NEEDS_LOGIN.search(refusal))
+    return "@" in image_in_use or is_private
 
 
 async def _pull_error(registries: Registries, image: str) -> str:
