@@ -17,9 +17,9 @@ import attrs
 import trio
 
 from swarmtui.client.discovery import CLUSTER_VARIABLE
-from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Needs, Place
+from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Needs, Place, Risk
 from swarmtui.commands.selection.project import ProjectNotStarted, select
-from swarmtui.commands.selection.scopes import command_scope
+from swarmtui.commands.selection.scopes import Scope, command_scope
 from swarmtui.interpreter.execution import (
     internal_error_text,
     reads_project,
@@ -150,14 +150,19 @@ async def _execute(
     if command.needs is Needs.NOTHING:
         await command.run(context, arguments)
         return
+    scope = command_scope(command, arguments)
     try:
-        directory = select(context, command_scope(command, arguments)).directory
+        directory = select(context, scope).directory
     except ProjectNotStarted as error:
         from swarmtui.interpreter.stopped_cluster import accept_stop_or_rm
 
         if accept_stop_or_rm(context, command, arguments, str(error)):
             return
         raise
+    if command.risk is not Risk.READ or scope is Scope.OWN_CLUSTER:
+        from swarmtui.commands.selection.identity import command_intent, refuse_other_project
+
+        refuse_other_project(context, directory, command_intent(command, arguments))
     if not context.machine.is_running(directory):
         from swarmtui.interpreter.stopped_cluster import run_without_cluster
 

@@ -26,9 +26,11 @@ import attrs
 
 from swarmtui.client.errors import NoCluster
 from swarmtui.datadir import directory_identity, manifest_file
-from swarmtui.datadir.host_info import running_host
+from swarmtui.datadir.directory_identity import Origin, judge_origin, read_origin_facts
+from swarmtui.datadir.host_info import is_same_directory, running_host
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
-from swarmtui.datadir.user_state import state_directory
+from swarmtui.datadir.markers.home import COPIED_NAME, MOVED_NAME
+from swarmtui.datadir.user_state import registered_directory, registry_directory, state_directory
 from swarmtui.objects.manifest import Manifest
 from swarmtui.storage.files import replace_file
 
@@ -53,11 +55,10 @@ class CopiedCluster(NoCluster):
     """The selected directory is a copy of another cluster's, and still refers to that cluster."""
 
     def __init__(self, directory: Path, original: Path) -> None:
-        super().__init__(
-            f"{directory.parent} holds a copy of the cluster in {original.parent}; "
-            "make it a separate cluster with swarmtui up, "
-            f"or select the original with --cluster {shlex.quote(str(original.parent))}"
-        )
+        advice = "make it a separate cluster with swarmtui up"
+        if _is_other_cluster(original, directory):
+            advice += f", or select the original with {cluster_option(original.parent)}"
+        super().__init__(f"{describe_copy(directory, original)}; {advice}")
         self.directory, self.original = directory, original
 
 
@@ -73,7 +74,7 @@ class UntrustedCluster(NoCluster):
             fault, repair = "is writable by other users", f"chmod -R go-rwx {quoted}"
         self.directory = directory
         self.warning = f"{directory} {fault}; if the cluster is yours, repair it with: {repair}"
-        anyway = f"; to use it as it is, add --cluster {shlex.quote(str(directory.parent))}"
+        anyway = f"; to use it as it is, add {cluster_option(directory.parent)}"
         super().__init__(self.warning + (anyway if os.access(directory, os.R_OK | os.X_OK) else ""))
 
 
@@ -91,9 +92,29 @@ def read_manifest(directory: Path) -> Manifest:
 
 
 def find_copy_source(directory: Path) -> Path | None:
-    """Return the `.swarmtui/` that this one was copied from, or None if it is not a copy. Raises NoCluster."""
+    """Return where the original of this `.swarmtui/` is or was, or None if it is not a copy.
+
+    Raises NoCluster, also if it may be either.
+    """
     manifest = read_manifest(directory)
-    return directory_identity.find_copy_source(directory, manifest, _registered_directory(manifest.id))
+    facts = read_origin_facts(directory, manifest, registered_directory(manifest.id))
+    origin, last_seen = judge_origin(facts), Path(manifest.home or directory)
+    if origin is Origin.UNCERTAIN:
+        moved, copied = (shlex.quote(str(directory / name)) for name in (MOVED_NAME, COPIED_NAME))
+        raise NoCluster(
+            f"cannot tell whether {directory.parent} was moved or copied from {last_seen.parent}; "
+            f"if it was moved, keep its volumes with: touch {moved}; if it is a copy: touch {copied}"
+        )
+    return (facts.rival or last_seen) if origin is Origin.COPY else None
+
+
+def describe_copy(directory: Path, original: Path) -> str:
+    where = "in" if _is_other_cluster(original, directory) else "that was in"
+    return f"{directory.parent} holds a copy of the cluster {where} {original.parent}"
+
+
+def _is_other_cluster(original: Path, directory: Path) -> bool:
+    return os.path.isdir(original / "nodes") and not is_same_directory(original, directory)
 
 
 def find_cluster(
@@ -203,8 +224,13 @@ def _refuse_nearer_cluster_file(start: Path, cluster: Path) -> None:
             raise NoCluster(no_cluster_yet_message(file, cluster))
 
 
+def cluster_option(base: Path) -> str:
+    """Return the option that selects the cluster of this project directory, for a message."""
+    return f"--cluster {shlex.quote(str(base))}"
+
+
 def no_cluster_yet_message(file: Path, other: Path) -> str:
-    select = f"select the one in {other.parent} with --cluster {shlex.quote(str(other.parent))}"
+    select = f"select the one in {other.parent} with {cluster_option(other.parent)}"
     return f"{file} has no cluster yet: start one with swarmtui up, or {select}"
 
 
@@ -224,7 +250,7 @@ def holds_cluster(directory: Path) -> bool:
 def register_cluster(directory: Path) -> None:
     """Register a `.swarmtui/` directory, so that its cluster can be found by name from anywhere."""
     manifest = read_manifest(directory)
-    registry = state_directory() / "clusters"
+    registry = registry_directory()
     registry.mkdir(parents=True, exist_ok=True, mode=0o700)
     registration = registry / f"{manifest.id}.json"
     text = json.dumps({"name": manifest.name, "directory": str(directory.resolve())}) + "\n"
@@ -232,17 +258,10 @@ def register_cluster(directory: Path) -> None:
         replace_file(registration, text.encode(), durable=False)
 
 
-def _registered_directory(cluster_id: str) -> Path | None:
-    try:
-        return Path(json.loads((state_directory() / "clusters" / f"{cluster_id}.json").read_text())["directory"])
-    except (OSError, ValueError, KeyError, TypeError):
-        return None
-
-
 def _registrations() -> dict[Path, Path | None]:
     """Return the registered directories, keyed by their registration file."""
-    registry = sorted((state_directory() / "clusters").glob("*.json"))[:CLUSTERS_MAX]
-    return {registration: _registered_directory(registration.stem) for registration in registry}
+    registry = sorted(registry_directory().glob("*.json"))[:CLUSTERS_MAX]
+    return {registration: registered_directory(registration.stem) for registration in registry}
 
 
 def list_clusters() -> list[FoundCluster]:

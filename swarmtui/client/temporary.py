@@ -71,7 +71,7 @@ def start(
 
     `files`, `services`, `profiles`, `managers`, `workers` and `timeout_s` are as for `swarmtui up`. `environment` is
     added to this process's variables. `free_ports` replaces the published ports with free ones. `allow_volumes` names
-    the `external` or explicitly named volumes that the cluster may share with others."""
+    the `external` or explicitly named volumes, and the data directories, that the cluster may share with others."""
     request = StartRequest(
         files=tuple(os.fspath(file) for file in files),
         services=as_names("services", services),

@@ -14,7 +14,7 @@ client, writes to an `Output`, and fails by raising an error with an exit code. 
     logs/            reads and merges task output
     waiting/         waits for services, jobs and the cluster
     progress/        the progress lines of `up` and `down`
-    up/              the steps of `up`
+    up/, run/, down/ the plans of these commands, their facts and their steps
     deploy/          applies a project or stack to the cluster
     docker_api/      serves Docker's Engine API for a local cluster
     docker_swarm/    runs commands on a real Docker swarm (`--docker`)

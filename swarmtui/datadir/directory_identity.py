@@ -1,47 +1,147 @@
-"""Detects whether a cluster's directory was moved or copied.
+"""Decides whether a `.swarmtui/` is the cluster's own directory, perhaps moved, or a copy of it.
 
-`cluster.json` records the directory's path at the last start. A directory at another path is a copy if the same cluster
-still exists at the recorded path, and was moved otherwise. A copy's addresses, certificates and `host.json` all lead to
-the original, so commands refuse to use it, and `up` turns it into a separate cluster.
+A copy has the original's cluster ID, which leads to the original's volumes, and its addresses and certificates. So
+commands refuse to use it, and `up` turns it into a separate cluster.
 
-A directory counts as a copy only if the original still exists. Other signs, such as a new inode for `host.lock`, are
-unreliable: moving between disks, restoring a backup or deleting the lock causes them too.
-
-Older releases recorded no path. The path then comes from the record that `up` leaves in the user's state directory, or
-from the running host in `host.json`. If neither exists, the directory counts as moved.
+A rename keeps a directory's ID (`directory_id`), which the cluster records at each start (`markers.home`). A directory
+with another ID is a copy if the original still exists. Otherwise it was moved between disks, or put back from a backup.
 """
 
 from __future__ import annotations
 
+import enum
 import os
 import pwd
 import stat
-from collections.abc import Iterator
+from contextlib import suppress
+from itertools import islice
 from pathlib import Path
 
+import attrs
+
+from swarmtui.datadir.directory_id import directory_id
 from swarmtui.datadir.host_info import is_same_directory, read_info, served_directory
-from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
+from swarmtui.datadir.markers.home import COPIED_NAME, MOVED_NAME, exists_elsewhere, read_home
+from swarmtui.datadir.markers.volume_engines import volume_engines
 from swarmtui.objects.manifest import Manifest
 
+NEIGHBOURS_MAX = 2_000  # the most directories that are searched for a renamed original
+CREATION_S_MAX = 0.5  # from a manifest's `created_at` until its directory exists
 
-def find_copy_source(directory: Path, manifest: Manifest, recorded_path: Path | None = None) -> Path | None:
-    """Return the `.swarmtui/` that this one was copied from, if any. `recorded_path` is where `up` last saw it."""
+
+class Origin(enum.Enum):
+    ORIGINAL = enum.auto()
+    COPY = enum.auto()
+    UNCERTAIN = enum.auto()
+
+
+@attrs.frozen(kw_only=True)
+class OriginFacts:
+    rival: Path | None = None  # a directory that holds the same cluster, with a better claim to it
+    is_recorded: bool = False  # this is the very directory in which the cluster last started
+    declared: Origin | None = None  # what the user said, by creating a file
+    original_exists: bool | None = None  # None if nothing shows it either way
+    has_recorded_name: bool = False  # the project's directory has the name that it had at the last start
+    has_engine_volumes: bool = False
+
+
+def judge_origin(facts: OriginFacts) -> Origin:
+    if facts.rival is not None:
+        return Origin.COPY
+    if facts.is_recorded:
+        return Origin.ORIGINAL
+    if facts.declared is not None:
+        return facts.declared
+    if facts.original_exists is not None:
+        return Origin.COPY if facts.original_exists else Origin.ORIGINAL
+    # Compose shares volumes between directories of the same name too, and the volumes of processes are in `.swarmtui/`.
+    return Origin.ORIGINAL if facts.has_recorded_name or not facts.has_engine_volumes else Origin.UNCERTAIN
+
+
+def read_origin_facts(directory: Path, manifest: Manifest, registered: Path | None) -> OriginFacts:
+    """Gather the facts about a `.swarmtui/`. `registered` is where `up` last saw the cluster."""
     if not Layout(directory).nodes.is_dir():
-        return None  # this is a task's credentials directory, not a cluster's directory
-    is_unmoved = bool(manifest.home) and is_same_directory(Path(manifest.home), directory)
-    for other in _previous_cluster_directories(manifest, recorded_path):
-        if not is_same_directory(directory, other) and _holds_original_cluster(other, manifest.id, is_unmoved):
+        return OriginFacts(is_recorded=True)  # a task's directory of credentials, which is never copied
+    homes = [Path(manifest.home)] if manifest.home else []
+    is_recorded = _is_recorded(directory, manifest)
+    neighbours = [] if is_recorded or not homes else _neighbours(homes[0])
+    known = [registered, *homes] if registered is not None else homes
+    rival = _find_rival(directory, manifest, [*known, *neighbours], registered) or _served_elsewhere(
+        directory, manifest
+    )
+    if rival is not None or is_recorded:
+        return OriginFacts(rival=rival, is_recorded=is_recorded)
+    declarations = {COPIED_NAME: Origin.COPY, MOVED_NAME: Origin.ORIGINAL}
+    return OriginFacts(
+        declared=next((origin for name, origin in declarations.items() if (directory / name).exists()), None),
+        original_exists=_project_survives(directory, [*known, *neighbours]) or exists_elsewhere(manifest.id, directory),
+        has_recorded_name=not homes or homes[0].parent.name == directory.resolve().parent.name,
+        has_engine_volumes=bool(volume_engines(directory)),
+    )
+
+
+def _is_recorded(directory: Path, manifest: Manifest) -> bool:
+    found = directory_id(directory)
+    if (home := read_home(directory)) is not None:
+        return home.cluster == found
+    return found is not None and abs(found.born_ns / 1e9 - manifest.created_at) < CREATION_S_MAX  # an earlier release
+
+
+def _neighbours(home: Path) -> list[Path]:
+    """Return where `.swarmtui/` would be if its project had been renamed."""
+    try:
+        return [project / DIRECTORY_NAME for project in islice(home.parent.parent.iterdir(), NEIGHBOURS_MAX)]
+    except OSError:
+        return []
+
+
+def _find_rival(directory: Path, manifest: Manifest, candidates: list[Path], registered: Path | None) -> Path | None:
+    def claim(holder: Path, its_manifest: Manifest) -> tuple[bool, bool, bool]:
+        is_at_home = bool(its_manifest.home) and is_same_directory(Path(its_manifest.home), holder)
+        is_registered = registered is not None and is_same_directory(registered, holder)
+        return _is_recorded(holder, its_manifest), is_at_home, is_registered
+
+    for other in (one for one in candidates if not is_same_directory(directory, one)):
+        try:
+            theirs = _same_cluster_in(other, manifest)
+        except PermissionError:
+            if other in (registered, Path(manifest.home)):
+                return other  # assume that ours is the copy, because a copy deletes nothing of the original
+            continue
+        if theirs is not None and claim(other, theirs) > claim(directory, manifest):
             return other
+    return None
+
+
+def _served_elsewhere(directory: Path, manifest: Manifest) -> Path | None:
+    """Return the directory of the running host that `host.json` names, if that is another one."""
     info = read_info(Layout(directory))
     served = served_directory(info) if info is not None else None
-    if (
-        served is not None
-        and not is_same_directory(directory, served)
-        and _holds_original_cluster(served, manifest.id, is_ours_unmoved=False)
-    ):
-        return served
-    return None
+    if served is None or is_same_directory(directory, served):
+        return None
+    with suppress(PermissionError):
+        if _same_cluster_in(served, manifest) is None:
+            return None
+    return served
+
+
+def _same_cluster_in(other: Path, manifest: Manifest) -> Manifest | None:
+    """Return the manifest in `other` if it is the same cluster's. Raises PermissionError."""
+    try:
+        theirs = read_manifest(other) if Layout(other).nodes.is_dir() else None
+    except UnreadableCluster:
+        return None
+    return theirs if theirs is not None and theirs.id == manifest.id else None
+
+
+def _project_survives(directory: Path, candidates: list[Path]) -> bool:
+    """Whether the original project exists without its `.swarmtui/`. It can still take its volumes back."""
+    home = read_home(directory)
+    if home is None or home.project is None or home.project == directory_id(directory.parent):
+        return False
+    return home.project.is_proof and any(directory_id(other.parent) == home.project for other in candidates)
 
 
 def is_writable_only_by_us(directory: Path) -> bool:
@@ -55,25 +155,3 @@ def user_name(uid: int) -> str:
         return pwd.getpwuid(uid).pw_name
     except KeyError:
         return f"user {uid}"
-
-
-def _previous_cluster_directories(manifest: Manifest, recorded_path: Path | None) -> Iterator[Path]:
-    """Yield the directories in which the cluster may last have been started."""
-    if recorded_path is not None:
-        yield recorded_path
-    if manifest.home:
-        yield Path(manifest.home)
-
-
-def _holds_original_cluster(other: Path, cluster_id: str, is_ours_unmoved: bool) -> bool:
-    """Whether `other` holds this cluster and is not itself a copy of the directory being checked."""
-    try:
-        if not Layout(other).nodes.is_dir():
-            return False
-        theirs = read_manifest(other)
-    except PermissionError:
-        return True  # assume that our directory is the copy; that is safe, because a copy keeps its data
-    except UnreadableCluster:
-        return False
-    is_copy = bool(theirs.home) and not is_same_directory(Path(theirs.home), other)
-    return theirs.id == cluster_id and not (is_ours_unmoved and is_copy)

@@ -87,6 +87,14 @@ def remove_output(directory: Path, node_name: str = "") -> None:
         shutil.rmtree(output / node_name, ignore_errors=True)
 
 
+def remove_output_left_by(directory: Path) -> None:
+    """Delete the output of the clusters that were in this `.swarmtui/` and are gone."""
+    with suppress(OSError):
+        for output in _output_root().iterdir():
+            if _read_path(output / OWNER_NAME) == directory and not _is_claimed(output):
+                shutil.rmtree(output, ignore_errors=True)
+
+
 def prune_orphans(now: float) -> None:
     """Delete the output of clusters that are gone, keeping the most recent within the limits."""
     orphans: list[tuple[float, int, Path]] = []

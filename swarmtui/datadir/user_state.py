@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 from pathlib import Path
 
@@ -17,3 +18,16 @@ def state_directory() -> Path:
     except RuntimeError:  # older platformdirs versions return a path that starts with ~ instead
         return NOWHERE
     return found if found.is_absolute() else NOWHERE
+
+
+def registry_directory() -> Path:
+    """Return the directory in which `up` registers each cluster (`client.discovery`)."""
+    return state_directory() / "clusters"
+
+
+def registered_directory(cluster_id: str) -> Path | None:
+    """Return the `.swarmtui/` in which `up` last started this cluster."""
+    try:
+        return Path(json.loads((registry_directory() / f"{cluster_id}.json").read_text())["directory"])
+    except (OSError, ValueError, KeyError, TypeError):
+        return None

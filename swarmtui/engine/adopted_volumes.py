@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from swarmtui.datadir.markers.adopted_volumes import record_adopted_volume
+from swarmtui.datadir.markers.volume_engines import record_volume_engine
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, slot_volume_key
 from swarmtui.engine.responses import Json
@@ -28,9 +29,8 @@ async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, st
         try:
             volumes = await _anonymous_volumes(engine, container)
             for target, name in volumes.items():
-                record_adopted_volume(
-                    directory, engine.address, slot_volume_key(_parse_slot_name(container), target), name
-                )
+                record_volume_engine(directory, engine.address)
+                record_adopted_volume(directory, slot_volume_key(_parse_slot_name(container), target), name)
             if volumes and hold:
                 await engine.create(
                     f"swarmtui-volumes-{container['Id'][:12]}", _volume_holder_config(container, volumes)

@@ -270,9 +270,9 @@ class Engine:
 
     # -------------------------------------------------------------------------------------------------------- volumes
 
-    async def volumes(self, labels: Mapping[str, str]) -> list[str]:
+    async def list_volumes(self, labels: Mapping[str, str]) -> list[Json]:
         result = await self._request("GET", "/volumes", {"filters": _label_filter(labels)})
-        return sorted(str(one["Name"]) for one in result.get("Volumes") or ())
+        return sorted(result.get("Volumes") or (), key=lambda volume: str(volume["Name"]))
 
     async def volume(self, name: str) -> Json | None:
         return await self._get_or_none(f"/volumes/{name}")

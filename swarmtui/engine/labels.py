@@ -6,9 +6,10 @@ This module imports little, so that the `removal` program starts quickly.
 from __future__ import annotations
 
 import enum
+import re
 import zlib
 from collections.abc import Mapping
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from swarmtui.objects.manifest import Manifest
@@ -18,8 +19,10 @@ CLUSTER, NODE, RUN, TASK = "swarmtui.cluster", "swarmtui.node", "swarmtui.run", 
 STACK = "swarmtui.stack"  # on a network: the stack that owns it
 SLOT = "swarmtui.slot"  # on a container that the next task of its slot may reuse
 SERVICE = "swarmtui.service"  # the service's name
+# On a container: its project's name and directory, and whether `swarmtui.start` runs it. See `one_writer`.
+PROJECT, DIRECTORY, TEMPORARY = "swarmtui.project", "swarmtui.directory", "swarmtui.temporary"
 
-COMPOSE_PROJECT = "com.docker.compose.project"
+COMPOSE_PROJECT, COMPOSE_DIRECTORY = "com.docker.compose.project", "com.docker.compose.project.working_dir"
 # These labels hold the volume's or network's key in the Compose file.
 COMPOSE_VOLUME, COMPOSE_NETWORK = "com.docker.compose.volume", "com.docker.compose.network"
 # A container has one of these labels if Docker Compose or podman-compose created it.
@@ -80,3 +83,16 @@ def slot_key(task: Task) -> str:
 def slot_volume_key(slot: str, target: str) -> str:
     """Return a key for a slot's anonymous volume at the path `target`, valid as part of a volume name."""
     return f"{slot}.{zlib.crc32(target.encode()):08x}"
+
+
+class SlotVolume(NamedTuple):
+    service: str
+    key: str  # as `slot_volume_key` returns it
+
+
+def parse_slot_volume(name: str, manifest: Manifest) -> SlotVolume | None:
+    """Return whose anonymous volume has this name or key, or None if it is not that of an anonymous volume."""
+    # After the key come the service's ID and the token of `up -V`.
+    pattern = r"((.+?)\.(?:\d+|[a-z0-9]{8})\.[0-9a-f]{8})(?:\.[a-z0-9]{8}){0,2}"
+    match = re.fullmatch(pattern, name.removeprefix(name_with_id("", manifest)))
+    return SlotVolume(match[2], match[1]) if match else None

@@ -15,14 +15,11 @@ accepts it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 import attrs
 
-from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import (
     CLUSTER,
-    COMPOSE_HASHES,
     COMPOSE_PROJECT,
     COMPOSE_VOLUME,
     Owner,
@@ -77,31 +74,3 @@ def volume_labels(mount: Mount, name: str, manifest: Manifest) -> dict[str, str]
     if name == compose_name(mount.source, manifest):
         labels |= {COMPOSE_PROJECT: manifest.compose_project, COMPOSE_VOLUME: mount.source}
     return labels
-
-
-async def compose_volumes(engine: Engine, manifest: Manifest) -> list[str]:
-    labelled = await engine.volumes({COMPOSE_PROJECT: manifest.compose_project})
-    return [name for name in labelled if await volume_owner(engine, name, manifest) is Owner.COMPOSE]
-
-
-async def refuse_if_in_use(engine: Engine, manifest: Manifest, volumes: Iterable[NamedVolume]) -> None:
-    """Raise EngineRefused if an outside container uses one of these volumes, because sharing could corrupt it.
-
-    For a volume that Compose created, any container outside the cluster is a conflict. For the cluster's own volumes,
-    only Compose's containers of this project are, so that a backup job can still mount them.
-    """
-    for volume in volumes:
-        is_composes = volume.owner is Owner.COMPOSE and manifest.uses_compose_volumes
-        if not is_composes and not (volume.owner is Owner.THIS_CLUSTER and manifest.uses_compose_names):
-            continue
-        for user in await engine.list_containers({}, volume=[volume.name]):
-            labels, container = user.get("Labels") or {}, user["Names"][0].lstrip("/")
-            if user["State"] not in ("running", "paused", "restarting") or labels.get(CLUSTER) == manifest.id:
-                continue
-            # The project label alone proves nothing: every container inherits it from an image that Compose built.
-            project = labels.get(COMPOSE_PROJECT) if COMPOSE_HASHES.intersection(labels) else None
-            if is_composes or project == manifest.compose_project:
-                stop = f"docker compose -p {project} down" if project else f"docker stop {container}"
-                raise EngineRefused(
-                    409, f"volume {volume.name} is in use by container {container}; stop it with: {stop}"
-                )

@@ -38,6 +38,7 @@ def with_global_options(parsed: Parsed, place: Place) -> tuple[Place, Arguments]
         values.get("project_name", ""),
         values.get("project_directory", ""),
         values.get("env_file", ()),
+        values.get("profile", ()),
     )
     return attrs.evolve(place, selector=parsed.cluster or place.selector, project=project), arguments
 

@@ -44,7 +44,7 @@ def accept_stop_or_rm(context: Context, command: Command, arguments: Arguments, 
     if command.words not in _TEARDOWN:
         return False
     if names := (*arguments.get_texts("targets"), *arguments.get_texts("names")):
-        from swarmtui.commands.deploy.plan import read_project  # slow to import
+        from swarmtui.commands.deploy.project import read_project  # slow to import
 
         file, _ = read_project(context, UpOptions())
         if not {*file.services, *file.others}.issuperset(names):

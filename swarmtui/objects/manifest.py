@@ -17,6 +17,7 @@ from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import Availability, NodeRole
 
 MANIFEST_FORMAT = 2  # Increase this if older versions would misread the data. 2 added containers, secrets and jobs.
+TEMPORARY_SUFFIX = "-test"  # of a temporary cluster's name, so that --cluster NAME selects the development cluster
 
 
 @attrs.frozen(kw_only=True)
@@ -98,12 +99,22 @@ class Manifest:
     compose_project: str = ""  # the Compose project name; "" without a Compose file, or if created by 0.5.0
     uses_compose_volumes: bool = False  # see `engine.named_volumes`
     uses_compose_names: bool = False  # whether containers get Compose's names; False if created before 0.7.0
+    created_by: str = ""  # the version that created the cluster; "" before 0.8.0
     format: int = MANIFEST_FORMAT
 
     @property
     def project_directories(self) -> set[Path]:
         """Every directory that the cluster is known to have been started in."""
         return {Path(home).parent for home in (self.home, *self.former_homes) if home}
+
+    @property
+    def is_temporary(self) -> bool:
+        """Whether `swarmtui.start` created the cluster. Only then is `.swarmtui/` outside the project."""
+        return Path(self.base_directory).is_absolute()
+
+    @property
+    def project_name(self) -> str:
+        return self.compose_project or (self.name.removesuffix(TEMPORARY_SUFFIX) if self.is_temporary else self.name)
 
     def with_home(self, home: str) -> Manifest:
         former = tuple(one for one in (*self.former_homes, self.home) if one not in ("", home))

@@ -4,6 +4,7 @@
    psutil_errors  what psutil raises for a process that it cannot read
    parenthood     adopting orphans, and noticing that a parent or a child has exited
    files          durable writes, and the path of an open file
+   birth_time     when a directory was created
    file_events    the cost of watching directories
    ports          whether a TCP port is in use
    listeners      which process listens on a port

@@ -2,6 +2,6 @@
 
 `cluster_file` is the entry point and runs three steps: `loader` reads and merges the files (with `extends` and
 `procfile`), `normalize` rewrites the services into one common form, and `compose` parses their keys into specs.
-`naming` chooses the project's name, `cluster_nodes` reads its nodes, `timing_profiles` holds the default timeouts, and
-`export` writes a project back out.
+`stated_name` and `naming` choose the project's name, `cluster_nodes` reads its nodes, `timing_profiles` holds the
+default timeouts, and `export` writes a project back out.
 """

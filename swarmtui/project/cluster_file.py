@@ -30,12 +30,15 @@ from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_text
 from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.depends_on import check_dependencies, convert_awaited_to_jobs
+from swarmtui.project.compose.engine_values import texts
 from swarmtui.project.compose.ignored import ignored_key_warnings
 from swarmtui.project.compose.networks import with_networks
 from swarmtui.project.compose.ports import shared_port_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
 from swarmtui.project.compose.service import ReadFile, ServiceInputs, read_service
-from swarmtui.project.loader import FileText, ProjectReader, is_cluster_file
+from swarmtui.project.compose.volumes import protected_volumes
+from swarmtui.project.file_text import FileText
+from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_relative_source_paths
 from swarmtui.project.timing_profiles import PROFILES, Profile
 
@@ -55,6 +58,7 @@ CLUSTER_KEYS = (
     "restart_delay_after_death",
     "task_history_limit",
     "task_ports",
+    "allow_volumes",
 )
 RAFT_KEYS = ("heartbeat", "election_timeout", "snapshot_every", "keep_entries", "disk_reserve", "hurry")
 
@@ -82,11 +86,17 @@ class ClusterFile:
     others: tuple[str, ...] = ()  # services that are defined but not selected, such as those of an inactive profile
     builds: Mapping[str, Build] = {}  # images to build, by service
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
+    protected_volumes: frozenset[str] = frozenset()  # see `compose.volumes.protected_volumes`
+    allow_volumes: tuple[str, ...] = ()  # the volumes and directories that other runs of the project may share
     tables: Mapping[str, Any] = attrs.field(default={}, eq=False, repr=False)  # the normalized input
     notes: tuple[str, ...] = ()
     compose_project: str = ""  # this field and the next two are documented in `Manifest`
     uses_compose_volumes: bool = False
     base_directory: str = ".."
+
+    @property
+    def build_contexts(self) -> tuple[str, ...]:
+        return tuple(build.context for build in self.builds.values() if not build.is_remote)
 
     @property
     def managers(self) -> tuple[NodeDefinition, ...]:
@@ -123,6 +133,7 @@ def parse_project(
     is_stack: bool = False,
     name_override: str = "",
     image_prefix: str = "",
+    may_be_empty: bool = False,
 ) -> ClusterFile:
     """Merge and parse a project's files; later files override earlier ones. Raises InvalidClusterFile.
 
@@ -140,12 +151,13 @@ def parse_project(
             root = root.with_entries(
                 cluster=(root.get("cluster") or root.with_value({})).with_entries(name=name_override)
             )
+        protected = protected_volumes(root)
         own_name = root.lookup("cluster.name").value
         services = normalize_services(
             root, own_name if isinstance(own_name, str) else image_prefix or name, profiles, named, reader, is_stack
         )
         root = with_relative_source_paths(root).without("volumes").with_entries(services=services.table)
-        if not services.names and not is_cluster_file(root.source.name):
+        if not services.names and not may_be_empty and not is_cluster_file(root.source.name):
             raise InvalidClusterFile("", _no_services_message(services.inactive))
         read = _read_cluster(
             root.plain(), name, managers, workers, surroundings, problems, _default_manager_count(root)
@@ -158,6 +170,7 @@ def parse_project(
         read,
         sources=tuple(_with_variable_value(source, root) for source in read.sources),
         others=services.inactive,
+        protected_volumes=protected,
         builds=services.builds,
         service_profiles=services.profiles,
         notes=tuple(notes),
@@ -240,6 +253,7 @@ def _read_cluster(
         ),
         task_history_limit=cluster.integer("task_history_limit", 5, low=-1),
         task_ports=cluster.read("task_ports", parse_port_range, (20_000, 29_999)),
+        allow_volumes=tuple(cluster.read("allow_volumes", texts, list[str]())),
         nodes=nodes,
         services=services,
         sources=sources,

@@ -25,6 +25,7 @@ from swarmtui.parsing.text_files import invalid_utf8_message
 from swarmtui.parsing.toml import read_located_toml
 from swarmtui.parsing.yaml import read_yaml
 from swarmtui.project.extends import CHAIN_TOO_LONG, Scope, resolve_extends
+from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.procfile import is_procfile, read_procfile
 
 FILES_MAX = 5000  # per project; a file counts each time it is included
@@ -40,18 +41,6 @@ _COMMAND_PATHS = {*_COMMANDS, *(f"{OWN_KEY}.{key}" for key in _COMMANDS)}
 
 ReadFile = Callable[[str], str]
 """Returns the text of a file, given its path relative to the project. Raises OSError."""
-
-
-@attrs.frozen
-class FileText:
-    """A project file. `name` is its path relative to the project's directory."""
-
-    name: str
-    text: str
-
-
-def is_yaml(name: str) -> bool:
-    return name.lower().endswith((".yaml", ".yml"))
 
 
 def is_cluster_file(name: str) -> bool:

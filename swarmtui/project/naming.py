@@ -1,33 +1,24 @@
-"""Names a project by Compose's precedence: `-p`, COMPOSE_PROJECT_NAME, the file's `name`, the directory.
-
-A directory holds one cluster, which keeps the name that it was created with.
-"""
+"""Names a project: after its cluster if it has one, otherwise by the name that the command states or its directory."""
 
 from __future__ import annotations
 
 import re
+import unicodedata
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 
 import attrs
 
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.notations import check_name
-from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
-from swarmtui.parsing.located import Source
-from swarmtui.parsing.tables import InvalidClusterFile
-from swarmtui.parsing.yaml import read_yaml
-from swarmtui.project.loader import FileText, is_yaml
-
-NAME_VARIABLE = "COMPOSE_PROJECT_NAME"
-_MAY_HAVE_NAME = re.compile(r"\bname\W*:")
+from swarmtui.objects.specs import NAME_LENGTH_MAX
+from swarmtui.project.file_text import FileText, is_yaml
+from swarmtui.project.stated_name import NAME_VARIABLE, compose_name, read_stated_name
 
 
 @attrs.frozen
 class Naming:
     override: str = ""  # a cluster name that overrides the one in the files
     compose_project: str = ""  # the Compose project name; "" without a Compose file
-    notes: tuple[str, ...] = ()
 
     @property
     def variables(self) -> dict[str, str]:
@@ -36,37 +27,32 @@ class Naming:
 
 
 def choose_project_name(
-    files: Sequence[FileText], environment: Mapping[str, str], requested: str, directory: str, existing: Manifest | None
+    files: Sequence[FileText], environment: Mapping[str, str], requested: str, directory: str, cluster: Manifest | None
 ) -> Naming:
-    """Choose the project's name. `requested` is the value of -p.
+    """Choose the project's name. Raises ValueError if it is invalid.
 
-    Raises ValueError if the requested name is invalid or differs from the existing cluster's.
+    `requested` is the value of -p. `cluster` is the project's own cluster, whose name it keeps.
     """
+    stated = read_stated_name(files, environment, requested)
+    if cluster is not None:
+        return Naming(cluster.name if stated else "", cluster.compose_project)
     is_compose = is_yaml(files[0].name)
-    asked = requested or (environment.get(NAME_VARIABLE, "") if is_compose else "")
-    source = "--project-name" if requested else NAME_VARIABLE
-    written = _name_in_files(files, environment) if is_compose else None
-    wanted = asked or ("" if written is None else _valid_name(written, directory))
-    if existing is None:
-        if asked:
-            check_name(asked, source)
-        project = compose_name(wanted or directory) if is_compose else ""
-        # Without an override, `name: ${COMPOSE_PROJECT_NAME:-shop}-dev` would be expanded twice, to `shop-dev-dev`.
-        overrides = wanted != written or bool(asked) or any(NAME_VARIABLE in file.text for file in files)
-        return Naming(wanted if overrides else "", project)
-    if wanted in ("", existing.name, existing.compose_project):
-        return Naming(wanted and existing.name, existing.compose_project)
-    # Accept COMPOSE_PROJECT_NAME for a cluster from swarmtui 0.5.0, which ignored it, so that the cluster still starts.
-    if requested or (asked and existing.compose_project):
-        problem = f"{source} is {asked}, but this directory's cluster is named {existing.name}"
-        raise ValueError(f"{problem}; a second project needs its own directory")
-    note = f"the cluster keeps its name {existing.name}; the project name {wanted} applies only to a new cluster"
-    return Naming(existing.name, existing.compose_project, (note,))
+    if stated is None:
+        return Naming("", compose_name(directory) if is_compose else "")
+    if not stated.is_from_file:
+        return Naming(check_name(stated.name, stated.source), compose_name(stated.name) if is_compose else "")
+    if not is_compose:
+        return Naming()
+    name = _valid_name(stated.name, directory)
+    # Without an override, `name: ${COMPOSE_PROJECT_NAME:-shop}-dev` would be expanded twice, to `shop-dev-dev`.
+    overrides = name != stated.name or any(NAME_VARIABLE in file.text for file in files)
+    return Naming(name if overrides else "", compose_name(name or directory))
 
 
-def compose_name(text: str) -> str:
-    """Normalize a name as Compose does: `My Shop.v2` becomes `myshopv2`."""
-    return re.sub("[^a-z0-9_-]", "", text.lower()).lstrip("_-")
+def cluster_name_for(directory: str) -> str:
+    """Derive a cluster name from a directory's name: strip accents and replace non-DNS characters with `-`."""
+    letters = "".join(one for one in unicodedata.normalize("NFKD", directory) if not unicodedata.combining(one))
+    return re.sub("[^A-Za-z0-9]+", "-", letters).strip("-")[:NAME_LENGTH_MAX].strip("-") or "swarm"
 
 
 def _valid_name(written: str, directory: str) -> str:
@@ -75,14 +61,3 @@ def _valid_name(written: str, directory: str) -> str:
         return check_name(written, "name")
     except ValueError:
         return compose_name(written) or compose_name(directory)
-
-
-def _name_in_files(files: Sequence[FileText], environment: Mapping[str, str]) -> str | None:
-    """Read the files' `name` before the other keys, which may refer to it as ${COMPOSE_PROJECT_NAME}."""
-    for file in reversed(files):
-        if is_yaml(file.name) and _MAY_HAVE_NAME.search(file.text):
-            with suppress(InvalidClusterFile, InvalidInterpolation):  # reported when the whole project is read
-                for document in reversed(read_yaml(file.text, Source(file.name))):
-                    if (name := document.get("name")) and isinstance(name.value, str):
-                        return interpolate(name.value, environment, set())
-    return None

@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+from tests.agent.containers.test_data_uses import git
 from tests.cluster.conftest import RealCluster
 from tests.cluster.test_containers import box, compose
 from tests.cluster.test_volumes import volumes
@@ -56,6 +57,7 @@ def test_composes_volume_is_used_once_it_is_free_and_never_deleted(project: Real
     assert "these container names are taken, so this cluster uses generated ones: pg" in said
     assert "network myshopv2_default was created by Docker Compose, so this cluster uses" in said
     assert "(pg:/cache)" in said
+    assert "would start the stopped container pg as a second writer of volume myshopv2_data" in said
     assert rows(project) == project.run("run", "db", "ls", "/data").stdout.split() == ["row"]
 
     project.run("stop", "db")
@@ -103,7 +105,9 @@ def test_scripts_and_compose_find_the_data_under_composes_names(project: RealClu
     assert "usual_data" not in volumes(engine)
 
 
-def test_own_volumes_win_and_are_named_after_the_cluster_is_deleted(project: RealCluster, engine: OwnEngine) -> None:
+def test_own_volumes_win_and_are_named_after_the_project_is_cloned_again(
+    project: RealCluster, engine: OwnEngine
+) -> None:
     engine.docker("volume", "create", "own_data")
     assert "volume own_data was created by something else" in project.run("up", "-d", "-p", "own").stderr
     engine.docker("volume", "rm", "own_data")
@@ -119,7 +123,9 @@ def test_own_volumes_win_and_are_named_after_the_cluster_is_deleted(project: Rea
     del project.environment["COMPOSE_PROJECT_NAME"]
     assert rows(project) == ["ours"]
     project.run("down")
-    shutil.rmtree(project.data)
+    clone = shutil.copytree(project.directory, project.directory.with_name("clone"), ignore=lambda *_: [".swarmtui"])
+    shutil.rmtree(project.directory)
+    clone.rename(project.directory)
     assert own in project.run("up", "-d", "-p", "own").stderr
     project.run("down", "--volumes")
     assert own in volumes(engine)
@@ -133,3 +139,21 @@ def test_composes_volume_is_found_if_the_engine_starts_after_up(project: RealClu
     project.run("up", "-d", expect=1)
     engine.start()
     wait_for("Compose's data", lambda: rows(project) == ["row"])
+
+
+def test_a_linked_worktree_leaves_composes_volume_to_the_main_one(project: RealCluster) -> None:
+    compose(project, {"db": box(volumes=["data:/data"])}, volumes={"data": {}}, name="trees")
+    main, feature = project.directory, project.directory.with_name("feature")
+    for words in ("init", "add .", "commit -m first", f"worktree add {feature}"):
+        git(main, *words.split())
+    docker_compose(project, "run --rm -T db touch /data/row")
+    for project.directory, expected in ((feature, []), (main, ["row"])):
+        assert project.run("run", "db", "ls", "/data").stdout.split() == expected
+
+
+def test_down_says_which_name_compose_needs_after_a_rename(project: RealCluster) -> None:
+    project.directory = project.directory.rename(project.directory.with_name("before"))
+    project.run("run", "db", "touch", "/data/row")
+    assert "Compose" not in project.run("down").stderr
+    project.directory = project.directory.rename(project.directory.with_name("after"))
+    assert "add `name: before` to the Compose file" in project.run("down").stderr

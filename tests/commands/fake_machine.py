@@ -66,7 +66,9 @@ class FakeMachine:
     def default_project_text(self) -> str:
         return self.text
 
-    def create(self, cluster_file: ClusterFile, base: Path, files: Sequence[Path], backup: Any = None) -> Manifest:
+    def create(
+        self, cluster_file: ClusterFile, base: Path, files: Sequence[Path], backup: Any = None, former: Any = None
+    ) -> Manifest:
         directory = base / ".swarmtui"
         directory.mkdir(mode=0o700)
         (directory / "cluster.json").touch()
@@ -123,7 +125,7 @@ class FakeMachine:
     async def wait_for_host_exit(self, directory: Path) -> bool:
         return not self.is_running(directory)
 
-    def remove(self, directory: Path) -> None:
+    def remove(self, directory: Path, record: Any = None, volumes: Sequence[str] = ()) -> None:
         self.removed.append(directory)
 
     async def is_port_open(self, port: int) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import itertools
 import os
 import shutil
 import subprocess
@@ -14,10 +15,13 @@ from typing import Any
 import attrs
 import pytest
 
-from swarmtui.datadir.directory_identity import find_copy_source
+from swarmtui.datadir.directory_id import directory_id
+from swarmtui.datadir.directory_identity import CREATION_S_MAX, Origin, OriginFacts, judge_origin, read_origin_facts
 from swarmtui.datadir.host_info import HostInfo, lock_inode, served_directory, write_info
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
+from swarmtui.datadir.markers import home
+from swarmtui.datadir.markers.volume_engines import record_volume_engine
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.provision.create import create_cluster
 from swarmtui.host.provision.node_directories import reconcile_manifest, write_manifest
@@ -45,15 +49,35 @@ class Directories:
         shutil.copytree(self[source].parent, self[target].parent)
 
     def move(self, source: str, target: str) -> None:
+        self[target].parent.parent.mkdir(exist_ok=True)
         self[source].parent.rename(self[target].parent)
 
     def forget_home(self, name: str) -> None:
-        """Remove the recorded path, as in a directory from an older release."""
-        write_manifest(Layout(self[name]), attrs.evolve(read_manifest(self[name]), home=""))
+        """Remove the recorded path and identity, as in an old directory from before 0.7.0."""
+        self.as_of_0_7_0(name)
+        write_manifest(Layout(self[name]), attrs.evolve(read_manifest(self[name]), home="", created_at=1.0))
+
+    def as_of_0_7_0(self, name: str) -> None:
+        (self[name] / home.FILE_NAME).unlink()
+        # A test copies the directory sooner after its creation than a user can.
+        created_at = directory_id(self[name]).born_ns / 1e9 - CREATION_S_MAX + 0.0001
+        write_manifest(Layout(self[name]), attrs.evolve(read_manifest(self[name]), created_at=created_at))
+        self.without_link(name)
+
+    def without_link(self, name: str) -> None:
+        """As if the state directory were on another file system."""
+        home.forget_home(read_manifest(self[name]).id)
+
+    def facts(self, name: str) -> OriginFacts:
+        return read_origin_facts(self[name], read_manifest(self[name]), self.noted)
+
+    def origin(self, name: str) -> Origin:
+        return judge_origin(self.facts(name))
 
     def original(self, name: str) -> str:
-        found = find_copy_source(self[name], read_manifest(self[name]), self.noted)
-        return "" if found is None else found.parent.name
+        rival = self.facts(name).rival
+        assert (self.origin(name) is Origin.COPY) == (rival is not None)
+        return "" if rival is None else rival.parent.name
 
 
 @pytest.fixture
@@ -162,7 +186,7 @@ def test_symlinks_and_task_directories_are_not_copies(places: Directories) -> No
     way = places["a"] / "nodes" / "n1" / "tasks" / "t1" / "cluster"
     way.mkdir(parents=True)
     (way / "cluster.json").symlink_to(places["a"] / "cluster.json")
-    assert find_copy_source(way, read_manifest(way), places.noted) is None
+    assert judge_origin(read_origin_facts(way, read_manifest(way), places.noted)) is Origin.ORIGINAL
 
 
 def test_an_unreadable_original_makes_the_directory_a_copy(
@@ -179,3 +203,60 @@ def test_an_unreadable_original_makes_the_directory_a_copy(
 
     monkeypatch.setattr(Path, "is_dir", denied)
     assert places.original("b") == "a"
+
+
+@pytest.mark.parametrize("state", ["as it is", "without_link", "as_of_0_7_0"])
+def test_a_copy_is_a_copy_after_the_original_is_renamed(places: Directories, state: str) -> None:
+    if state != "as it is":
+        getattr(places, state)("a")
+    for name in ("b", "c"):
+        places.copy("a", name)
+    places.move("a", "renamed")
+    places.move("c", "a")
+    assert [places.original(name) for name in ("renamed", "a", "b")] == ["", "renamed", "a"]
+
+
+def test_a_copy_is_a_copy_wherever_the_original_has_moved(places: Directories) -> None:
+    places.copy("a", "elsewhere/a")
+    places.move("a", "archive/old")
+    assert [places.origin(name) for name in ("archive/old", "elsewhere/a")] == [Origin.ORIGINAL, Origin.COPY]
+
+
+@pytest.mark.parametrize("then_named", ["a", "renamed"])
+def test_a_copy_is_a_copy_after_git_clean_in_the_original(places: Directories, then_named: str) -> None:
+    places.copy("a", "b")
+    shutil.rmtree(places["a"])
+    places.move("a", then_named)
+    assert places.origin("b") is Origin.COPY
+
+
+@pytest.mark.parametrize(("marker", "origin"), [(home.MOVED_NAME, Origin.ORIGINAL), (home.COPIED_NAME, Origin.COPY)])
+def test_the_user_decides_if_nothing_shows_whether_the_original_exists(
+    places: Directories, marker: str, origin: Origin
+) -> None:
+    record_volume_engine(places["a"], "unix:///engine.sock")
+    places.without_link("a")
+    places.copy("a", "b")
+    places.move("a", "archive/a")
+    assert places.origin("b") is Origin.UNCERTAIN
+    (places["b"] / marker).touch()
+    assert places.origin("b") is origin
+
+
+def test_a_directory_that_may_be_a_copy_reaches_the_volumes_only_if_compose_would() -> None:
+    three_ways = ((None, Path("other")), (None, Origin.ORIGINAL, Origin.COPY), (None, False, True))
+    for rival, declared, exists, *flags in itertools.product(*three_ways, *[(False, True)] * 3):
+        is_recorded, has_name, has_volumes = flags
+        origin = judge_origin(
+            OriginFacts(
+                rival=rival,
+                declared=declared,
+                original_exists=exists,
+                is_recorded=is_recorded,
+                has_recorded_name=has_name,
+                has_engine_volumes=has_volumes,
+            )
+        )
+        is_proven = rival is None and (is_recorded or declared is Origin.ORIGINAL or (exists is False and not declared))
+        is_harmless = rival is None and not declared and exists is None and (has_name or not has_volumes)
+        assert (origin is Origin.ORIGINAL) == (is_proven or is_harmless)

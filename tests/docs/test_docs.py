@@ -16,7 +16,7 @@ from swarmtui.project.compose import healthcheck
 from swarmtui.project.compose import keys as compose_keys
 from swarmtui.project.compose import watch as watching
 from swarmtui.project.compose.container_options import CONTAINER_KEYS
-from swarmtui.project.loader import FileText
+from swarmtui.project.file_text import FileText
 from tests.docs.commands_page import PAGE, page
 
 ROOT = Path(__file__).parents[2]

@@ -12,7 +12,7 @@ from swarmtui.parsing.text_files import decode_text, invalid_utf8_message
 from swarmtui.parsing.toml import line_of
 from swarmtui.project.cluster_file import InvalidClusterFile, parse_project
 from swarmtui.project.export.cluster_toml import as_toml
-from swarmtui.project.loader import FileText
+from swarmtui.project.file_text import FileText
 
 TEXT = "# Grüße\r\nname = 'x'\r\n"
 SHELL = {"HOME": "/home/x", "LONG": "x" * 1000}

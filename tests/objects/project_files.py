@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping
 import pytest
 
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, parse_project
-from swarmtui.project.loader import FileText
+from swarmtui.project.file_text import FileText
 
 
 def project(

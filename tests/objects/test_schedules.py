@@ -10,7 +10,7 @@ from swarmtui.objects.schedules import next_time
 from swarmtui.objects.specs import GlobalJobMode, ReplicatedJobMode
 from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file, parse_project
 from swarmtui.project.export.cluster_toml import as_toml
-from swarmtui.project.loader import FileText
+from swarmtui.project.file_text import FileText
 
 
 def at(text: str) -> float:

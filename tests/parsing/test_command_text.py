@@ -9,7 +9,7 @@ import pytest
 from swarmtui.objects.specs import PortConfig, ServiceSpec
 from swarmtui.project.cluster_file import InvalidClusterFile, parse_cluster_file, parse_project
 from swarmtui.project.compose.ports import port_conflicts
-from swarmtui.project.loader import FileText
+from swarmtui.project.file_text import FileText
 
 
 def services(text: str, **environment: str) -> dict[str, ServiceSpec]:

@@ -6,7 +6,7 @@ import pytest
 
 from swarmtui.objects.states import RestartCondition
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, parse_project
-from swarmtui.project.loader import FileText
+from swarmtui.project.file_text import FileText
 from tests.objects.project_files import project
 
 

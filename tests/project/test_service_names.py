@@ -4,14 +4,14 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.up.prepare import hosts_hint
+from swarmtui.commands.up.hints import hosts_hint
 from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import as_stack_member
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.cluster_toml import as_toml
 from swarmtui.project.export.stack_file import build_swarm_file
-from swarmtui.project.loader import FileText
+from swarmtui.project.file_text import FileText
 from swarmtui.store.validation import check
 from tests.objects.project_files import project, refusal
 

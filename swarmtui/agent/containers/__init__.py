@@ -4,6 +4,7 @@ executor             pulls the image and prepares a task
 request, options     build and send the engine's `containers/create` request
 lifecycle            starts, watches, stops and removes the container
 networks, volumes    create and attach networks and volumes, serialized by `cluster_lock`
+data_uses            finds other containers that write to the same volumes and directories
 hidden_state         hides `.swarmtui/` from the container
 reuse, naming        pass a stopped container, and its name, on to the slot's next task
 probe                runs health checks

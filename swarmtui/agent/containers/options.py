@@ -52,7 +52,7 @@ async def create_container(
     body = await with_state_hidden(engine, body, mounts, env.state_directory)
     container = await engine.create(name, body, spec.platform)
     try:
-        await recheck_volumes(engine, spec, config, env.manifest)
+        await recheck_volumes(engine, spec, config, env)
     except (EngineAway, EngineRefused):
         await engine.remove(container)
         raise

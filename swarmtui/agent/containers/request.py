@@ -12,6 +12,7 @@ from typing import Any
 
 import attrs
 
+from swarmtui.agent.containers.data_uses import run_labels
 from swarmtui.agent.containers.volumes import engine_mount
 from swarmtui.agent.task.environment import TaskEnvironment, expand_templates
 from swarmtui.agent.task.executor import TaskRejected
@@ -79,6 +80,7 @@ def make_config(
         "Labels": {
             **_default_name_label(task, env),
             **spec.labels,
+            **run_labels(env.manifest, env.state_directory),
             CLUSTER: env.manifest.id,
             NODE: env.node.id,
             RUN: run,

@@ -16,6 +16,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from swarmtui.agent.containers.cluster_lock import cluster_lock
+from swarmtui.agent.containers.data_uses import find_data_uses
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.stored_paths import resolve_path
@@ -23,10 +24,12 @@ from swarmtui.agent.task.volume_claims import WritableVolume, has_path_per_slot,
 from swarmtui.datadir.markers.adopted_volumes import claim_volume
 from swarmtui.datadir.markers.kept_volumes import keep_volume
 from swarmtui.datadir.markers.recreate import volumes_token
+from swarmtui.datadir.markers.shared_volumes import read_shared_volumes
 from swarmtui.datadir.markers.volume_engines import record_volume_engine
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, Owner, name_with_id, slot_name, slot_volume_key
-from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_volume, refuse_if_in_use, volume_labels
+from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_volume, volume_labels
+from swarmtui.engine.one_writer import refusal_text
 from swarmtui.engine.responses import Json
 from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.manifest import Manifest
@@ -169,13 +172,13 @@ async def ensure_volumes(engine: Engine, task: Task, config: Mapping[str, Any], 
     A missing external volume is an error, because the engine would create it empty. Raises EngineRefused, EngineAway
     and OSError.
     """
+    await _refuse_second_writer(engine, task.spec.container_spec, env)
     for mount, entry in _named_volume_entries(task.spec.container_spec, config):
         volume = await find_volume(engine, mount, env.manifest)
         if volume.owner is None and mount.must_exist:
             raise EngineRefused(404, missing_volume_text(mount.source))
         if volume.owner is Owner.THIS_CLUSTER and mount.external:
             keep_volume(env.state_directory, volume.name)
-        await refuse_if_in_use(engine, env.manifest, [volume])
         is_removed = await _remove_if_outdated(engine, volume.name, entry, env.manifest)
         if not mount.external:
             if volume.owner is None or is_removed:
@@ -184,14 +187,23 @@ async def ensure_volumes(engine: Engine, task: Task, config: Mapping[str, Any], 
             entry.setdefault("VolumeOptions", {})["Labels"] = volume_labels(mount, volume.name, env.manifest)
 
 
-async def recheck_volumes(engine: Engine, spec: ContainerSpec, config: Mapping[str, Any], manifest: Manifest) -> None:
-    """Check that no volume has changed owners since `ensure_volumes`. Raises EngineRefused and EngineAway.
+async def recheck_volumes(engine: Engine, spec: ContainerSpec, config: Mapping[str, Any], env: TaskEnvironment) -> None:
+    """Check that no volume has a new owner or writer since `ensure_volumes`. Raises EngineRefused and EngineAway.
 
-    Call this once the container exists, because from then on its volumes cannot be deleted.
+    Call this once the container exists, because from then on its volumes cannot be deleted, and other runs see it.
     """
+    await _refuse_second_writer(engine, spec, env)
     for mount, entry in _named_volume_entries(spec, config):
-        if not mount.external and (await find_volume(engine, mount, manifest)).name != entry["Source"]:
+        if not mount.external and (await find_volume(engine, mount, env.manifest)).name != entry["Source"]:
             raise EngineRefused(409, f"volume {entry['Source']} was replaced while the container was being created")
+
+
+async def _refuse_second_writer(engine: Engine, spec: ContainerSpec, env: TaskEnvironment) -> None:
+    if not env.manifest.id:
+        return  # no cluster records what may be shared, and `run` has just made this check with the project's files
+    uses = await find_data_uses(engine, spec.mounts, env, read_shared_volumes(env.state_directory))
+    if text := refusal_text(uses):
+        raise EngineRefused(409, text)
 
 
 def _named_volume_entries(spec: ContainerSpec, config: Mapping[str, Any]) -> list[tuple[Mount, Json]]:

@@ -27,6 +27,12 @@ def uses_volumes(container: ContainerSpec) -> bool:
     return any(_volume_references(container))
 
 
+def volume_variables(container: ContainerSpec) -> set[str]:
+    """Return the environment variable of each volume that a process uses."""
+    names, mentioned = _volume_references(container)
+    return {*map(volume_variable, names), *(PREFIX + found for found in mentioned)}
+
+
 def _volume_references(container: ContainerSpec) -> tuple[set[str], set[str]]:
     """Return the names of the volumes that a spec uses, and the NAME of each $SWARMTUI_VOLUME_NAME in it."""
     texts = (*container.args, *container.env, container.dir)

@@ -13,7 +13,7 @@ from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.selection.variables import EnvFiles, read_dot_env
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.project_paths import relative_if_inside
+from swarmtui.objects.project_paths import relative_if_inside, rewrite_service
 from swarmtui.objects.secret_references import CONFIG, SECRET, references_of, target_path, with_references
 from swarmtui.objects.specs import FileReference, Mount, ServiceSpec
 from swarmtui.objects.states import MountType
@@ -23,7 +23,7 @@ from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.cluster_file import PROFILES, ClusterFile, InvalidClusterFile, parse_project
 from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.project.compose.service import ServiceInputs
-from swarmtui.project.loader import FileText, is_yaml
+from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.naming import choose_project_name
 from swarmtui.project.normalize.services import ALL_PROFILES
 from swarmtui.project.selection import select_services
@@ -40,6 +40,8 @@ class Choice:
     is_stack: bool = False
     project_name: str = ""
     awaited: str = ""  # the service of --exit-code-from; its profiles are enabled too
+    may_be_empty: bool = False  # whether every service may be in an inactive profile
+    entered: Path | None = None  # the project's directory, if it was reached through a link
     piped: Mapping[Path, str] = {}  # the text from stdin, keyed by its placeholder path
 
 
@@ -96,9 +98,9 @@ def read_project_files(
 ) -> ClusterFile:
     """Parse the project's files. `name` is the default cluster name, and `existing` the project's cluster, if any."""
     directory, texts = paths[0].parent, read_project_texts(paths, choice, start, shell)
-    environment = texts.surroundings.environment
+    environment, entered = texts.surroundings.environment, choice.entered or directory
     try:
-        naming = choose_project_name(texts.files, environment, choice.project_name, directory.name, existing)
+        naming = choose_project_name(texts.files, environment, choice.project_name, entered.name, existing)
     except ValueError as error:
         raise CommandFailed(str(error)) from None
     try:
@@ -115,6 +117,7 @@ def read_project_files(
             read_file=texts.surroundings.read_file,
             for_all=texts.surroundings.for_all,
             is_stack=choice.is_stack,
+            may_be_empty=choice.may_be_empty,
         )
     except InvalidClusterFile as error:
         raise texts.to_command_error(error) from None
@@ -123,8 +126,30 @@ def read_project_files(
     ]
     file = _with_default_file_modes(attrs.evolve(file, sources=tuple(sources), compose_project=naming.compose_project))
     file = _with_mounted_directories(file, directory)
-    notes = (*texts.notes, *naming.notes, *file.notes, *_unknown_profiles(choice, file))
+    if entered != directory:
+        file = _with_paths_beside_link(file, directory, entered)
+    notes = (*texts.notes, *file.notes, *_unknown_profiles(choice, file))
     return _select_services(attrs.evolve(file, notes=notes), choice)
+
+
+def _with_paths_beside_link(file: ClusterFile, directory: Path, entered: Path) -> ClusterFile:
+    """Resolve `../data` from the link through which the project was entered, as Compose does.
+
+    If it exists beside the project's real directory, that is kept with a warning, because it may hold the data.
+    """
+    notes = {}
+
+    def rewrite(path: str) -> str:
+        real, linked = (os.path.normpath(start / path) for start in (directory, entered))
+        if path.startswith(("~", "{{")) or os.path.realpath(real) == os.path.realpath(linked):
+            return path
+        if not os.path.lexists(real):
+            return linked
+        notes[path] = f"{path} is {real}, but Docker Compose would use {linked}; write the full path of the right one"
+        return path
+
+    services = {name: rewrite_service(spec, rewrite) for name, spec in file.services.items()}
+    return attrs.evolve(file, services=services, notes=(*file.notes, *notes.values()))
 
 
 def _unknown_profiles(choice: Choice, file: ClusterFile) -> list[str]:

@@ -9,7 +9,7 @@ import attrs
 
 from swarmtui.client.secrets import reference_binder
 from swarmtui.commands.deploy.apply_secrets import read_value, value_store
-from swarmtui.commands.deploy.plan import plan_up
+from swarmtui.commands.deploy.project import load_project
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
@@ -42,7 +42,7 @@ def _project_sources(context: Context, spec: ServiceSpec) -> tuple[ValueSource, 
     """Return the project's secret and config sources. Read errors are ignored, so that `restart` still works."""
     place = attrs.evolve(context.place, selector=str(context.cluster.directory))
     try:
-        file = plan_up(attrs.evolve(context, place=place), UpOptions()).file
+        file = load_project(attrs.evolve(context, place=place), UpOptions()).file
     except CommandFailed as error:
         context.out.show(
             Note(f"{spec.name} keeps its secrets and configs, because the project cannot be read: {error}")

@@ -3,41 +3,58 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterable
+from collections.abc import Awaitable, Callable, Iterable
+from functools import partial
+from typing import TypeVar
 
 import trio
 
 from swarmtui.agent.containers.volumes import can_recreate, engine_mount, has_other_driver, missing_volume_text
 from swarmtui.agent.task.environment import TaskEnvironment
+from swarmtui.commands.framework.command import Context
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.engine.address import NoEngine, find_engine
+from swarmtui.engine.api import Engine
 from swarmtui.engine.named_volumes import find_volume
 from swarmtui.objects.specs import Mount
 
 CHECK_LIMIT_S = 10.0
+T = TypeVar("T")
 
 
-async def find_volume_problems(mounts: Iterable[Mount], env: TaskEnvironment) -> tuple[list[str], list[str]]:
-    """Return errors and warnings. Both are empty if the engine is unreachable; each task checks again at its start."""
-    errors, warnings = [], []
+async def ask_engine(context: Context, question: Callable[[Engine], Awaitable[T]]) -> T | None:
+    """Return the engine's answer, or None if it gives none. Each task makes its own checks when it starts."""
     with trio.move_on_after(CHECK_LIMIT_S), contextlib.suppress(NoEngine, NotReached):
-        async with connect_to_engine(find_engine(env.shell_variables)) as engine:
-            for mount in mounts:
-                entry = engine_mount(mount, env)
-                name = (await find_volume(engine, mount, env.manifest)).name
-                volume = await engine.volume(name)
-                if volume is None and mount.must_exist:
-                    errors.append(missing_volume_text(name))
-                if volume is None or not has_other_driver(volume, entry):
-                    continue
-                if can_recreate(volume, env.manifest.id):
-                    warnings.append(
-                        f"volume {name} will get its new driver options at the next start when it is not in use"
-                    )
-                else:
-                    warnings.append(
-                        f"volume {name} already exists with different driver options, which are kept; "
-                        f"to change them, save its data and run: docker volume rm {name}"
-                    )
+        async with connect_to_engine(find_engine(context.place.environment)) as engine:
+            return await question(engine)
+    return None
+
+
+async def find_volume_problems(
+    context: Context, mounts: Iterable[Mount], env: TaskEnvironment
+) -> tuple[list[str], list[str]]:
+    """Return errors and warnings."""
+    return await ask_engine(context, partial(_compare_volumes, mounts, env)) or ([], [])
+
+
+async def _compare_volumes(
+    mounts: Iterable[Mount], env: TaskEnvironment, engine: Engine
+) -> tuple[list[str], list[str]]:
+    errors, warnings = [], []
+    for mount in mounts:
+        entry = engine_mount(mount, env)
+        name = (await find_volume(engine, mount, env.manifest)).name
+        volume = await engine.volume(name)
+        if volume is None and mount.must_exist:
+            errors.append(missing_volume_text(name))
+        if volume is None or not has_other_driver(volume, entry):
+            continue
+        if can_recreate(volume, env.manifest.id):
+            warnings.append(f"volume {name} will get its new driver options at the next start when it is not in use")
+        else:
+            warnings.append(
+                f"volume {name} already exists with different driver options, which are kept; "
+                f"to change them, save its data and run: docker volume rm {name}"
+            )
     return errors, warnings

@@ -12,26 +12,27 @@ from contextlib import suppress
 
 import attrs
 
-from swarmtui.commands.deploy.other_project import has_other_project_files
-from swarmtui.commands.deploy.plan import UpPlan, describe_files, plan_up, short_path
+from swarmtui.commands.deploy.project import LoadedProject, describe_files, load_project, short_path
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.selection.identity import stated_name
 from swarmtui.datadir.markers.kept_files import KeptFiles, read_kept_files, write_kept_files
 
 
-def plan_with_chosen_files(context: Context, options: UpOptions) -> UpPlan:
-    """Like `plan_up`, but offer to switch to the directory's default files if the cluster uses different ones."""
-    plan = plan_up(context, options)
-    selection, start = plan.selection, context.place.start
+def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProject:
+    """Like `load_project`, but offer to switch to the directory's default files if the cluster uses different ones."""
+    project = load_project(context, options)
+    selection, start = project.selection, context.place.start
     if selection is None or selection.is_named or selection.defaults in ((), selection.files):
-        return plan
-    if options.for_run or plan.copied is not None or context.machine.is_running(plan.directory):
-        return plan
+        return project
+    if options.for_run or project.copied is not None or (project.identity and project.identity.other_name):
+        return project
+    if context.machine.is_running(project.directory):
+        return project
     kept, defaults = describe_files(selection.files, start), describe_files(selection.defaults, start)
     difference = f"this cluster keeps the files of an earlier up, {kept}, instead of the default, {defaults}"
-    if _default_files_are_another_project(context, options, plan):
+    if _default_files_are_another_project(context, project):
         way_back = "that has another project name; to switch, first delete this cluster's data: swarmtui down --volumes"
         context.out.show(Note(f"{difference}; {way_back}"))
     elif context.confirm is None:
@@ -39,27 +40,26 @@ def plan_with_chosen_files(context: Context, options: UpOptions) -> UpPlan:
         context.out.show(Note(f"{difference}; to return to the default: swarmtui up {words}"))
     elif context.confirm(f"T{difference[1:]}.\nUse the default from now on?"):
         named = attrs.evolve(options, file=tuple(map(str, selection.defaults)))
-        return plan_up(attrs.evolve(context, place=attrs.evolve(context.place, selector=None)), named)
-    return plan
+        return load_project(attrs.evolve(context, place=attrs.evolve(context.place, selector=None)), named)
+    return project
 
 
-def _default_files_are_another_project(context: Context, options: UpOptions, plan: UpPlan) -> bool:
-    assert plan.selection is not None
-    try:
-        return has_other_project_files(context, options, attrs.evolve(plan.selection, files=plan.selection.defaults))
-    except (CommandFailed, ValueError):  # the error is reported when `up` uses these files
-        return False
+def _default_files_are_another_project(context: Context, project: LoadedProject) -> bool:
+    assert project.selection is not None
+    cluster = context.machine.manifest(project.directory)
+    stated = stated_name(context, attrs.evolve(project.selection, files=project.selection.defaults), cluster)
+    return stated is not None and not stated.is_name_of(cluster, project.base.name)
 
 
-def remember_project_files(context: Context, options: UpOptions, plan: UpPlan, *, is_new: bool) -> None:
-    """Save the plan's file list for later commands, unless the old list still applies. The cluster must exist."""
-    if (selection := plan.selection) is None:
+def remember_project_files(context: Context, options: UpOptions, project: LoadedProject, *, is_new: bool) -> None:
+    """Save the project's file list for later commands, unless the old list still applies. The cluster must exist."""
+    if (selection := project.selection) is None:
         return
-    kept = read_kept_files(plan.directory, context.machine.manifest(plan.directory))
-    names = tuple(os.path.relpath(path, plan.base) for path in selection.files)
+    kept = read_kept_files(project.directory, context.machine.manifest(project.directory))
+    names = tuple(os.path.relpath(path, project.base) for path in selection.files)
     files = KeptFiles(names, "".join(selection.piped.values()), is_from_run=is_new and options.for_run)
     are_defaults = selection.is_named and selection.files == selection.defaults
     replaces = not options.for_run and (kept.is_from_run or are_defaults or names == kept.names)
     if files != kept and (is_new or replaces):
         with suppress(OSError):  # `up` reports a directory that is not writable
-            write_kept_files(plan.directory, files)
+            write_kept_files(project.directory, files)

@@ -6,15 +6,14 @@ import contextlib
 from collections.abc import Iterable
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
 
 
-async def check_declared_networks(
+async def find_network_problem(
     context: Context, services: Iterable[ServiceSpec], running: Manifest | None, stack: str = ""
-) -> None:
-    """Raise CommandFailed if an external network is missing, or an existing network has different settings."""
+) -> str:
+    """Return an error if an external network is missing or an existing one has different settings, or else ""."""
     networks = {
         one.network.key: one.network
         for service in services
@@ -22,7 +21,7 @@ async def check_declared_networks(
         if service.task_template.is_container and (running or one.network.external)
     }
     if not networks:
-        return
+        return ""
     # These modules are imported late, because they load an HTTP client.
     from swarmtui.engine.address import NoEngine, find_engine
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused
@@ -33,6 +32,7 @@ async def check_declared_networks(
             for network in networks.values():
                 await find_network(engine, network, running, stack)
     except (NoEngine, EngineAway):
-        return  # each task reports an unreachable engine and repeats the check later
+        pass  # each task reports an unreachable engine and repeats the check later
     except EngineRefused as error:
-        raise CommandFailed(str(error)) from None
+        return str(error)
+    return ""

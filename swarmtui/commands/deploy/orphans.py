@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from swarmtui.client.changes import change_service
 from swarmtui.commands.deploy.apply_file import find_orphans
-from swarmtui.commands.deploy.other_project import OTHER_PROJECT, selects_other_project
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.selection.identity import OTHER_FILES, Identity
 from swarmtui.commands.waiting.stop_start import wait_until_stopped
 from swarmtui.datadir.markers.left_out import mark_left_out, removed_services
 from swarmtui.project.cluster_file import ClusterFile
@@ -23,13 +22,16 @@ async def stop_removed_services(context: Context, tables: Tables) -> None:
             await wait_until_stopped(context, service, hint_command="swarmtui ps")
 
 
-async def remove_orphans(context: Context, file: ClusterFile, options: UpOptions) -> None:
-    """Remove the orphans and wait until they have stopped, because a renamed service needs their ports and volumes."""
+async def remove_orphans(context: Context, file: ClusterFile, identity: Identity | None) -> None:
+    """Remove the orphans and wait until they have stopped, because a renamed service needs their ports and volumes.
+
+    If `file` is not the cluster's own project, the services that it lacks are only listed.
+    """
     services = (await fetch(context, "service", consistent=True)).services
     orphans = find_orphans(services, (*file.services, *file.others), stack="")
-    if orphans and selects_other_project(context, options, context.cluster.directory):
+    if orphans and identity is not None and identity.has_other_files:
         names = ", ".join(service.name for service in orphans)
-        context.out.show(Note(f"keeping {names}, because the cluster {OTHER_PROJECT}"))
+        context.out.show(Note(f"keeping {names}, because the cluster {OTHER_FILES}"))
         return
     await remove_services(context, orphans)
     for service in orphans:

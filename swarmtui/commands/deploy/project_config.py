@@ -6,7 +6,7 @@ import os
 import shlex
 from pathlib import Path
 
-from swarmtui.commands.deploy.plan import plan_up
+from swarmtui.commands.deploy.project import load_project
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Document, Line, Note
@@ -21,19 +21,21 @@ STANDARD_OUTPUT = 1
 
 async def show_config(context: Context, arguments: Arguments) -> None:
     """Print the project as a cluster.toml on stdout, and any notes on stderr."""
-    plan = plan_up(context, UpOptions.from_arguments(arguments))
-    if plan.file is None or not plan.paths:
+    project = load_project(context, UpOptions.from_arguments(arguments))
+    if project.file is None or not project.paths:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
-    _refuse_redirect_to_input(plan.paths[0])
-    if plan.introduction and not arguments.get_flag("quiet"):
-        context.out.show(Note(plan.introduction))
-    for note in plan.file.notes:
+    _refuse_redirect_to_input(project.paths[0])
+    if project.introduction and not arguments.get_flag("quiet"):
+        context.out.show(Note(project.introduction))
+    for note in project.file.notes:
         context.out.show(Note(note))
-    if (names := _requested_names(plan.file, arguments)) is not None:
+    if (names := _requested_names(project.file, arguments)) is not None:
         for name in names:
             context.out.show(Line(name))
     elif not arguments.get_flag("quiet"):
-        context.out.show(Document(effective_tables(plan.file), text=as_toml(plan.file).rstrip("\n"), escapable=True))
+        context.out.show(
+            Document(effective_tables(project.file), text=as_toml(project.file).rstrip("\n"), escapable=True)
+        )
 
 
 def _requested_names(file: ClusterFile, arguments: Arguments) -> list[str] | None:

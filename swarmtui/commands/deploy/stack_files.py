@@ -11,11 +11,11 @@ import attrs
 
 from swarmtui.commands.deploy.apply_file import apply_file, find_orphans
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, read_project_texts
-from swarmtui.commands.deploy.network_check import check_declared_networks
-from swarmtui.commands.deploy.plan import cluster_name_for
+from swarmtui.commands.deploy.data_rules import record_data_rules
+from swarmtui.commands.deploy.network_check import find_network_problem
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.stack_removal import remove_services
-from swarmtui.commands.deploy.volume_check import check_declared_volumes
+from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
 from swarmtui.commands.framework.command import Arguments, Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Document, Note
@@ -37,16 +37,21 @@ from swarmtui.project.compose.secrets import with_stack_prefix
 from swarmtui.project.export.conversions import Conversion, Reason
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, build_swarm_file
 from swarmtui.project.export.translation import Shell
+from swarmtui.project.naming import cluster_name_for
 
 
 async def deploy(context: Context, arguments: Arguments) -> None:
     """Deploy the file. As in Docker, --prune runs first, which frees ports for the new services."""
     stack, began = arguments.get_text("stack"), context.wall()
     file = await _read_stack_file(context, arguments, stack)
-    await check_declared_networks(context, file.services.values(), context.cluster.manifest, stack)
-    await check_declared_volumes(
-        context, file.services.values(), context.cluster.directory.parent, context.cluster.manifest
-    )
+    specs, cluster = file.services.values(), context.cluster
+    network = await find_network_problem(context, specs, cluster.manifest, stack)
+    missing, warnings = await find_declared_volume_problems(context, specs, cluster.directory.parent, cluster.manifest)
+    if network or missing:
+        raise CommandFailed("\n".join(filter(None, (network, *missing))))
+    for warning in warnings:
+        context.out.show(Note(warning))
+    record_data_rules(cluster.directory, file, stack)
     if arguments.get_flag("prune"):
         services = (await fetch(context, "service", consistent=True)).services
         await remove_services(context, find_orphans(services, {*file.services, *file.others}, stack))
@@ -77,7 +82,7 @@ async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -
     project = (cluster.directory / cluster.manifest.base_directory).resolve()
     existing = cluster.manifest if directory == project and not stack else None
     file = read_project_files(
-        paths, choice, place.start, place.environment, cluster_name_for(directory), existing=existing
+        paths, choice, place.start, place.environment, cluster_name_for(directory.resolve().name), existing=existing
     )
     if not file.services:
         raise CommandFailed(f"{paths[0].name}: no services defined")
@@ -138,7 +143,7 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
         converted = build_swarm_file(
             texts.files,
             texts.surroundings,
-            name=cluster_name_for(directory),
+            name=cluster_name_for(directory.resolve().name),
             directory=str(directory),
             profiles=texts.profiles,
             to_deploy=to_deploy,

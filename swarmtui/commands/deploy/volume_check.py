@@ -6,27 +6,21 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Note
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
 
 
-async def check_declared_volumes(
+async def find_declared_volume_problems(
     context: Context, services: Iterable[ServiceSpec], project: Path, manifest: Manifest | None
-) -> None:
-    """Raise CommandFailed if an external volume is missing, and warn about changed driver options."""
+) -> tuple[list[str], list[str]]:
+    """Return an error for each missing external volume, and warnings about changed driver options."""
     templates = (service.task_template for service in services if service.task_template.is_container)
     used = (mount for template in templates for mount in template.container_spec.mounts)
     mounts = {(one.source, one.external): one for one in used if one.must_exist or one.driver or one.driver_opts}
     if not mounts:
-        return
+        return [], []
     from swarmtui.commands.deploy.declared_volumes import find_volume_problems  # loads an HTTP client
     from swarmtui.commands.interactive.one_off import Project
 
     around = Project(project, "", manifest, {}).task_environment(context.place.environment)
-    errors, warnings = await find_volume_problems(mounts.values(), around)
-    if errors:
-        raise CommandFailed("\n".join(errors))
-    for warning in warnings:
-        context.out.show(Note(warning))
+    return await find_volume_problems(context, mounts.values(), around)

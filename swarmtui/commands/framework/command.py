@@ -195,12 +195,13 @@ class DockerTarget:
 
 @attrs.frozen
 class ProjectOptions:
-    """The options that select a project: -f, -p, --project-directory and --env-file."""
+    """The options that select a project: -f, -p, --project-directory, --env-file and --profile."""
 
     files: tuple[str, ...] = ()
     name: str = ""
     directory: str = ""
     env_files: tuple[str, ...] = ()
+    profiles: tuple[str, ...] = ()
 
     @property
     def paths(self) -> tuple[str, ...]:

@@ -5,7 +5,7 @@ It is a protocol to avoid an import cycle: the implementation, `machine.machine.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
     from swarmtui.client.discovery import FoundCluster
     from swarmtui.commands.interactive.one_off import Program, Project
+    from swarmtui.datadir.cluster_records import ClusterRecord
     from swarmtui.host.provision.recovery import Epoch
     from swarmtui.host.provision.restore import Backup
     from swarmtui.host.provision.survey import Survey
@@ -38,7 +39,12 @@ class Machine(Protocol):
     def default_project_text(self) -> str: ...
 
     def create(
-        self, cluster_file: ClusterFile, base: Path, files: Sequence[Path], backup: Backup | None = None
+        self,
+        cluster_file: ClusterFile,
+        base: Path,
+        files: Sequence[Path],
+        backup: Backup | None = None,
+        former: ClusterRecord | None = None,
     ) -> Manifest | None:
         """Create a cluster's directory, replacing a copied one. Return None if a concurrent `up` created it first."""
         ...
@@ -78,7 +84,7 @@ class Machine(Protocol):
         ...
 
     async def wait_for_host_exit(self, directory: Path) -> bool: ...
-    def remove(self, directory: Path) -> None: ...
+    def remove(self, directory: Path, record: ClusterRecord | None = None, volumes: Collection[str] = ()) -> None: ...
     def survey_managers(self, directory: Path) -> Sequence[Survey]:
         """Inspect the stored state of every manager. Running managers are listed without their state."""
         ...

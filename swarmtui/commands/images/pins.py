@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from contextlib import aclosing, suppress
-from pathlib import Path
 
 import trio
 
@@ -12,7 +11,6 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.newer_images import engine_addresses
-from swarmtui.datadir.markers.image_engines import image_engines
 from swarmtui.engine.pin_tags import is_tag_of, pin_repository
 from swarmtui.objects.image_pins import describe_lost_image
 from swarmtui.objects.manifest import Manifest
@@ -38,14 +36,14 @@ async def refuse_rollback_without_image(context: Context, service: Service) -> N
 
 
 async def remove_pin_tags(
-    context: Context, directory: Path, manifest: Manifest, services: Collection[str] | None = None
+    context: Context, engines: Collection[str], manifest: Manifest, services: Collection[str] | None = None
 ) -> None:
     """Remove a stopped cluster's tags, or those of some services. An image that has no other name goes with its tag.
 
     A tag holds no data, so a failure is only shown.
     """
     repository = pin_repository(manifest)
-    for address in image_engines(directory):
+    for address in engines:
         from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
 
         try:

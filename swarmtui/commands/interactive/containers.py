@@ -1,4 +1,4 @@
-"""Calls the container engine directly for terminals, resource usage and the cluster's volumes.
+"""Calls the container engine directly for terminals, resource usage and a stack's networks.
 
 This module is slow to import, so callers import it only when they encounter a container.
 """
@@ -16,19 +16,13 @@ import trio
 
 from swarmtui.agent.processes.usage import Usage
 from swarmtui.commands.interactive.attach import NotReached, relay_terminal
-from swarmtui.datadir.markers.adopted_volumes import adopted_volumes
-from swarmtui.datadir.markers.kept_volumes import kept_volumes
-from swarmtui.datadir.markers.volume_engines import VOLUME_ENGINES_NAME, volume_engines
 from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import BRIDGE_NAME, stack_file_path
-from swarmtui.engine.labels import CLUSTER, network_labels
+from swarmtui.engine.labels import network_labels
 from swarmtui.engine.leftovers import node_engines
-from swarmtui.engine.named_volumes import compose_volumes
-from swarmtui.objects.manifest import Manifest
 
 USAGE_TIMEOUT_S = 5.0
-SIZES_TIMEOUT_S = 10.0  # the engine measures all its volumes, not only ours
 
 
 @contextlib.asynccontextmanager
@@ -114,46 +108,3 @@ def read_usage(stats: Mapping[str, Any]) -> Usage:
         processes=(stats.get("pids_stats") or {}).get("current", 0),
         network_bytes=(sum(one["rx_bytes"] for one in networks), sum(one["tx_bytes"] for one in networks)),
     )
-
-
-# ------------------------------------------------------------------------------------------------------------- volumes
-
-
-async def _cluster_volume_names(engine: Engine, directory: Path, cluster_id: str) -> list[str]:
-    adopted = [name for name in sorted(adopted_volumes(directory)) if await engine.volume(name)]
-    kept = kept_volumes(directory)
-    return [name for name in (*await engine.volumes({CLUSTER: cluster_id}), *adopted) if name not in kept]
-
-
-async def volume_sizes(directory: Path, cluster_id: str) -> dict[str, int | None]:
-    """Return the size in bytes of each of the cluster's volumes, or None where it is unknown. Raises NotReached."""
-    found: dict[str, int | None] = {}
-    for address in volume_engines(directory):
-        async with _engine_for_volumes(address, directory) as engine:
-            names, sizes = await _cluster_volume_names(engine, directory, cluster_id), {}
-            with trio.move_on_after(SIZES_TIMEOUT_S), contextlib.suppress(EngineRefused):
-                sizes = await engine.volume_sizes() if names else {}
-            found |= {name: sizes.get(name) for name in names}
-    return found
-
-
-async def remove_volumes(directory: Path, manifest: Manifest) -> list[str]:
-    """Remove a stopped cluster's volumes. Return Compose's own volumes, which are kept. Raises NotReached."""
-    kept = []
-    for address in volume_engines(directory):
-        async with _engine_for_volumes(address, directory) as engine:
-            for name in await _cluster_volume_names(engine, directory, manifest.id):
-                await engine.remove_volume(name)
-            if manifest.uses_compose_volumes:
-                kept += await compose_volumes(engine, manifest)
-    return kept
-
-
-@contextlib.asynccontextmanager
-async def _engine_for_volumes(address: str, directory: Path) -> AsyncIterator[Engine]:
-    try:
-        async with connect_to_engine(address) as engine:
-            yield engine
-    except NotReached as error:
-        problem = f"cannot delete the container volumes, so the cluster's data was kept: {error}"
-        raise NotReached(f"{problem}. To leave them behind, delete {directory / VOLUME_ENGINES_NAME}") from None

@@ -7,8 +7,7 @@ quickly.
 from __future__ import annotations
 
 import shlex
-import shutil
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -22,6 +21,7 @@ if TYPE_CHECKING:
     from swarmtui.client.cluster import Cluster
     from swarmtui.client.discovery import FoundCluster
     from swarmtui.commands.interactive.one_off import Program, Project
+    from swarmtui.datadir.cluster_records import ClusterRecord
     from swarmtui.host.provision.recovery import Epoch
     from swarmtui.host.provision.restore import Backup
     from swarmtui.host.provision.survey import Survey
@@ -65,7 +65,12 @@ class ThisMachine:
             ) from None
 
     def create(
-        self, cluster_file: ClusterFile, base: Path, files: Sequence[Path], backup: Backup | None = None
+        self,
+        cluster_file: ClusterFile,
+        base: Path,
+        files: Sequence[Path],
+        backup: Backup | None = None,
+        former: ClusterRecord | None = None,
     ) -> Manifest | None:
         from swarmtui.host.provision.create import ClusterExists, CreationFailed, create_cluster
 
@@ -80,7 +85,7 @@ class ThisMachine:
             return is_copy and self.find_copy_source(directory) is not None  # safe: `backup` holds the copy's data
 
         try:
-            return create_cluster(cluster_file, base, files=files, plant=plant, may_replace=may_replace)
+            return create_cluster(cluster_file, base, files=files, plant=plant, former=former, may_replace=may_replace)
         except ClusterExists as error:
             if backup is not None and not is_copy:
                 raise CommandFailed(str(error)) from None
@@ -172,20 +177,11 @@ class ThisMachine:
 
         return await wait_for_host_exit(directory)
 
-    def remove(self, directory: Path) -> None:
-        from swarmtui.client.discovery import holds_cluster
-        from swarmtui.datadir.host_info import is_locked
-        from swarmtui.datadir.output_directory import remove_output
+    def remove(self, directory: Path, record: ClusterRecord | None = None, volumes: Collection[str] = ()) -> None:
+        from swarmtui.datadir.removal import remove_cluster_directory
 
-        if is_locked(directory):
-            raise CommandFailed(
-                f"the cluster in {directory.parent} is still in use, so its data was not deleted; try again in a moment"
-            )
-        if not holds_cluster(directory):
-            return
-        remove_output(directory)
         try:
-            shutil.rmtree(directory)
+            remove_cluster_directory(directory, record, volumes)
         except PermissionError as error:
             raise CommandFailed(
                 f"cannot delete {directory}: {error.strerror}; {permission_advice(directory)}"

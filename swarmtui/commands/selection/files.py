@@ -16,9 +16,10 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.selection.links import entered_path
 from swarmtui.commands.selection.variables import EnvFiles, read_dot_env
 from swarmtui.datadir.directory_identity import user_name
-from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
+from swarmtui.datadir.layout import CLUSTER_FILE_NAME
 
 COMPOSE_FILES = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml")
 PROJECT_FILES = (CLUSTER_FILE_NAME, *COMPOSE_FILES, "Procfile", "Procfile.dev")  # in order of precedence
@@ -61,7 +62,7 @@ def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None)
     paths: list[Path] = []
     for name in filter(None, names):
         if name == STANDARD_INPUT:
-            paths.append((piped_in or start) / PIPED_NAME)
+            paths.append((piped_in or start.resolve()) / PIPED_NAME)
         elif not os.path.isdir(path := locate_file(name, start)):
             paths.append(path)
         elif found := project_file_in(path):
@@ -74,16 +75,12 @@ def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None)
 def locate_file(name: str, start: Path) -> Path:
     """Return the absolute path of an existing file or directory.
 
-    A symbolic link to a file is resolved, unless the link belongs to a separate project. It does if its directory
-    has a cluster, or lies below the directory of the link's target.
+    As in Compose, a link to a file belongs to the link's directory. Links to directories are resolved.
     """
-    path = start / os.path.expanduser(name)
+    path = entered_path(name, start)
     if not os.path.exists(path):
         raise CommandFailed(f"no such file: {name}")
-    target, directory = path.resolve(), path.parent.resolve()
-    is_project = os.path.isdir(directory / DIRECTORY_NAME) or target.parent in directory.parents
-    is_link_out = path.is_symlink() and target.is_file() and directory != target.parent
-    return directory / path.name if is_link_out and is_project else target
+    return path.resolve() if path.is_dir() else path.parent.resolve() / path.name
 
 
 def with_override(path: Path) -> tuple[Path, ...]:

@@ -8,11 +8,12 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.selection.variables import EnvFiles, read_dot_env
+from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.parsing.tables import InvalidClusterFile, Problems
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
-from swarmtui.project.loader import FileText, ProjectReader, is_yaml
+from swarmtui.project.file_text import FileText
+from swarmtui.project.loader import ProjectReader
 
 _MAY_REFER = re.compile("include|extends", re.IGNORECASE)
 
@@ -35,8 +36,7 @@ def is_included(file: Path, project: Sequence[Path], piped: Mapping[Path, str], 
         names = {path: os.path.relpath(path, base) for path in project}
         texts = [FileText(name, piped[path] if path in piped else read_file(name)) for path, name in names.items()]
         if any(_MAY_REFER.search(one.text) for one in texts):
-            named = env_files.variables_replacing_dot_env(is_compose=is_yaml(project[0].name))
-            variables = read_dot_env(base, env_files.shell)[0] if named is None else named
+            variables = env_files.project_variables(project[0])
             ProjectReader({**variables, **env_files.shell}, read_file, Problems()).read(texts)
     except (OSError, InvalidClusterFile) as error:
         if not was_file_read():

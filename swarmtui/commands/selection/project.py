@@ -30,6 +30,7 @@ from swarmtui.commands.selection import files
 from swarmtui.commands.selection.files import PIPED_NAME, STANDARD_INPUT, FoundFiles
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.surroundings import Surroundings
+from swarmtui.datadir.cluster_records import is_remainder
 from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import BYTES_MAX
@@ -48,6 +49,7 @@ class Selection:
     piped: Mapping[Path, str] = {}  # the text of the file that came from standard input
     defaults: tuple[Path, ...] = ()  # the directory's default project files
     is_named: bool = False  # `files` were named with -f
+    is_through_link: bool = False  # -f named a link, and an earlier release created the cluster beside its target
     is_packaged: bool = False  # the built-in default cluster
 
     @property
@@ -71,6 +73,23 @@ def select(
     return Selection(selector.cluster(scope, stopped_default))
 
 
+def select_files_of(context: Context, directory: Path) -> Selection:
+    """Select the files of a command that acts on this `.swarmtui/`: those of -f, or else the cluster's own."""
+    selector = _Selector(context, context.place.project)
+    return selector.named_project() if context.place.project.paths else selector.cluster_project(directory)
+
+
+def explicit_selector(context: Context) -> str | None:
+    """Return the value of --cluster or SWARMTUI_CLUSTER, or None if it points at a task's credentials.
+
+    Inside a task, SWARMTUI_CLUSTER names a directory of credentials, which suffices for `kv` but is not a project.
+    """
+    selector = context.place.selector
+    if not selector or (layout := Layout(context.place.start / selector)).directory.name == DIRECTORY_NAME:
+        return selector
+    return None if os.path.isfile(layout.manifest) and not os.path.isdir(layout.nodes) else selector
+
+
 class _Selector:
     """The steps of `select` for one command."""
 
@@ -83,19 +102,19 @@ class _Selector:
 
     def default_project(self) -> Selection:
         if self._options.paths:
-            return self._named_project()
+            return self.named_project()
         found = self._surroundings.nearest_project()
         return self._found_project(found) if found else Selection(self._start / DIRECTORY_NAME)
 
     def project(self) -> Selection:
-        if selector := self._selector_unless_task_credentials():
+        if selector := explicit_selector(self._context):
             try:
                 directory = self._explicit_cluster(selector)
             except CopiedCluster as copy:
                 directory = copy.directory
-            return self._named_project() if self._options.paths else self._cluster_project(directory)
+            return self.named_project() if self._options.paths else self.cluster_project(directory)
         if self._options.paths:
-            selection = self._named_project()
+            selection = self.named_project()
             discovery.check_trusted(selection.directory)
             return selection
         try:
@@ -107,23 +126,25 @@ class _Selector:
         found = self._surroundings.nested_project(nearest) if nearest else self._surroundings.nearest_project()
         if found is None:
             default = self._machine.default_base() / DIRECTORY_NAME
-            return self._cluster_project(nearest) if nearest else Selection(default, is_packaged=True)
+            return self.cluster_project(nearest) if nearest else Selection(default, is_packaged=True)
         directory = found.base / DIRECTORY_NAME
         discovery.check_trusted(directory)
-        return self._cluster_project(directory) if discovery.holds_cluster(directory) else self._found_project(found)
+        return self.cluster_project(directory) if discovery.holds_cluster(directory) else self._found_project(found)
 
-    def _named_project(self) -> Selection:
+    def named_project(self) -> Selection:
         base = self._explicit_project_directory()
-        paths = files.named_files(self._options.paths, self._start, piped_in=base)
-        return Selection(
-            base / DIRECTORY_NAME, paths, self._read_piped(paths), self._surroundings.default_paths(base), is_named=True
-        )
+        paths = files.named_files(self._options.paths, self._surroundings.entered, piped_in=base)
+        if is_through_link := paths[0].parent != base:
+            paths = tuple(path.resolve() for path in paths)
+        defaults = self._surroundings.default_paths(base)
+        piped = self._read_piped(paths)
+        return Selection(base / DIRECTORY_NAME, paths, piped, defaults, is_named=True, is_through_link=is_through_link)
 
     def _found_project(self, found: FoundFiles) -> Selection:
         paths = found.trusted_paths(self._start)
         return Selection(found.base / DIRECTORY_NAME, paths, self._read_piped(paths), defaults=paths)
 
-    def _cluster_project(self, directory: Path) -> Selection:
+    def cluster_project(self, directory: Path) -> Selection:
         found, piped = self._surroundings.cluster_files(directory)
         paths = found.trusted_paths(directory.parent if self._context.place.selector else self._start) if found else ()
         return Selection(directory, paths, piped, self._surroundings.default_paths(directory.parent))
@@ -141,7 +162,7 @@ class _Selector:
     # ------------------------------------------------------------------------------------------------------- clusters
 
     def cluster(self, scope: Scope, stopped_default: bool) -> Path:
-        selector = self._selector_unless_task_credentials()
+        selector = explicit_selector(self._context)
         if selector:
             return self._explicit_cluster(selector)
         task = self._context.place.selector
@@ -152,19 +173,9 @@ class _Selector:
         else:
             directory = self._nearest_cluster(scope, stopped_default)
         if task and self._machine.manifest(directory).id == self._machine.manifest(Path(task)).id:
-            advice = f"for anything else, add {_cluster_option(directory)}"
+            advice = f"for anything else, add {discovery.cluster_option(directory.parent)}"
             raise CommandFailed(f"a task may only use the keys and locks of its cluster; {advice}")
         return directory
-
-    def _selector_unless_task_credentials(self) -> str | None:
-        """Return the cluster selector, or None if it points at a task's credentials.
-
-        Inside a task, SWARMTUI_CLUSTER names a directory of credentials, which suffices for `kv` but is not a project.
-        """
-        selector = self._context.place.selector
-        if not selector or (layout := Layout(self._start / selector)).directory.name == DIRECTORY_NAME:
-            return selector
-        return None if os.path.isfile(layout.manifest) and not os.path.isdir(layout.nodes) else selector
 
     def _explicit_cluster(self, selector: str) -> Path:
         """Return the cluster named by --cluster, regardless of its owner. Other options must not contradict it."""
@@ -181,18 +192,30 @@ class _Selector:
         return directory
 
     def _explicit_project_directory(self) -> Path:
-        bases = set()
+        paths = []
         for name in (*self._options.files[:1], self._options.directory):
             if name and name != STANDARD_INPUT:
-                is_absolute = os.path.isabs(os.path.expanduser(name))
-                path = files.locate_file(name, self._start if is_absolute else self._surroundings.working_directory())
-                bases.add(path if path.is_dir() else path.parent)
+                if not os.path.isabs(os.path.expanduser(name)):
+                    self._surroundings.working_directory()  # raises if it was deleted
+                paths.append(files.locate_file(name, self._surroundings.entered))
+        if len(paths) == 1 and (earlier := self._earlier_cluster_beside_target(paths[0])):
+            return earlier
+        bases = {path if path.is_dir() else path.parent for path in paths}
         if len(bases) > 1:
             raise WrongUsage(
                 "--project-directory must be the directory of the first file; to use a file from elsewhere, "
                 "write a compose.yaml there with: include: [{path: FILE, project_directory: .}]"
             )
         return bases.pop() if bases else self._surroundings.working_directory()
+
+    def _earlier_cluster_beside_target(self, file: Path) -> Path | None:
+        """Return the directory of a link's target, if a release before 0.8.0 kept the link's cluster there."""
+        base = file.resolve().parent
+        if not file.is_symlink() or base in (file.parent, *file.parent.parents):
+            return None
+        if os.path.isdir(file.parent / DIRECTORY_NAME) or not discovery.holds_cluster(base / DIRECTORY_NAME):
+            return None
+        return None if self._machine.manifest(base / DIRECTORY_NAME).created_by else base
 
     def _named_cluster(self) -> Path:
         """Return the cluster named by -f or -p. If several match, prefer one in or above the working directory."""
@@ -202,19 +225,29 @@ class _Selector:
             discovery.check_trusted(directory)
             if not discovery.holds_cluster(directory) or not self._matches_project_name(directory):
                 named = f"named {name} " if name else ""
-                raise ProjectNotStarted(f"no cluster {named}in {directory.parent}; see: swarmtui ls")
+                raise self._no_such_name(f"no cluster {named}in {directory.parent}", directory)
             return directory
-        nearest = discovery.nearest_cluster(self._start)  # first, as a copied cluster shares its name
+        start = self._surroundings.search_start()
+        nearest = discovery.nearest_cluster(start)  # first, as a copied cluster shares its name
         if nearest is not None and self._matches_project_name(nearest):
             return nearest
         found = [one.directory for one in self._machine.clusters() if self._matches_project_name(one.directory)]
         if not found:
-            raise ProjectNotStarted(f"no cluster named {name}; see: swarmtui ls")
+            is_nested = nearest is not None and self._surroundings.file_below(nearest) is not None
+            raise self._no_such_name(f"no cluster named {name}", None if is_nested else nearest)
         if len(found) > 1:
             where = ", ".join(str(directory.parent) for directory in found)
             raise NoCluster(f"{len(found)} clusters are named {name}; select one with --project-directory ({where})")
         discovery.check_trusted(found[0])
         return found[0]
+
+    def _no_such_name(self, problem: str, directory: Path | None) -> NoCluster:
+        """Return the error for a name that no cluster has. `directory` is where this project's cluster would be."""
+        if directory is None or not discovery.holds_cluster(directory):
+            return ProjectNotStarted(f"{problem}; see: swarmtui ls")
+        own = self._machine.manifest(directory).name
+        advice = f"to use that cluster and its data: swarmtui -p {shlex.quote(own)} COMMAND"
+        return NoCluster(f"{problem}, and this directory's cluster is named {own}; {advice}")
 
     def _matches_project_name(self, directory: Path) -> bool:
         manifest = self._machine.manifest(directory)
@@ -242,7 +275,7 @@ class _Selector:
 
         Raises NoCluster if that project has no cluster and the scope forbids using the one above it.
         """
-        is_above = self._start.is_relative_to(directory.parent)  # false for the built-in default cluster
+        is_above = self._surroundings.working_directory().is_relative_to(directory.parent)  # not the default cluster
         found = self._surroundings.try_find_files(self._surroundings.upward_directories(directory))
         if scope is not Scope.OWN_CLUSTER and not (found and discovery.holds_cluster(found.base / DIRECTORY_NAME)):
             return None  # skip the slow check for includes, which could not change the result
@@ -262,9 +295,6 @@ class _Selector:
 
 def _not_started_error(project: FoundFiles, text: str) -> NoCluster:
     """Return the error for a project without a cluster. As in Compose, `down` treats ProjectNotStarted as success."""
-    is_clean = project.is_compose and not os.path.exists(project.base / DIRECTORY_NAME)
+    directory = project.base / DIRECTORY_NAME
+    is_clean = project.is_compose and (not os.path.exists(directory) or is_remainder(directory))
     return ProjectNotStarted(text) if is_clean else NoCluster(text)
-
-
-def _cluster_option(directory: Path) -> str:
-    return f"--cluster {shlex.quote(str(directory.parent))}"

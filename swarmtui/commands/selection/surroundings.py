@@ -12,8 +12,9 @@ from swarmtui.commands.framework.command import DELETED_DIRECTORY, Context
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.selection import files
 from swarmtui.commands.selection.files import PIPED_NAME, FoundFiles, walk_upward
+from swarmtui.commands.selection.links import entered_directory
 from swarmtui.commands.selection.variables import EnvFiles
-from swarmtui.datadir.layout import CLUSTER_FILE_NAME
+from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
 from swarmtui.datadir.markers.kept_files import read_kept_files
 
 
@@ -23,7 +24,8 @@ class Surroundings:
     def __init__(self, context: Context, env_files: Sequence[str]) -> None:
         self._context = context
         self.start = context.place.start.resolve()
-        self._env_files = EnvFiles(env_files, self.start, context.place.environment)
+        self.entered = entered_directory(context.place)
+        self._env_files = EnvFiles(env_files, self.entered, context.place.environment)
 
     def nearest_project(self) -> FoundFiles | None:
         return files.find_project_files(self.upward_directories(), self._env_files)
@@ -78,6 +80,13 @@ class Surroundings:
 
         return None if is_included(found.paths[0], own.trusted_paths(cluster.parent), piped, self._env_files) else found
 
+    def file_below(self, cluster: Path) -> Path | None:
+        """Return the nearest project file between the working directory and this cluster, if there is one."""
+        if self._context.place.start == DELETED_DIRECTORY or cluster.parent not in self.working_directory().parents:
+            return None
+        found = self.try_find_files(self.upward_directories(cluster))
+        return found.paths[0] if found is not None and found.base != cluster.parent else None
+
     def _find_files_in_nested_checkout(self, cluster: Path, cluster_files: FoundFiles) -> FoundFiles | None:
         """Find the cluster's project files under the same relative paths in a nested Git worktree or clone."""
         for base in self.upward_directories(cluster):
@@ -99,6 +108,14 @@ class Surroundings:
         return list(walk_upward(self.working_directory(), cluster.parent if cluster else None))
 
     def working_directory(self) -> Path:
+        """Like `search_start`, but raises TryLater if the working directory was deleted."""
         if self._context.place.start == DELETED_DIRECTORY:
             raise TryLater(discovery.DIRECTORY_DELETED)
+        return self.search_start()
+
+    def search_start(self) -> Path:
+        """Return where the search upward starts. Below a link, that is the project that Compose would find."""
+        for base in walk_upward(self.entered) if self.entered != self.start else ():
+            if files.project_file_in(base) or os.path.isdir(base / DIRECTORY_NAME):
+                return self.start if base.resolve() in self.start.parents else base.resolve()
         return self.start

@@ -15,6 +15,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
+from swarmtui.project.file_text import is_yaml
 
 ENV_FILES, DISABLE_ENV_FILE = "COMPOSE_ENV_FILES", "COMPOSE_DISABLE_ENV_FILE"
 _TRUE, _FALSE = ("1", "t", "true"), ("", "0", "f", "false")
@@ -43,6 +44,11 @@ class EnvFiles:
         if disable.lower() not in (*_TRUE, *_FALSE):
             raise CommandFailed(f"{DISABLE_ENV_FILE} must be true or false, not {disable!r}")
         return {} if disable.lower() in _TRUE else None
+
+    def project_variables(self, first_file: Path) -> dict[str, str]:
+        """Return the variables of these env files, or else of the `.env` beside a project's first file."""
+        named = self.variables_replacing_dot_env(is_compose=is_yaml(first_file.name))
+        return read_dot_env(first_file.parent, self.shell)[0] if named is None else named
 
     def paths(self, *, is_compose: bool) -> list[Path]:
         """Return the env files that replace `.env`."""

@@ -18,13 +18,13 @@ import trio
 
 from swarmtui.client.discovery import holds_cluster
 from swarmtui.client.errors import ClientError
+from swarmtui.commands.down.deletion import delete_data
+from swarmtui.commands.down.plan import Rules, Target
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.images.pins import remove_pin_tags
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.machine.shutdown import shut_down
-from swarmtui.datadir.markers.volume_engines import volume_engines
-from swarmtui.datadir.output_directory import remove_output
+from swarmtui.datadir.cluster_records import describe_cluster
 
 LOCK_NAME = "lesson.lock"  # must match swarmtui 0.6.0, or its running lessons would look abandoned
 
@@ -66,11 +66,7 @@ async def _delete_cluster(context: Context, base: Path) -> None:
             await shut_down(context, directory, manifest.name)
         else:
             await context.machine.kill_leftovers(directory)
-        if volume_engines(directory):
-            from swarmtui.commands.deploy.volumes import delete_container_volumes  # loads an HTTP client
-
-            await delete_container_volumes(context, directory, manifest)
-        await remove_pin_tags(context, directory, manifest)
-    remove_output(directory)
+        record = describe_cluster(directory, manifest)
+        await delete_data(context, Target.CLUSTER, directory, record, Rules(is_full_reset=True))
     shutil.rmtree(base, ignore_errors=True)
     context.machine.clusters()  # listing unregisters the clusters whose directory is gone

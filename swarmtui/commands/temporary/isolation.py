@@ -1,6 +1,6 @@
 """Changes a project so that a temporary cluster shares no name, volume or network with the project's other clusters.
 
-Bind mounts, external networks and images stay shared.
+External networks and images stay shared. So do bind mounts, as far as `engine.one_writer` allows.
 """
 
 from __future__ import annotations
@@ -12,24 +12,26 @@ import attrs
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.compose_containers import NAME_LABEL
+from swarmtui.objects.manifest import TEMPORARY_SUFFIX
 from swarmtui.objects.networks import NetworkAttachment
 from swarmtui.objects.specs import NAME_LENGTH_MAX, ContainerSpec, ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 
-NAME_SUFFIX = "-test"  # so that --cluster NAME still selects the development cluster
-
 
 def isolate_project(file: ClusterFile, project: Path, allowed_volumes: Collection[str]) -> ClusterFile:
     """Return the isolated project, whose directory is `project`. Raises CommandFailed for a shared volume."""
-    _refuse_shared_volumes(file, allowed_volumes)
+    allowed = (*file.allow_volumes, *allowed_volumes)
+    _refuse_shared_volumes(file, allowed)
     services = {
         name: with_container(spec, _without_fixed_names(spec.task_template.container_spec))
         for name, spec in file.services.items()
     }
     return attrs.evolve(
         file,
-        name=file.name[: NAME_LENGTH_MAX - len(NAME_SUFFIX)] + NAME_SUFFIX,
+        name=file.name[: NAME_LENGTH_MAX - len(TEMPORARY_SUFFIX)] + TEMPORARY_SUFFIX,
         services=services,
+        allow_volumes=allowed,
+        protected_volumes=frozenset(),  # the volumes of its processes are its own, and those it shares lack its label
         compose_project="",  # so that containers, volumes and networks are named after the cluster's ID
         base_directory=str(project),
     )

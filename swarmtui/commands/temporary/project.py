@@ -15,8 +15,8 @@ from swarmtui.client.errors import ClientError
 from swarmtui.client.health import has_failed, last_output
 from swarmtui.client.temporary import PortWarning, StartRequest
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
-from swarmtui.commands.deploy.plan import UpPlan, cluster_name_for
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
+from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Note, Recorder
@@ -28,13 +28,12 @@ from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.old_ports import OldPorts, survey_old_ports
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
-from swarmtui.commands.up.bring_up import up_detached
-from swarmtui.commands.up.create import create_deployment
-from swarmtui.commands.up.prepare import prepare_plan
+from swarmtui.commands.up.bring_up import prepare, up_detached
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.naming import cluster_name_for
 from swarmtui.util import loopback
 
 PORT_WAIT_S = 120.0  # default wait for another test to release a fixed port
@@ -48,7 +47,7 @@ async def start_project(
     `warn` is called before any task starts. Raises CommandFailed with the errors, notes and last task output.
     """
     options = UpOptions(names=request.services, detach=True, quiet_build=True, wait_timeout=request.timeout_s)
-    plan, old_ports = await _plan_isolated_project(context, request, base, reservations)
+    loaded, old_ports = await _load_isolated_project(context, request, base, reservations)
     for warning in old_ports.warnings:
         warn(warning)
     recorder = Recorder()
@@ -56,18 +55,18 @@ async def start_project(
         recorder.show(Note(text))
     context = attrs.evolve(context, out=recorder)
     try:
-        deployment = create_deployment(context, options, await prepare_plan(context, options, plan))
+        deployment, plan = await prepare(context, options, loaded)
         with trio.CancelScope(shield=True):  # until the host has taken its lock, cleanup could not find it
-            await context.machine.ensure_host(plan.directory, options.timeout_s)
-        await up_detached(context, deployment)
+            await context.machine.ensure_host(loaded.directory, options.timeout_s)
+        await up_detached(context, deployment, plan)
     except (CommandFailed, ClientError) as error:
-        raise CommandFailed(await _describe_failure(context, plan, error, recorder)) from None
-    return plan.directory
+        raise CommandFailed(await _describe_failure(context, loaded, error, recorder)) from None
+    return loaded.directory
 
 
-async def _plan_isolated_project(
+async def _load_isolated_project(
     context: Context, request: StartRequest, base: Path, reservations: Reservations
-) -> tuple[UpPlan, OldPorts]:
+) -> tuple[LoadedProject, OldPorts]:
     """Read the project, ignoring its existing cluster, and give it its own names and ports."""
     place = context.place
     paths = select(context, Scope.FILES, ProjectOptions(request.files)).files
@@ -75,14 +74,14 @@ async def _plan_isolated_project(
         raise CommandFailed(f"{NO_PROJECT}; pass its path to swarmtui.start")
     project, choice = paths[0].parent, Choice(profiles=request.profiles, services=request.services)
     file = read_project_files(
-        paths, choice, place.start, place.environment, cluster_name_for(project), request.managers, request.workers
+        paths, choice, place.start, place.environment, cluster_name_for(project.name), request.managers, request.workers
     )
     file = isolate_project(file, project, request.allow_volumes)
     refuse_port_conflicts(file.services)
     await _reserve_fixed_ports(context, request, file, reservations)
     inherited = _inherited_variables(file, project, place.environment)
     moved = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
-    return UpPlan(base, moved, paths), survey_old_ports(context, file, project, free_ports=request.free_ports)
+    return LoadedProject(base, moved, paths), survey_old_ports(context, file, project, free_ports=request.free_ports)
 
 
 async def _reserve_fixed_ports(
@@ -108,13 +107,13 @@ def _inherited_variables(file: ClusterFile, project: Path, shell: Mapping[str, s
     return {key: value for key, value in variables.items() if key not in withheld and not key.startswith("SWARMTUI_")}
 
 
-async def _describe_failure(context: Context, plan: UpPlan, error: Exception, recorder: Recorder) -> str:
+async def _describe_failure(context: Context, loaded: LoadedProject, error: Exception, recorder: Recorder) -> str:
     failures = [item.text for item in recorder.items if isinstance(item, Failure)]
     lines = [_without_advice(text) for text in (*failures, str(error)) if text]
     lines += [f"note: {item.text}" for item in recorder.items if isinstance(item, Note)]
-    if plan.cluster_exists:
+    if loaded.cluster_exists:
         with suppress(CommandFailed, ClientError):
-            async with context.machine.connect(plan.directory) as cluster:
+            async with context.machine.connect(loaded.directory) as cluster:
                 lines += await last_output(cluster.tasks, _services_to_show(await cluster.tasks.list()))
     return "\n".join(lines)
 

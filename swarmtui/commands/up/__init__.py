@@ -1,5 +1,11 @@
-"""The steps of `up`, from a project's files to a healthy cluster.
+"""`up`, from a project's files to a healthy cluster. Start with `plan`, which says what it does and when it refuses.
 
-`bring_up` runs `prepare`, `create` and `apply` in turn. `foreground` implements `up --foreground`, and
-`run_dependencies` starts what `run` needs. The other modules each hold one check or warning.
+facts, engine_facts    gather what the plan depends on, and change nothing
+file_options           applies --scale and --timing to the file, and checks the services that options name
+checkouts              decides which checkout of a project gets Docker Compose's volumes
+bring_up               gathers, decides, and carries the plan out: detached, in the foreground or behind the console
+create, apply          the steps before the host starts, and those once there is a leader
+take_back, taken_names,
+recreate, free_ports   the longer of those steps
+foreground, hints      `up --foreground`, and advice about the user's shell
 """

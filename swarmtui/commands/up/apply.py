@@ -1,9 +1,9 @@
-"""The last step of `up`: wait for a leader, apply the project, and wait until it is healthy."""
+"""Carries out the steps of `up` that need a leader (`plan.Apply`), and waits until the project is healthy."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 
 import trio
@@ -19,6 +19,7 @@ from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.up.free_ports import apply_with_free_port
+from swarmtui.commands.up.plan import Apply
 from swarmtui.commands.up.recreate import mark_for_recreation, recreate, renewal_for
 from swarmtui.commands.waiting.cluster import HealthWait, final_status_line
 from swarmtui.commands.waiting.startup import StartupWait, fail_if_cluster_stopped
@@ -32,7 +33,6 @@ from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.specs import with_forced_update
 from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import ClusterFile
-from swarmtui.project.loader import is_yaml
 from swarmtui.wire.codec import prepare
 from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 
@@ -40,6 +40,7 @@ from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 async def apply_and_wait(
     context: Context,
     deployment: Deployment,
+    steps: Sequence[Apply],
     health_timeout_s: float = math.inf,
     on_applied: Callable[[], None] = lambda: None,
 ) -> int:
@@ -48,7 +49,7 @@ async def apply_and_wait(
     Raises CommandFailed after --wait-timeout without progress. After `health_timeout_s`, returns without an error even
     if the project is not healthy yet.
     """
-    plan, limit_s = deployment.plan, deployment.options.timeout_s
+    project, limit_s = deployment.project, deployment.options.timeout_s
     progress = UpProgress(context.out, deployment.manifest.name)
     startup = StartupWait(context, progress)
     applied, refused = False, 0
@@ -65,13 +66,13 @@ async def apply_and_wait(
             await startup.retry_until_reachable(startup.wait_for_registrations)
             await startup.retry_until_reachable(startup.wait_for_holds)
             extend_deadline(trio.current_time())
-        file = plan.file_to_apply
+        file = project.file_to_apply
         awaited = file.services if file is not None else None
         # Set up the health wait before applying the file: a service can fail while others are still being written.
-        health = HealthWait(context, plan.env_file, deployment.options, progress, awaited, extend_deadline)
+        health = HealthWait(context, project.env_file, deployment.options, progress, awaited, extend_deadline)
         if file is not None:
             read = partial(fetch, context, "node", "service", consistent=not deployment.was_running)
-            refused = await _apply_project(context, deployment, file, await startup.retry_until_reachable(read))
+            refused = await _apply_steps(context, deployment, steps, file, await startup.retry_until_reachable(read))
         await release_held_services(context)
         applied = True
         on_applied()
@@ -99,34 +100,53 @@ async def apply_and_wait(
     )
 
 
-async def _apply_project(context: Context, deployment: Deployment, file: ClusterFile, tables: Tables) -> int:
-    """Apply the file and the options of `up`. Return the number of settings and services that were rejected."""
-    options, plan = deployment.options, deployment.plan
+async def _apply_steps(
+    context: Context, deployment: Deployment, steps: Sequence[Apply], file: ClusterFile, tables: Tables
+) -> int:
+    """Carry out the steps, and return the number of settings and services that were rejected."""
+    rejected = 0
+    for step in steps:
+        match step:
+            case Apply.COMPARE_SETTINGS:
+                rejected += _compare_settings(context, deployment, file, tables)
+            case Apply.STOP_REMOVED_SERVICES:
+                await stop_removed_services(context, tables)
+            case Apply.REMOVE_ORPHANS:
+                await remove_orphans(context, file, deployment.project.identity)
+            case Apply.WRITE_SERVICES:
+                rejected += await _write_services(context, deployment, file)
+            case Apply.RESTART_CHANGED_PROGRAMS:
+                await _restart_changed_programs(context, deployment.changed_programs)
+            case Apply.START_IF_ALL_STOPPED:
+                await start_if_all_stopped(context, file.services)
+            case Apply.START_NAMED_SERVICES | Apply.REPORT_STOPPED_SERVICES:
+                await start_or_report_stopped(context, file.services, by_name=step is Apply.START_NAMED_SERVICES)
+    return rejected
+
+
+def _compare_settings(context: Context, deployment: Deployment, file: ClusterFile, tables: Tables) -> int:
     for line in describe_node_differences(file, deployment.manifest, tables.nodes):
         context.out.show(Note(line))
     settings = describe_setting_differences(file, deployment.manifest)
     for line in settings:
         context.out.show(Failure(line))
-    if not deployment.was_running:
-        await stop_removed_services(context, tables)
-    if options.remove_orphans and plan.paths:
-        await remove_orphans(context, file, options)
+    return len(settings)
+
+
+async def _write_services(context: Context, deployment: Deployment, file: ClusterFile) -> int:
+    options, project = deployment.options, deployment.project
     renewal = renewal_for(options, file.services, was_running=deployment.was_running)
-    marked = [] if plan.is_restore else await mark_for_recreation(context, file.services, renewal)
-    if plan.is_packaged:
+    marked = [] if project.is_restore else await mark_for_recreation(context, file.services, renewal)
+    if project.is_packaged:
         refused = await apply_with_free_port(context, file.services, options.reset)
     else:
-        refused = await apply_file(context, file, options.reset, rerun=not plan.is_restore, renewal=renewal)
+        refused = await apply_file(context, file, options.reset, rerun=not project.is_restore, renewal=renewal)
     for name, replicas in options.scale:  # also overrides a count that was set by hand
         from swarmtui.commands.options.service import scaled_spec
 
         await change_spec(context, name, partial(scaled_spec, replicas=replicas))
     await recreate(context, marked, renewal)
-    await _restart_changed_programs(context, deployment.changed_programs)
-    if deployment.was_running and not options.names and plan.first_path is not None and is_yaml(plan.first_path.name):
-        await start_if_all_stopped(context, file.services)
-    await start_or_report_stopped(context, file.services, by_name=bool(options.names) and not options.for_run)
-    return len(settings) + refused
+    return refused
 
 
 async def _restart_changed_programs(context: Context, programs: Mapping[str, str]) -> None:

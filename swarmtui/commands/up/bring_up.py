@@ -1,33 +1,30 @@
-"""Runs the steps of `up` in the foreground, behind the console, or detached.
-
-    read the project (`prepare`) -> create the cluster (`create`) -> start the host -> apply and wait (`apply`)
-
-Every step can be repeated or run by two commands at once: creation is atomic, the host holds a lock, and a service
-that the other command has created is reused.
-"""
+"""Runs `up`: gathers the facts, asks `plan` for the steps, and carries them out."""
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable
 from functools import partial
 from importlib import import_module
+from pathlib import Path
 
 import attrs
 import trio
 
-from swarmtui.commands.deploy.plan import UpPlan
+from swarmtui.commands.deploy.file_choice import load_with_chosen_files
+from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
-from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
+from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.follow_ups import OpenConsole
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.framework.refusal import Refusal
 from swarmtui.commands.framework.up_behind_console import RestOfUp
-from swarmtui.commands.machine.machine import permission_advice
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.up.create import Deployment, create_deployment
-from swarmtui.commands.up.prepare import prepare_project
+from swarmtui.commands.up.create import Deployment, prepare_cluster, provide_project_images
+from swarmtui.commands.up.facts import DataSurvey, read_up_facts
+from swarmtui.commands.up.file_options import with_up_options
+from swarmtui.commands.up.plan import UpPlan, plan_up, version_refusal
 from swarmtui.version import __version__, rank
 
 STILL_RUNNING = "the cluster is still running; check it with: swarmtui status"  # shown after Ctrl-C
@@ -36,51 +33,71 @@ MAY_START = "the cluster may be starting; check it with: swarmtui status"
 
 async def bring_up(context: Context, options: UpOptions) -> OpenConsole | None:
     """Run `up`. In a terminal, return the console to open; the remaining steps then run in the background."""
-    plan = await prepare_project(context, options)
-    deployment = create_deployment(context, options, plan)
-    if any(service.task_template.is_container for service in plan.services.values()):
-        from swarmtui.commands.up.taken_names import report_taken_names  # loads an HTTP client
-
-        await report_taken_names(context, deployment)
+    deployment, plan = await prepare(context, options, load_with_chosen_files(context, options))
     if options.in_foreground:
-        await _up_in_foreground(context, deployment)
+        await _up_in_foreground(context, deployment, plan)
     elif context.place.can_show_console and not (options.detach or options.wait or options.watch):
-        return await _up_with_console(context, deployment)
+        return await _up_with_console(context, deployment, plan)
     else:
-        await up_detached(context, deployment)
+        await up_detached(context, deployment, plan)
     return None
 
 
-async def _up_in_foreground(context: Context, deployment: Deployment) -> None:
+async def prepare(context: Context, options: UpOptions, project: LoadedProject) -> tuple[Deployment, UpPlan]:
+    """Decide what to do, and carry out the steps before the host starts. Raises CommandFailed for a refusal."""
+    project = with_up_options(context, project, options)
+    survey, plan = await _decide(context, options, project)
+    if project.introduction:
+        context.out.show(Line(project.introduction))
+    for note in (*(project.file.notes if project.file is not None else ()), *survey.notes):
+        context.out.show(Note(note))
+    if plan.provides_images:  # a build can take minutes, after which the facts may be outdated
+        survey, plan = await _decide(context, options, await provide_project_images(context, options, project))
+    return await prepare_cluster(context, options, survey.project, survey.facts.state, plan.prepare), plan
+
+
+async def _decide(context: Context, options: UpOptions, project: LoadedProject) -> tuple[DataSurvey, UpPlan]:
+    facts, survey = await read_up_facts(context, project)
+    plan = plan_up(facts, options)
+    if isinstance(plan, Refusal):
+        raise plan.error
+    return survey, plan
+
+
+async def _up_in_foreground(context: Context, deployment: Deployment, plan: UpPlan) -> None:
     from swarmtui.commands.up.foreground import stay_in_foreground
 
     async def apply(context: Context, on_applied: Callable[[], None]) -> int:
-        return await _apply_project(context, deployment, on_applied)
+        return await _apply_project(context, deployment, plan, on_applied)
 
-    await stay_in_foreground(context, deployment, partial(_start_or_upgrade_host, deployment=deployment), apply)
+    await stay_in_foreground(
+        context, deployment, partial(_start_or_upgrade_host, deployment=deployment, plan=plan), apply
+    )
 
 
-async def _up_with_console(context: Context, deployment: Deployment) -> OpenConsole:
-    directory = deployment.plan.directory
+async def _up_with_console(context: Context, deployment: Deployment, plan: UpPlan) -> OpenConsole:
+    directory = deployment.project.directory
     if deployment.was_running:  # upgrade before the console opens, because the prompt needs the terminal
-        await _start_or_upgrade_host(context, deployment)
+        await _start_or_upgrade_host(context, deployment, plan)
 
     async def start_and_apply(context: Context, health_timeout_s: float, on_applied: Callable[[], None]) -> None:
         if not deployment.was_running:
-            await _start_or_upgrade_host(context, deployment)
+            await _start_or_upgrade_host(context, deployment, plan)
         from swarmtui.commands.up.apply import apply_and_wait
 
         async with context.machine.connect(directory) as cluster:
-            await apply_and_wait(attrs.evolve(context, found=cluster), deployment, health_timeout_s, on_applied)
+            await apply_and_wait(
+                attrs.evolve(context, found=cluster), deployment, plan.apply, health_timeout_s, on_applied
+            )
 
     return OpenConsole(directory, rest_of_up=RestOfUp(context, deployment.options.selection_arguments, start_and_apply))
 
 
-async def up_detached(context: Context, deployment: Deployment) -> None:
-    await _start_or_upgrade_host(context, deployment)
-    async with context.machine.connect(deployment.plan.directory) as cluster:
+async def up_detached(context: Context, deployment: Deployment, plan: UpPlan) -> None:
+    await _start_or_upgrade_host(context, deployment, plan)
+    async with context.machine.connect(deployment.project.directory) as cluster:
         connected = attrs.evolve(context, found=cluster)
-        failures = await _apply_project(connected, deployment, lambda: None)
+        failures = await _apply_project(connected, deployment, plan, lambda: None)
         if deployment.options.watch:
             from swarmtui.commands.watch.actions import watch_project
 
@@ -89,31 +106,26 @@ async def up_detached(context: Context, deployment: Deployment) -> None:
         raise SomeFailed(1)
 
 
-async def _apply_project(context: Context, deployment: Deployment, on_applied: Callable[[], None]) -> int:
+async def _apply_project(context: Context, deployment: Deployment, plan: UpPlan, on_applied: Callable[[], None]) -> int:
     """Apply the project, wait until it is healthy, and return the number of failures."""
     from swarmtui.commands.query.port_notes import show_assigned_ports
     from swarmtui.commands.up.apply import apply_and_wait  # slow to import, so it is preloaded during startup
 
-    failures = await apply_and_wait(context, deployment, on_applied=on_applied)
+    failures = await apply_and_wait(context, deployment, plan.apply, on_applied=on_applied)
     if not failures:
         await show_assigned_ports(context)
     return failures
 
 
-async def _start_or_upgrade_host(context: Context, deployment: Deployment) -> None:
-    plan, timeout_s = deployment.plan, deployment.options.timeout_s
-    was_running = context.machine.is_running(plan.directory)
-    if not os.access(plan.directory, os.W_OK):
-        problem = f"{plan.directory} is not writable: {permission_advice(plan.directory)}"
-        if not was_running:
-            raise CommandFailed(problem)
-        context.out.show(Note(f"{problem}; otherwise its managers will eventually fail"))
+async def _start_or_upgrade_host(context: Context, deployment: Deployment, plan: UpPlan) -> None:
+    directory, timeout_s = deployment.project.directory, deployment.options.timeout_s
+    was_running = deployment.was_running
     context.interrupted = STILL_RUNNING if was_running else MAY_START
-    await gather(partial(context.machine.ensure_host, plan.directory, timeout_s), _preload_apply_modules)
+    await gather(partial(context.machine.ensure_host, directory, timeout_s), _preload_apply_modules)
     context.interrupted = STILL_RUNNING
-    if was_running:
-        await _upgrade_if_older(context, plan, deployment.manifest.name, timeout_s)
-    if why_not := context.machine.register(plan.directory):
+    if plan.may_upgrade:
+        await _upgrade_if_older(context, directory, deployment.manifest.name, timeout_s)
+    if why_not := context.machine.register(directory):
         context.out.show(Note(why_not))
 
 
@@ -124,23 +136,20 @@ async def _preload_apply_modules() -> None:
         import_module(name)
 
 
-async def _upgrade_if_older(context: Context, plan: UpPlan, name: str, timeout_s: float) -> None:
-    """Restart a cluster that runs an older version, unless the user declines. Raises CommandFailed if it is newer.
-
-    One cluster must never run two versions, because they might apply the log differently.
-    """
-    async with context.machine.connect(plan.directory) as cluster:
+async def _upgrade_if_older(context: Context, directory: Path, name: str, timeout_s: float) -> None:
+    """Restart a cluster that runs an older version, unless the user declines. Raises CommandFailed if it is newer."""
+    async with context.machine.connect(directory) as cluster:
         running = (await cluster.host.report()).version
     if rank(running) == rank(__version__):
         return
     runs = f"{name} runs swarmtui {running}" if running else f"{name} runs an older swarmtui"
-    if rank(running) > rank(__version__):
-        raise CommandFailed(f"{runs}, and this is {__version__}: use the newer one; nothing was changed")
+    if refusal := version_refusal(name, running):  # the host had not answered when the plan was made
+        raise refusal.error
     if context.confirm is not None and not context.confirm(
         f"{runs}, and this is {__version__}. Restart it with its data? Its tasks stop for about 3 s."
     ):
         context.out.show(Note(f"{runs} and was not upgraded"))
         return
     context.out.show(Line(f"{runs}, and this is {__version__}: restarting it with its data"))
-    await shut_down(context, plan.directory, name)
-    await context.machine.ensure_host(plan.directory, timeout_s)
+    await shut_down(context, directory, name)
+    await context.machine.ensure_host(directory, timeout_s)

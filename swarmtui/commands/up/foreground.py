@@ -65,7 +65,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
 
     Raises SomeFailed with that service's exit code unless it is 0. A run that is cut short never counts as a success.
     """
-    directory, name = deployment.plan.directory, deployment.manifest.name
+    directory, name = deployment.project.directory, deployment.manifest.name
     options, stopping, applied = deployment.options, trio.Event(), trio.Event()
     code = 1 if options.awaits_exit else 0
     fail_safe = attrs.evolve(context, out=_FailSafeOutput(context.out, stopping.set))

@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from contextlib import aclosing, suppress
+from contextlib import suppress
 
-import trio
+import attrs
 
 from swarmtui.agent.containers.volumes import create_volume, engine_mount
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.commands.deploy.declared_volumes import CHECK_LIMIT_S
+from swarmtui.commands.deploy.declared_volumes import ask_engine
+from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.up.create import Deployment
-from swarmtui.commands.up.existing_data import named_mounts
-from swarmtui.datadir.layout import Layout
-from swarmtui.engine.address import NoEngine, find_engine
-from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+from swarmtui.commands.up.engine_facts import first_node_environment, named_mounts
+from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, Owner, compose_container_name, compose_name, name_with_id, owner_from_labels
 from swarmtui.engine.named_volumes import find_volume, volume_owner
 from swarmtui.engine.networks import preferred_name
@@ -25,22 +23,45 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import Mount, ServiceSpec, replicas_of
 
 
-async def report_taken_names(context: Context, deployment: Deployment) -> None:
-    """Report the name conflicts, skipping objects that a running cluster already has. Ignores engine errors."""
-    manifest = deployment.manifest
-    services = [one for one in deployment.plan.services.values() if one.task_template.is_container]
-    node = manifest.nodes[0]
-    env = TaskEnvironment(manifest, node, Layout(deployment.plan.directory).node(node.name).directory, {})
-    notes = []
-    with trio.move_on_after(CHECK_LIMIT_S), suppress(NoEngine, EngineAway, EngineRefused, OSError):
-        async with aclosing(Engine(find_engine(context.place.environment))) as engine:
-            for mount in named_mounts(services):
-                if manifest.uses_compose_names and not mount.external:
-                    notes += await _volume_notes(engine, mount, env, running=deployment.was_running)
-            notes += await _network_name_notes(engine, manifest, services)
-            notes += await _container_name_notes(engine, manifest, services)
+async def claim_names(context: Context, project: LoadedProject, *, was_running: bool) -> None:
+    """Create the named volumes, and report the name conflicts of what the cluster does not have yet."""
+    manifest = context.machine.manifest(project.directory)
+    services = [one for one in project.services.values() if one.task_template.is_container]
+    env, notes = first_node_environment(project, manifest), []
+
+    async def claim(engine: Engine) -> None:
+        for mount in (one for one in named_mounts(services) if not one.external):
+            if manifest.uses_compose_names:
+                notes.extend(await _volume_notes(engine, mount, env, running=was_running))
+            notes.extend(await _other_compose_volume_notes(engine, mount, manifest, project))
+        notes.extend(await _network_name_notes(engine, manifest, services))
+        notes.extend(await _container_name_notes(engine, manifest, services))
+
+    with suppress(OSError):
+        await ask_engine(context, claim)
     for note in notes:
         context.out.show(Note(note))
+
+
+async def _other_compose_volume_notes(
+    engine: Engine, mount: Mount, manifest: Manifest, project: LoadedProject
+) -> list[str]:
+    """Warn if Compose has data for these files under a name that the cluster lacks, as when a Procfile created it."""
+    name = project.name_in_compose
+    if not name or (name == manifest.compose_project and manifest.uses_compose_names):
+        return []
+    composes, own = f"{name}_{mount.source}", (await find_volume(engine, mount, manifest)).name
+    if (
+        composes == own
+        or await volume_owner(engine, composes, attrs.evolve(manifest, compose_project=name)) is not Owner.COMPOSE
+    ):
+        return []
+    return [_describe_unused(composes, Owner.COMPOSE, own, mount)]
+
+
+def _describe_unused(unused: str, owner: Owner, own: str, mount: Mount) -> str:
+    taken = f"volume {unused} was created by {owner.value}, so this cluster uses {own}"
+    return f"{taken}; to use {unused}, set it as the `name` of {mount.source} under the top-level `volumes`"
 
 
 async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, running: bool) -> list[str]:
@@ -54,8 +75,7 @@ async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, r
         return []
     if (owner := await volume_owner(engine, usual, env.manifest)) is None:
         return [f"volume {mount.source} is named {volume.name}, because {usual} was taken when it was created"]
-    taken = f"volume {usual} was created by {owner.value}, so this cluster uses {volume.name}"
-    return [f"{taken}; to use {usual}, set it as the `name` of {mount.source} under the top-level `volumes`"]
+    return [_describe_unused(usual, owner, volume.name, mount)]
 
 
 async def _network_name_notes(engine: Engine, manifest: Manifest, services: Collection[ServiceSpec]) -> list[str]:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, flag
-from swarmtui.commands.framework.output import Column, Listing, Row
+from swarmtui.commands.framework.output import Column, Listing, Note, Row
+from swarmtui.datadir.cluster_records import abandoned_clusters
 
 CLUSTER_COLUMNS = (
     Column("NAME", "Name"),
@@ -15,6 +16,7 @@ CLUSTER_COLUMNS = (
 
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
+    clusters = context.machine.clusters()
     rows = [
         Row(
             {
@@ -26,9 +28,13 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
             },
             {"ID": found.id[:12]},
         )
-        for found in context.machine.clusters()
+        for found in clusters
     ]
     context.out.show(Listing(CLUSTER_COLUMNS, rows, quiet="ID"))
+    living = {one.id for one in clusters}
+    if names := sorted({one.manifest.name for one in abandoned_clusters() if one.manifest.id not in living}):
+        gone = f"projects whose directory was deleted or moved have left output or volumes: {', '.join(names)}"
+        context.out.show(Note(f"{gone}; to delete the output and list the volumes: swarmtui -p NAME down --volumes"))
 
 
 COMMANDS: tuple[Command, ...] = (

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarmtui.commands.deploy.apply_file import ended_service_tasks, find_orphans
-from swarmtui.commands.deploy.other_project import refuse_other_project
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed
@@ -30,7 +29,6 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
     if not services:
         context.out.show(Note("no stopped services"))
         return
-    refuse_other_project(context, arguments, context.cluster.directory, "to remove a service: swarmtui service rm NAME")
     confirm_removal(context, arguments, (service.name for service in services))
     await remove_services(context, services)
     for service in services:

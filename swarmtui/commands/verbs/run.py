@@ -1,7 +1,7 @@
 """`run SERVICE [-- COMMAND…]`: runs a one-off command in a service's environment.
 
 Only the project file is needed. If the cluster is running, manual changes to the service apply unless the file
-overrides them, and the program can use the cluster's keys and locks.
+overrides them, and the program can use the cluster's keys and locks. What happens first is in `commands.run.plan`.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:
-    from swarmtui.commands.deploy.plan import UpPlan
+    from swarmtui.commands.deploy.project import LoadedProject
     from swarmtui.objects.records import Service
     from swarmtui.objects.specs import ServiceSpec
 
@@ -46,52 +46,35 @@ VARIABLES = option(
 
 
 async def run_run(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.run.prepare import prepared_for_run  # slow to import
+
     name = arguments.get_text("service")
     options = UpOptions.from_arguments(arguments)
-    plan = _plan_project(context, options, name)
-    services = plan.file.services if plan.file is not None and plan.paths else {}
-    if name in services and services[name].depends_on and not arguments.get_flag("no_deps"):
-        from swarmtui.commands.up.run_dependencies import running_dependencies  # loads all of `up`
-
-        async with running_dependencies(context, options, name, plan):
-            await _run_one_off(context, arguments, plan)
-        return
-    if name in services and (not plan.cluster_exists or plan.copied) and _needs_cluster_volumes(services[name]):
-        from swarmtui.commands.up.run_dependencies import create_cluster_for_run
-
-        await create_cluster_for_run(context, options, name)
-    await _run_one_off(context, arguments, plan)
+    project = _load_with_service(context, options, name)
+    async with prepared_for_run(context, options, name, project, no_deps=arguments.get_flag("no_deps")) as prepared:
+        await _run_one_off(context, arguments, prepared)
 
 
-def _needs_cluster_volumes(service: ServiceSpec) -> bool:
-    from swarmtui.agent.task.volumes import uses_volumes
-
-    container = service.task_template.container_spec
-    if not service.task_template.is_container:
-        return uses_volumes(container)
-    from swarmtui.agent.containers.volumes import is_project_volume  # loads an HTTP client
-
-    return any(map(is_project_volume, container.mounts))
-
-
-async def _run_one_off(context: Context, arguments: Arguments, plan: UpPlan) -> None:
+async def _run_one_off(context: Context, arguments: Arguments, project: LoadedProject) -> None:
     from swarmtui.commands.interactive.one_off import Project
 
     name, command = arguments.get_text("service"), arguments.get_texts("command")
-    described = dict(plan.file.services) if plan.file is not None else {}
-    if plan.file is not None and name in described and described[name].task_template.is_container:
+    described = dict(project.file.services) if project.file is not None else {}
+    if project.file is not None and name in described and described[name].task_template.is_container:
         from swarmtui.commands.images.provide import provide_images
 
-        alone = attrs.evolve(plan.file, services={name: described[name]})
+        alone = attrs.evolve(project.file, services={name: described[name]})
         options = UpOptions.from_arguments(arguments)
-        described |= (await provide_images(context, alone, plan.env_file.parent, options, Note)).services
-    there = await _running_services(context, plan.directory)
+        described |= (await provide_images(context, alone, project.env_file.parent, options, Note)).services
+    there = await _running_services(context, project.directory) if project.copied is None else {}
     service = with_overrides(_effective_spec(name, described, there), arguments, context.place.start)
-    file = str(plan.first_path.relative_to(plan.base)) if plan.first_path is not None else ""
-    manifest = context.machine.manifest(plan.directory) if plan.cluster_exists else None
-    files = read_task_files(context, service, plan.file.sources if plan.file is not None else ())
+    file = str(project.first_path.relative_to(project.base)) if project.first_path is not None else ""
+    manifest = (
+        context.machine.manifest(project.directory) if project.cluster_exists and project.copied is None else None
+    )
+    files = read_task_files(context, service, project.file.sources if project.file is not None else ())
     specs = described | {one.name: one.spec for one in there.values()}
-    project = Project(plan.base, file, manifest, published_addresses(specs.values()), files)
+    around = Project(project.base, file, manifest, published_addresses(specs.values()), files)
     if service.task_template.is_container:
         from swarmtui.commands.interactive.one_off_container import Request
         from swarmtui.commands.machine.container_commands import run_container
@@ -99,11 +82,11 @@ async def _run_one_off(context: Context, arguments: Arguments, plan: UpPlan) -> 
         is_own_command = not command and arguments.get(ENTRYPOINT) is None
         publishes = is_own_command or arguments.get_flag("service_ports")
         request = Request(command, env_overrides(arguments, context), wants_terminal(arguments), publishes)
-        if code := await run_container(context, service, request, project):
+        if code := await run_container(context, service, request, around):
             raise FailedWith("", code)
         return
     command = (*(arguments.get(ENTRYPOINT) or ()), *command)
-    with context.machine.prepare_one_off(service, command, project, context.place.environment) as program:
+    with context.machine.prepare_one_off(service, command, around, context.place.environment) as program:
         for text in program.notes:
             context.out.show(Note(text))
         environment = {**program.env, **env_overrides(arguments, context)}
@@ -124,16 +107,14 @@ def env_overrides(arguments: Arguments, context: Context) -> dict[str, str]:
     return variables
 
 
-def _plan_project(context: Context, options: UpOptions, name: str) -> UpPlan:
-    """Plan the project as `up` would, enabling the named service even if its profile is off."""
-    from swarmtui.commands.deploy.other_project import refuse_other_project_files
-    from swarmtui.commands.deploy.plan import plan_up
+def _load_with_service(context: Context, options: UpOptions, name: str) -> LoadedProject:
+    """Load the project as `up` would, enabling the named service even if its profile is off."""
+    from swarmtui.commands.deploy.project import load_project
 
-    plan = plan_up(context, options)
-    refuse_other_project_files(context, options, plan)
-    if plan.file is not None and name in plan.file.others:
-        return plan_up(context, attrs.evolve(options, names=(name,), no_deps=False))
-    return plan
+    project = load_project(context, options)
+    if project.file is not None and name in project.file.others:
+        return load_project(context, attrs.evolve(options, names=(name,), no_deps=False))
+    return project
 
 
 async def _running_services(context: Context, directory: Path) -> dict[str, Service]:

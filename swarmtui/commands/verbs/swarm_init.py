@@ -23,6 +23,7 @@ from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.query.quorum_advice import RESTORE
+from swarmtui.commands.selection.identity import Intent, refuse_other_project
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import SCOPES
 from swarmtui.host.provision.survey import Condition, Survey
@@ -127,6 +128,7 @@ async def run_init(context: Context, arguments: Arguments) -> None:
         )
     machine = context.machine
     directory = select(context, SCOPES["swarm init"]).directory
+    refuse_other_project(context, directory, Intent.STOP)
     if not machine.is_running(directory):
         plan = await _plan_and_confirm(context, arguments, directory)
         epoch = await _force_new_cluster(context, directory, plan)

@@ -1,4 +1,4 @@
-"""`up`: create or start the project's cluster. The steps are in `commands.up`."""
+"""`up`: create or start the project's cluster. What it does is in `commands.up.plan`."""
 
 from __future__ import annotations
 

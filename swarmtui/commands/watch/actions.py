@@ -11,7 +11,7 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.deploy.plan import plan_up
+from swarmtui.commands.deploy.project import load_project
 from swarmtui.commands.deploy.restart import restart_service
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
@@ -36,12 +36,12 @@ NO_RULES = 'no service has files to watch; add `develop: {watch: [src]}` (in TOM
 
 async def watch_project(context: Context, options: UpOptions) -> None:
     """Watch the project's files until cancelled. Raises CommandFailed if there is nothing to watch."""
-    plan = plan_up(context, options)
-    if plan.file is None or plan.first_path is None:
+    project = load_project(context, options)
+    if project.file is None or project.first_path is None:
         raise CommandFailed("no project to watch in this directory or its parents; specify one with -f")
-    names = options.names or tuple(plan.file.services)
-    rules = {name: own for name, own in watch_rules(plan.file.tables).items() if name in names}
-    await watch_files(context, plan.first_path.parent, rules, plan.file)
+    names = options.names or tuple(project.file.services)
+    rules = {name: own for name, own in watch_rules(project.file.tables).items() if name in names}
+    await watch_files(context, project.first_path.parent, rules, project.file)
 
 
 async def watch_files(

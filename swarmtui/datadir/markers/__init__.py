@@ -15,7 +15,9 @@ shell_variables  shell.json            up                     agents, run       
 synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops
 recreate         recreate/SERVICE      agents, --force        agents                  at the next forced update
                  renewed-volumes/…     agents, after up -V    agents                  at the next up -V
-kept_volumes     kept-volumes/VOLUME   agents                 down --volumes          never
+kept_volumes     kept-volumes/VOLUME   up, run, agents        down --volumes          never
+shared_volumes   shared-volumes/STACK  up, run, stack deploy  agents, run             at the next up
+home             home.json             the host, up, down     every command           at a start elsewhere
 volume_engines   volume-engines        agents                 down --volumes          never
 image_engines    image-engines         the host               down -v and --rmi       never
 adopted_volumes  adopted-volumes/KEY   up, the stopping host  agents, down --volumes  never

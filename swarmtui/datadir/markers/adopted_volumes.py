@@ -1,25 +1,35 @@
-"""Records the anonymous volumes of containers that swarmtui 0.5.0 started, which have no label to find them by."""
+"""Records anonymous volumes that a slot mounts in place of the one that its name would give it.
+
+They come from containers that swarmtui 0.5.0 started, or from an earlier cluster of the same directory.
+"""
 
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Mapping
 from pathlib import Path
 
-from swarmtui.datadir.markers.volume_engines import record_volume_engine
 from swarmtui.storage.files import replace_file
 
 DIRECTORY_NAME = "adopted-volumes"
 
 
-def record_adopted_volume(directory: Path, address: str, key: str, name: str) -> None:
+def record_adopted_volume(directory: Path, key: str, name: str) -> None:
     """Record the volume of the slot and mount path that `key` stands for. Raises OSError."""
-    record_volume_engine(directory, address)
     (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
     replace_file(directory / DIRECTORY_NAME / key, name.encode())
 
 
+def offer_volumes(directory: Path, names_by_key: Mapping[str, str]) -> None:
+    """Let the slots of a new cluster claim these volumes. Raises OSError."""
+    for key, name in names_by_key.items():
+        if (stand_in := adopted_volumes(directory).get(name, key)) != key:
+            (directory / DIRECTORY_NAME / stand_in).unlink()  # the claim of a service that is gone
+        record_adopted_volume(directory, key, name)
+
+
 def claim_volume(directory: Path, key: str, name: str) -> str:
-    """Return the name of the 0.5.0 volume to mount instead of `name`, or "" if there is none. Raises OSError.
+    """Return the name of the adopted volume to mount instead of `name`, or "" if there is none. Raises OSError.
 
     The first use renames the record, so that a later service of the same name does not inherit the volume.
     """
@@ -29,5 +39,6 @@ def claim_volume(directory: Path, key: str, name: str) -> str:
     return record.read_text("utf-8") if record.exists() else ""
 
 
-def adopted_volumes(directory: Path) -> set[str]:
-    return {record.read_text("utf-8") for record in (directory / DIRECTORY_NAME).glob("*")}
+def adopted_volumes(directory: Path) -> dict[str, str]:
+    """Return each volume's name, with the key or name that it stands in for."""
+    return {record.read_text("utf-8"): record.name for record in (directory / DIRECTORY_NAME).glob("*")}

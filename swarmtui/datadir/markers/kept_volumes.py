@@ -1,7 +1,6 @@
-"""Records volumes that the cluster created but that `down --volumes` must spare.
+"""Records the volumes that a file has ever declared `external` or given a `name`, which `down --volumes` must spare.
 
-These are volumes that a file has since declared `external` or given a `name`. An engine cannot remove the label that
-marks them as the cluster's.
+The cluster may have created such a volume earlier, and an engine cannot remove the label that says so.
 """
 
 from __future__ import annotations

@@ -29,11 +29,13 @@ from typing import TYPE_CHECKING
 
 from swarmtui.agent.task.ports import is_free
 from swarmtui.datadir.certificates import certificate_role, read_authority
+from swarmtui.datadir.cluster_records import ClusterRecord, is_remainder
 from swarmtui.datadir.directory_identity import is_writable_only_by_us
 from swarmtui.datadir.files import PRIVATE_DIRECTORY, create_private_file, sync_directories
 from swarmtui.datadir.layout import DIRECTORY_NAME, NEW_DIRECTORY_NAME, OLD_DIRECTORY_NAME, Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
-from swarmtui.datadir.output_directory import remove_output
+from swarmtui.datadir.markers.home import record_home
+from swarmtui.datadir.markers.kept_volumes import keep_volume, kept_volumes
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
@@ -43,6 +45,7 @@ from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.storage.errors import DiskFailure
 from swarmtui.storage.files import REAL
 from swarmtui.storage.log import RaftStorage
+from swarmtui.version import __version__
 from swarmtui.wire.authority import Authority, create_authority
 from swarmtui.wire.roles import CLIENT_ROLES, PeerRole
 
@@ -77,12 +80,14 @@ def create_cluster(
     *,
     files: Sequence[Path] = (),
     plant: Plant | None = None,
+    former: ClusterRecord | None = None,
     may_replace: Callable[[Path], bool] = lambda directory: False,
     step: Step = lambda name: None,
 ) -> Manifest:
     """Create `base/.swarmtui/` from a cluster file. Raises ClusterExists or CreationFailed.
 
     `files` are the paths that the definition was read from, if any. Without `plant` the cluster starts empty.
+    `former` is an earlier cluster of this directory, whose ID, and with it whose volumes, the new one takes over.
     `may_replace` decides whether an existing cluster may be replaced.
     """
     base = base.resolve()
@@ -92,14 +97,16 @@ def create_cluster(
             _recover_interrupted_replace(old, layout.directory)
             with suppress(OSError):
                 layout.directory.rmdir()  # an empty directory holds no cluster
-            if layout.directory.exists() and not may_replace(layout.directory):
+            if layout.directory.exists() and not (is_remainder(layout.directory) or may_replace(layout.directory)):
                 raise ClusterExists(f"{layout.directory} already exists")
             manifest = _build_manifest(cluster_file, layout, [os.path.relpath(file, base) for file in files])
+            if former is not None:
+                manifest = former.continued_by(manifest)
             new = Layout(base / NEW_DIRECTORY_NAME)
             if new.directory.exists():
                 shutil.rmtree(new.directory)
             try:
-                _write_and_sync(new, manifest, plant, step)
+                _write_and_sync(new, manifest, plant, former, step)
                 _refuse_without_permissions(new.directory)
             except (OSError, DiskFailure, CreationFailed, KeyboardInterrupt):
                 shutil.rmtree(new.directory, ignore_errors=True)  # frees the space if the disk is full
@@ -142,15 +149,21 @@ def _recover_interrupted_replace(old: Path, directory: Path) -> None:
 
 def _delete_replaced(old: Path, directory: Path) -> None:
     """Move a replaced cluster's volumes, which are the user's data, into the new cluster and delete the rest."""
+    for name in kept_volumes(old):
+        keep_volume(directory, name)
     if os.path.lexists(old / VOLUMES_DIRECTORY):
         (old / VOLUMES_DIRECTORY).rename(directory / VOLUMES_DIRECTORY)
         REAL.sync_directory(directory)
-    remove_output(old)
     shutil.rmtree(old, ignore_errors=True)
 
 
-def _write_and_sync(layout: Layout, manifest: Manifest, plant: Plant | None, step: Step) -> None:
+def _write_and_sync(
+    layout: Layout, manifest: Manifest, plant: Plant | None, former: ClusterRecord | None, step: Step
+) -> None:
     _write_files(layout, manifest, step)
+    record_home(layout.directory, manifest.id)
+    if former is not None:
+        former.restore_markers(layout.directory)
     if plant is not None:
         for node in manifest.managers:
             step(f"state of {node.name}")
@@ -295,6 +308,7 @@ def _build_manifest(definition: ClusterFile, layout: Layout, files: Sequence[str
         compose_project=definition.compose_project,
         uses_compose_volumes=definition.uses_compose_volumes,
         uses_compose_names=bool(definition.compose_project),
+        created_by=__version__,
     )
 
 

@@ -25,6 +25,7 @@ from swarmtui.datadir.certificates import certificate_role, read_authority
 from swarmtui.datadir.files import sync_directories
 from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
+from swarmtui.datadir.markers.home import record_home
 from swarmtui.datadir.output_directory import remove_output
 from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.host.provision.create import CreationFailed, free_port, write_node
@@ -127,6 +128,7 @@ def reconcile_manifest(layout: Layout, manifest: Manifest) -> Manifest:
             adopted = adopted.with_node(own)
     if not layout.manifest.exists() or layout.manifest.read_bytes() != encode_manifest(adopted):
         write_manifest(layout, adopted)
+    record_home(layout.directory, manifest.id)
     return adopted
 
 

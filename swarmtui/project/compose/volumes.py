@@ -9,7 +9,8 @@ import attrs
 from swarmtui.objects.notations import check_name
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
-from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, describe_value
+from swarmtui.parsing.located import Located
+from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, describe_value, is_false
 from swarmtui.project.compose.engine_values import texts
 from swarmtui.project.compose.mount_options import OPTION_KEYS, to_long_options, with_mount_options
 
@@ -38,6 +39,22 @@ def read_mounts(table: Table) -> tuple[Mount, ...]:
     for target in sorted({target for target in targets if targets.count(target) > 1}):
         table.refuse("volumes", f"duplicate mount point {target}")
     return tuple(mounts)
+
+
+def protected_volumes(root: Located) -> frozenset[str]:
+    """Return the key and the name of every volume that is `external` or has a `name`, in any profile or unused."""
+    found = list((root.get("volumes") or root.with_value({})).table().items())
+    for service in (root.get("services") or root.with_value({})).table().values():
+        mounts = service.get("volumes")
+        items = mounts.value if mounts is not None and isinstance(mounts.value, list) else []
+        found += [(str(source.value), mount) for mount in items if (source := mount.get("source"))]
+    names: set[str] = set()
+    for key, volume in found:
+        external, name = volume.get("external"), volume.get("name")
+        name = name or (external.get("name") if external is not None else None)  # the older `external: {name: NAME}`
+        if (name is not None and name.value) or (external is not None and not is_false(external.value or False)):
+            names |= {key, str(name.value) if name is not None and name.value else key}
+    return frozenset(names)
 
 
 def is_path(source: str) -> bool:

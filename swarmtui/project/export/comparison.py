@@ -16,7 +16,8 @@ from swarmtui.project.export.stack_schema import DECLARED, SERVICE
 from swarmtui.project.export.stack_service import translate_service
 from swarmtui.project.export.supported_keys import drop_unsupported
 from swarmtui.project.export.translation import Translation
-from swarmtui.project.loader import ProjectReader, is_yaml
+from swarmtui.project.file_text import is_yaml
+from swarmtui.project.loader import ProjectReader
 
 _SENT_KEYS = (*SERVICE, "env_file", "restart", "tmpfs")
 

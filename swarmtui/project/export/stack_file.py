@@ -32,7 +32,8 @@ from swarmtui.project.export.stack_service import translate_service
 from swarmtui.project.export.supported_keys import drop_unsupported
 from swarmtui.project.export.translation import ComparingReader, Shell, Translation
 from swarmtui.project.export.wider_access import network_restriction_errors
-from swarmtui.project.loader import FileText, is_cluster_file
+from swarmtui.project.file_text import FileText
+from swarmtui.project.loader import is_cluster_file
 from swarmtui.project.normalize.services import is_in_active_profile
 
 _NUMBER_ADVICE = "Docker rewrites an unquoted number or date; put it in quotes to keep it as written"

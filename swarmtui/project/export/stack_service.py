@@ -20,7 +20,7 @@ from swarmtui.project.export.mounts import is_bind, mount_source, mount_target, 
 from swarmtui.project.export.stack_environment import with_environment
 from swarmtui.project.export.translation import Translation
 from swarmtui.project.export.wider_access import ignored_restrictions, service_restriction_errors
-from swarmtui.project.loader import is_yaml
+from swarmtui.project.file_text import is_yaml
 from swarmtui.project.normalize.containers import as_items
 from swarmtui.project.normalize.services import interpolate_service
 

@@ -16,7 +16,8 @@ from swarmtui.project.export.conversions import Conversion
 from swarmtui.project.export.docker_readings import fill_variables
 from swarmtui.project.export.earlier_readings import EarlierReading, Path
 from swarmtui.project.export.mounts import is_host_path
-from swarmtui.project.loader import ProjectReader, is_yaml
+from swarmtui.project.file_text import is_yaml
+from swarmtui.project.loader import ProjectReader
 
 
 @attrs.frozen

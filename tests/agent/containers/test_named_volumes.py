@@ -12,10 +12,11 @@ import trio
 
 from swarmtui.agent.containers.volumes import engine_mount, ensure_volumes, recheck_volumes
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.commands.interactive.containers import _cluster_volume_names
+from swarmtui.commands.down.plan import Kept, Rules, why_kept
+from swarmtui.commands.down.volumes import _engine_volumes
+from swarmtui.datadir.cluster_records import describe_cluster
 from swarmtui.engine.api import EngineRefused
 from swarmtui.engine.labels import CLUSTER, COMPOSE_PROJECT
-from swarmtui.engine.named_volumes import compose_volumes
 from swarmtui.engine.networks import ensure_network
 from swarmtui.engine.responses import Json
 from swarmtui.objects.manifest import Manifest
@@ -58,8 +59,8 @@ class FakeVolumeEngine:
         await trio.lowlevel.checkpoint()
         return {"Labels": self.labels[name]} if name in self.labels else None
 
-    async def volumes(self, labels: Mapping[str, str]) -> list[str]:
-        return [name for name, own in self.labels.items() if labels.items() <= own.items()]
+    async def list_volumes(self, labels: Mapping[str, str]) -> list[Json]:
+        return [{"Name": name, "Labels": own} for name, own in self.labels.items() if labels.items() <= own.items()]
 
     async def create_volume(self, name: str, options: Json) -> None:
         await trio.lowlevel.checkpoint()
@@ -96,8 +97,14 @@ async def mounted(
     config = {"HostConfig": {"Mounts": [engine_mount(mount, task_env)]}}
     await ensure_volumes(engine, task, config, task_env)
     meanwhile()
-    await recheck_volumes(engine, task.spec.container_spec, config, manifest)
+    await recheck_volumes(engine, task.spec.container_spec, config, task_env)
     return str(config["HostConfig"]["Mounts"][0]["Source"])
+
+
+async def after_reset(engine: Any, root: Path, manifest: Manifest) -> dict[str, Kept | None]:
+    """Return why a full reset keeps each of the cluster's volumes. None means that it is deleted."""
+    volumes = await _engine_volumes(engine, describe_cluster(root / manifest.id, manifest), ())
+    return {volume.name: why_kept(volume, Rules(is_full_reset=True)) for volume in volumes}
 
 
 @pytest.mark.parametrize(
@@ -120,8 +127,7 @@ async def test_labels_decide_which_volume_is_mounted_and_deleted(
 ) -> None:
     engine: Any = FakeVolumeEngine() if labels is None else FakeVolumeEngine(shop_data=labels)
     assert await mounted(engine, tmp_path, manifest) == await mounted(engine, tmp_path, manifest) == expected
-    assert await _cluster_volume_names(engine, tmp_path, manifest.id) == ([expected] if is_deleted else [])
-    assert await compose_volumes(engine, manifest) == ([USUAL] if labels == COMPOSES else [])
+    assert await after_reset(engine, tmp_path, manifest) == {expected: None if is_deleted else Kept.COMPOSES}
 
 
 async def test_a_cluster_keeps_its_volume_when_the_usual_name_becomes_free(tmp_path: Path) -> None:
@@ -142,7 +148,7 @@ async def test_a_volume_that_becomes_external_is_no_longer_deleted(tmp_path: Pat
     engine: Any = FakeVolumeEngine()
     await mounted(engine, tmp_path, NEW)
     await mounted(engine, tmp_path, NEW, attrs.evolve(DATA, source=USUAL, external=True))
-    assert await _cluster_volume_names(engine, tmp_path / NEW.id, NEW.id) == []
+    assert await after_reset(engine, tmp_path, NEW) == {USUAL: Kept.PROTECTED}
 
 
 async def test_two_clusters_that_start_together_share_neither_volume_nor_network(tmp_path: Path) -> None:

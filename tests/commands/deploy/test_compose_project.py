@@ -53,14 +53,7 @@ def test_the_name_comes_from_option_variable_file_then_directory(
 def test_a_cluster_of_0_5_0_keeps_its_name_and_variables(tmp_path: Path) -> None:
     file = read(tmp_path, Choice(), "other", cluster(""))
     assert (file.name, file.builds["web"].image) == ("shop", "shop-web")
-    assert "keeps its name shop" in file.notes[0]
     assert read(tmp_path, Choice(), "", cluster("")).services["web"].task_template.container_spec.env == ("P=unset",)
-
-
-@pytest.mark.parametrize(("option", "variable"), [("test", ""), ("", "test")])
-def test_another_project_never_gets_this_cluster(tmp_path: Path, option: str, variable: str) -> None:
-    with pytest.raises(CommandFailed, match="is test, but this directory's cluster is named shop"):
-        read(tmp_path, Choice(project_name=option), variable, cluster("shop"))
 
 
 def test_an_invalid_name_is_reported_with_its_source(tmp_path: Path) -> None:

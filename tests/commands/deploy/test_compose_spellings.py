@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
-from swarmtui.commands.deploy.plan import cluster_name_for
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.stack_file import build_swarm_file
-from swarmtui.project.loader import FileText
+from swarmtui.project.file_text import FileText
+from swarmtui.project.naming import cluster_name_for
 from tests.objects.project_files import project
 
 RELEASED = Manifest(id="1", name="My-app-v2", profile="fast", created_at=0, nodes=())
@@ -22,7 +22,7 @@ def test_only_a_new_cluster_names_images_as_compose_does(tmp_path: Path, existin
     path = tmp_path / "My_app.v2" / "compose.yaml"
     path.parent.mkdir()
     path.write_text("services: {web: {build: .}}")
-    file = read_project_files([path], Choice(), path.parent, {}, cluster_name_for(path.parent), existing=existing)
+    file = read_project_files([path], Choice(), path.parent, {}, cluster_name_for(path.parent.name), existing=existing)
     assert (file.name, file.builds["web"].image) == ("My-app-v2", image)
 
 

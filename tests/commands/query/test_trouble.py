@@ -94,7 +94,7 @@ def before_each_poll(cluster: FakeCluster, play: Callable[[FakeCluster], None]) 
 async def test_up_fails_at_once_on_a_crash_loop(run_command, empty, tmp_path, autojump_clock):
     """A crash-looping service has a running task at almost any moment, and must not count as healthy."""
     (tmp_path / "cluster.toml").write_text(FILE)
-    empty.after_connect = lambda cluster: crash_after(cluster, 9, times=4)
+    empty.after_connect = lambda cluster: crash_after(cluster, 10, times=4)
     with pytest.raises(SomeFailed):
         await run_command("up -d")
     assert texts(run_command.out)[-2:] == [

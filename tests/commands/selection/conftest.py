@@ -37,10 +37,10 @@ class IdleMachine(ThisMachine):
     async def wake_host(self, directory):
         raise Used(directory.parent)
 
-    def remove(self, directory):
+    def remove(self, directory, record=None, volumes=()):
         raise Used(directory.parent)
 
-    def create(self, cluster_file, base, files, backup=None):
+    def create(self, cluster_file, base, files, backup=None, former=None):
         raise Used(base)
 
 

@@ -15,11 +15,11 @@ from tests.commands.selection.conftest import make_cluster, project, write
 
 @pytest.fixture
 def selected(shell):
-    """Return the services that `up` would start, and the directory whose cluster `down -v` would delete."""
+    """Return the services that `up` would start, and the directory whose cluster the command `then` would reach."""
 
-    def ask(directory, options="", **variables):
+    def ask(directory, options="", then="down -v", **variables):
         services = shell(directory, f"{options} config --services", **variables).out.split()
-        return sorted(services), shell(directory, f"{options} down -v", **variables).used
+        return sorted(services), shell(directory, f"{options} {then}", **variables).used
 
     return ask
 
@@ -58,14 +58,15 @@ def test_a_subdirectory_that_the_parent_includes_or_extends_is_a_part_of_it(sele
     write(shop / "compose.yaml", text)
     write(shop / "parts.yaml", "include: [api/compose.yaml]")
     write(shop / ".env", "PART=api")
-    assert selected(project(shop / "api", "api")) == (services, shop)
+    assert selected(project(shop / "api", "api"), then="restart") == (services, shop)
+    assert selected(shop / "api") == (services, None)
     assert selected(project(shop / "other", "other")) == (["other"], None)
 
 
 def test_a_subdirectory_whose_file_the_cluster_keeps_is_a_part_of_it(selected, tmp_path):
     base = project(tmp_path / "shop", "db")
     make_cluster(base, "compose.yaml", "api/compose.yaml")
-    assert selected(project(base / "api", "api")) == (["api", "db"], base)
+    assert selected(project(base / "api", "api"), then="restart") == (["api", "db"], base)
 
 
 def test_a_broken_parent_matters_only_if_it_may_include_the_subdirectory(selected, shell, shop):
@@ -106,7 +107,7 @@ def test_the_directory_that_the_parents_file_links_to_is_a_part_of_it(selected, 
     project(shop / "docker", "linked")
     (shop / "compose.yaml").unlink()
     (shop / "compose.yaml").symlink_to("docker/compose.yaml")
-    assert selected(shop / "docker") == selected(shop, "-f compose.yaml") == (["linked"], shop)
+    assert selected(shop / "docker", then="restart") == selected(shop, "-f compose.yaml") == (["linked"], shop)
 
 
 def test_a_linked_directory_belongs_where_it_really_is(selected, shop, tmp_path):

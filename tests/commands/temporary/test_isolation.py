@@ -12,7 +12,7 @@ from swarmtui.commands.temporary.ports import fixed_ports, with_own_ports
 from swarmtui.objects.addresses import published_address
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.project.cluster_file import ClusterFile, parse_project
-from swarmtui.project.loader import FileText
+from swarmtui.project.file_text import FileText
 
 
 def read(text: str, name: str = "compose.yaml") -> ClusterFile:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from swarmtui.commands.up.prepare import hosts_hint
+from swarmtui.commands.up.hints import hosts_hint
 from swarmtui.project.cluster_file import parse_cluster_file
 
 FILE = """

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.commands.up.prepare import inactive_venv_note
+from swarmtui.commands.up.hints import inactive_venv_note
 from tests.objects.project_files import project
 
 SERVICES = """services:

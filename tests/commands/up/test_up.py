@@ -14,7 +14,7 @@ import trio
 
 from swarmtui.client.discovery import CopiedCluster, UntrustedCluster
 from swarmtui.client.errors import NoHost, NotReached
-from swarmtui.commands.deploy.plan import cluster_name_for, plan_up
+from swarmtui.commands.deploy.project import load_project
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.output import Failure, Line, Note, ProjectProgress, Recorder
@@ -24,6 +24,7 @@ from swarmtui.objects.operations import Advance, Create, Update
 from swarmtui.objects.records import Node, NodeStatus, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeState, TaskState
+from swarmtui.project.naming import cluster_name_for
 from swarmtui.wire.host_calls import FaultReport, Power, PublishedPort
 from tests.commands.fake_answers import NOW, FakeNoQuorum
 from tests.commands.fake_machine import FakeMachine
@@ -286,14 +287,14 @@ async def test_an_invalid_manager_count_is_rejected_with_the_valid_range(run_com
     [("Übungen für Öl", "Ubungen-fur-Ol"), ("my__project.2", "my-project-2"), ("日本", "swarm"), ("x" * 99, "x" * 63)],
 )
 def test_the_cluster_name_is_derived_from_the_directory(directory, name):
-    assert cluster_name_for(Path("/projects") / directory) == name
+    assert cluster_name_for(directory) == name
 
 
 def test_a_directory_name_that_is_not_utf_8_is_rejected(tmp_path):
     directory = tmp_path / os.fsdecode(b"caf\xe9")
     context = Context(out=Recorder(), place=Place(None, directory, {}), machine=FakeMachine(tmp_path))
     with pytest.raises(CommandFailed, match=r"/caf\ufffd is not valid UTF-8; rename it or use another directory$"):
-        plan_up(context, UpOptions.from_arguments(parse(["up", "--managers", "3"]).arguments))
+        load_project(context, UpOptions.from_arguments(parse(["up", "--managers", "3"]).arguments))
 
 
 async def test_a_named_file_is_used_and_a_missing_one_refused(run_command, empty, tmp_path, autojump_clock):
@@ -710,6 +711,7 @@ async def test_down_cleans_up_after_a_dead_or_unresponsive_host(run_command, clu
 
 async def test_down_in_a_copy_never_touches_the_original(run_command, machine, cluster, tmp_path):
     copy, original = tmp_path / "copy" / ".swarmtui", tmp_path / "original dir" / ".swarmtui"
+    (original / "nodes").mkdir(parents=True)
 
     def find(selector: str | None, start: Path, **meant: bool) -> Path:
         raise CopiedCluster(copy, original)

@@ -14,7 +14,7 @@ from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.cluster_toml import as_toml
 from swarmtui.project.export.stack_file import build_swarm_file
-from swarmtui.project.loader import FileText
+from swarmtui.project.file_text import FileText
 from tests.objects.project_files import env, project, refusal
 
 FILES = {"profile.json": '{ "defaultAction": "SCMP_ACT_ALLOW" }', "raw.env": '# note\nA="$B" # c\n'}

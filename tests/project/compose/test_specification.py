@@ -21,7 +21,7 @@ from swarmtui.project.compose.container_options import CONTAINER_KEYS
 from swarmtui.project.compose.ignored import HARMLESS, RUNS_AS_PROCESS, UNSUPPORTED
 from swarmtui.project.compose.watch import watch_rules
 from swarmtui.project.export.cluster_toml import as_toml
-from swarmtui.project.loader import FileText
+from swarmtui.project.file_text import FileText
 
 SAMPLES = YAML(typ="safe").load(Path(__file__).with_name("specification.yaml"))
 FILES = {"a.env": 'A="1"\n', "base.yaml": "services: {base: {user: base}}", "value": "x"}

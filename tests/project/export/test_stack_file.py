@@ -11,7 +11,7 @@ from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.conversions import Reason
 from swarmtui.project.export.earlier_readings import restore_deployed_values
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, build_swarm_file
-from swarmtui.project.loader import FileText
+from swarmtui.project.file_text import FileText
 
 INPUTS = ServiceInputs({"N": "3", "TOKEN": "hunter2"}, lambda name: "A='a b'\nTOKEN=hunter2\n")
 

@@ -17,7 +17,7 @@ import attrs
 import trio
 
 from swarmtui.commands.deploy.apply_file import is_written_from_file
-from swarmtui.commands.deploy.plan import UpPlan
+from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed
@@ -30,8 +30,6 @@ from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.commands.query.service_health import diagnose_service
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.bring_up import bring_up
-from swarmtui.commands.up.create import create_deployment
-from swarmtui.commands.up.prepare import prepare_project
 from swarmtui.commands.waiting.polling import POLL_S, STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.datadir.markers.for_run import run_marker
@@ -43,7 +41,7 @@ from swarmtui.project.selection import select_services
 
 
 @attrs.frozen
-class _StderrOutput:
+class StderrOutput:
     """An output that sends lines to stderr, because stdout is reserved for the command that `run` executes."""
 
     _out: Output
@@ -53,12 +51,14 @@ class _StderrOutput:
 
 
 @asynccontextmanager
-async def running_dependencies(context: Context, options: UpOptions, name: str, plan: UpPlan) -> AsyncIterator[None]:
+async def running_dependencies(
+    context: Context, options: UpOptions, name: str, project: LoadedProject
+) -> AsyncIterator[None]:
     """Keep the dependencies of the service `name` running. Raises CommandFailed if a required one does not start."""
-    directory = plan.directory
+    directory = project.directory
     marker = run_marker(directory)
-    context = attrs.evolve(context, out=_StderrOutput(context.out))
-    needs = _Dependencies(context, options, plan, name)
+    context = attrs.evolve(context, out=StderrOutput(context.out))
+    needs = _Dependencies(context, options, project, name)
     try:
         with ExitStack() as locks:
             await _wait_for_shared_lock(context, marker, locks)
@@ -71,13 +71,6 @@ async def running_dependencies(context: Context, options: UpOptions, name: str, 
         with ExitStack() as locks, trio.CancelScope(shield=True):
             if _try_lock(marker, fcntl.LOCK_EX, locks) and context.machine.is_running(directory):
                 await shut_down(context, directory, context.machine.manifest(directory).name)
-
-
-async def create_cluster_for_run(context: Context, options: UpOptions, name: str) -> None:
-    """Create the cluster without starting it, because the service's volumes must belong to a cluster."""
-    context = attrs.evolve(context, out=_StderrOutput(context.out))
-    options = attrs.evolve(options, names=(name,), no_deps=True, for_run=True, build=False, pull="")
-    create_deployment(context, options, await prepare_project(context, options))
 
 
 async def _run_until_signal(step: Callable[[], Awaitable[None]]) -> None:
@@ -121,10 +114,10 @@ def _try_lock(path: Path, lock_mode: int, exit_stack: ExitStack) -> bool:
 class _Dependencies:
     """The dependencies of a service. Stopped ones stay stopped, because the user may be running them by hand."""
 
-    def __init__(self, context: Context, options: UpOptions, plan: UpPlan, name: str) -> None:
-        self._context, self._options, self._plan, self._name = context, options, plan, name
-        self._directory, self._services = plan.directory, plan.services
-        self._direct = tuple(one for one in plan.services[name].depends_on if one.service in plan.services)
+    def __init__(self, context: Context, options: UpOptions, project: LoadedProject, name: str) -> None:
+        self._context, self._options, self._project, self._name = context, options, project, name
+        self._directory, self._services = project.directory, project.services
+        self._direct = tuple(one for one in project.services[name].depends_on if one.service in project.services)
         self._advice = f"run it alone with: swarmtui run --no-deps {name}"
 
     async def are_met(self) -> bool:
@@ -145,9 +138,9 @@ class _Dependencies:
         """Whether `up` would update one of the services, because its settings or its built image have changed."""
         if self._options.build or self._options.pull:
             return True
-        assert self._plan.file is not None
-        file = attrs.evolve(self._plan.file, services={one.name: self._services[one.name] for one in services})
-        wanted = (await provide_images(self._context, file, self._plan.env_file.parent, self._options)).services
+        assert self._project.file is not None
+        file = attrs.evolve(self._project.file, services={one.name: self._services[one.name] for one in services})
+        wanted = (await provide_images(self._context, file, self._project.env_file.parent, self._options)).services
         return not all(is_written_from_file(wanted[one.name], one.spec) for one in services)
 
     async def start(self) -> None:

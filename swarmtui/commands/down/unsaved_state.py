@@ -10,7 +10,7 @@ import attrs
 import trio
 
 from swarmtui.client.elections import read_consistent
-from swarmtui.commands.deploy.plan import plan_up
+from swarmtui.commands.deploy.project import load_project
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.options.up import UpOptions
@@ -68,10 +68,10 @@ def _is_readable(source: ValueSource) -> bool:
 def _project_file(context: Context, directory: Path) -> ClusterFile | None:
     try:
         place = Place(str(directory), context.place.start, context.place.environment)
-        plan = plan_up(attrs.evolve(context, place=place), UpOptions())
+        project = load_project(attrs.evolve(context, place=place), UpOptions())
     except ExpectedError:
         return None
-    return plan.file
+    return project.file
 
 
 async def _read_records(context: Context, directory: Path) -> Sequence[object] | None:

@@ -7,34 +7,39 @@ directory, and --restore creates one there with the backup's nodes and settings.
 from __future__ import annotations
 
 import os
-import re
 import shlex
-import unicodedata
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import attrs
 
-from swarmtui.client.discovery import DEFAULT_NAME, check_trusted
+from swarmtui.client.discovery import DEFAULT_NAME, check_trusted, describe_copy
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, to_command_error
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.files import NO_PROJECT, PIPED_NAME, project_file_in
+from swarmtui.commands.selection.former_cluster import find_former_cluster
+from swarmtui.commands.selection.identity import Identity, read_identity, stated_name
+from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.project import Selection, select
 from swarmtui.commands.selection.scopes import Scope
+from swarmtui.datadir.cluster_records import ClusterRecord, is_remainder
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.specs import NAME_LENGTH_MAX, ServiceSpec
+from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, nodes_only_file, parse_cluster_file
+from swarmtui.project.file_text import is_yaml
+from swarmtui.project.naming import cluster_name_for
+from swarmtui.project.stated_name import compose_name
 
 if TYPE_CHECKING:
     from swarmtui.host.provision.restore import Backup
 
 
 @attrs.frozen
-class UpPlan:
+class LoadedProject:
     """The cluster and project that `up` acts on. `file` is None for a cluster that is resumed without one."""
 
     base: Path  # the directory that holds `.swarmtui/`
@@ -45,6 +50,10 @@ class UpPlan:
     copied: ClusterFile | None = None  # the new cluster's settings, if the directory was copied
     is_packaged: bool = False
     selection: Selection | None = None  # how the files were found
+    identity: Identity | None = None  # None if the directory has no data yet that another project could reach
+    former: ClusterRecord | None = None  # the directory's deleted cluster, whose volumes a new one takes back
+    name_in_compose: str = ""  # the name that Compose gives these files, whatever the cluster is named
+    directory_name: str = ""  # as Compose sees it, which may be the name of a link
 
     @property
     def first_path(self) -> Path | None:
@@ -74,42 +83,43 @@ class UpPlan:
 
     @property
     def cluster_exists(self) -> bool:
-        return _is_non_empty_directory(self.directory)
+        return _has_cluster_files(self.directory)
 
 
-def _is_non_empty_directory(directory: Path) -> bool:
+def _has_cluster_files(directory: Path) -> bool:
     try:
-        return any(directory.iterdir())
+        return any(directory.iterdir()) and not is_remainder(directory)
     except (FileNotFoundError, NotADirectoryError):
         return False
     except OSError:
         return True  # the error is reported when the directory is read
 
 
-def plan_up(context: Context, options: UpOptions) -> UpPlan:
+def load_project(context: Context, options: UpOptions) -> LoadedProject:
     """Find, read and validate the project that the options select. Nothing is written."""
+    context = attrs.evolve(context, place=attrs.evolve(context.place, project=_project_options(context, options)))
     if options.restore is not None:
-        return _plan_restore(context, options, options.restore)
-    plan = _plan_selected_project(context, options)
-    if options.names and not plan.paths:
+        return _load_restore(context, options, options.restore)
+    project = _load_selected_project(context, options)
+    if options.names and not project.paths:
         raise CommandFailed(f"no such service: {options.names[0]}; {NO_PROJECT}")
-    _require_utf8_path(plan.base)
-    return _plan_cluster_from_copy(context, plan)
+    _require_utf8_path(project.base)
+    return _load_cluster_from_copy(context, project)
 
 
 def read_project(context: Context, options: UpOptions) -> tuple[ClusterFile, Path]:
     """Return the selected project and its directory. Raises CommandFailed if there is no project file."""
-    plan = plan_up(context, options)
-    if plan.file is None or plan.first_path is None:
+    project = load_project(context, options)
+    if project.file is None or project.first_path is None:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
-    return plan.file, plan.first_path.parent
+    return project.file, project.first_path.parent
 
 
-def project_options(context: Context, options: UpOptions) -> ProjectOptions:
+def _project_options(context: Context, options: UpOptions) -> ProjectOptions:
     """Return the project options. Options after the command name override options before it."""
     before = context.place.project
     files, name = options.file or before.files, options.project_name or before.name
-    return ProjectOptions(files, name, before.directory, options.env_file or before.env_files)
+    return attrs.evolve(before, files=files, name=name, env_files=options.env_file or before.env_files)
 
 
 def _require_utf8_path(base: Path) -> None:
@@ -119,89 +129,117 @@ def _require_utf8_path(base: Path) -> None:
         raise CommandFailed(f"the directory name {readable} is not valid UTF-8; rename it or use another directory")
 
 
-def _plan_cluster_from_copy(context: Context, plan: UpPlan) -> UpPlan:
-    """If the directory is a copy of another cluster's, plan a separate cluster with the copied nodes and state."""
-    if not plan.cluster_exists:
-        return plan
-    original = context.machine.find_copy_source(plan.directory)
+def _load_cluster_from_copy(context: Context, project: LoadedProject) -> LoadedProject:
+    """If the directory is a copy of another cluster's, describe a separate cluster with the copied nodes and state."""
+    if not project.cluster_exists:
+        return project
+    original = context.machine.find_copy_source(project.directory)
     if original is None:
-        return plan
-    backup = context.machine.read_backup(plan.directory)
+        return project
+    backup = context.machine.read_backup(project.directory)
     file = context.machine.cluster_file_from_backup(backup)
     name = file.name
-    if plan.file is not None:
-        name = plan.file.name
-        file = attrs.evolve(file, compose_project=plan.file.compose_project)
-    elif name == cluster_name_for(original.parent):
-        name = cluster_name_for(plan.base)
-    introduction = f"{plan.base} holds a copy of the cluster in {original.parent}; it becomes a separate cluster"
-    return attrs.evolve(plan, introduction=introduction, backup=backup, copied=attrs.evolve(file, name=name))
+    if project.file is not None:
+        name = project.file.name
+        file = attrs.evolve(file, compose_project=project.file.compose_project)
+    elif name == cluster_name_for(original.parent.name):
+        name = cluster_name_for(project.directory_name)
+    introduction = f"{describe_copy(project.directory, original)}; it becomes a separate cluster"
+    return attrs.evolve(project, introduction=introduction, backup=backup, copied=attrs.evolve(file, name=name))
 
 
-def _plan_restore(context: Context, options: UpOptions, backup_path: str) -> UpPlan:
-    """Plan a new cluster from a backup. Raises CommandFailed if the directory already has a cluster."""
+def _load_restore(context: Context, options: UpOptions, backup_path: str) -> LoadedProject:
+    """Describe a new cluster from a backup. Raises CommandFailed if the directory already has a cluster."""
     start = context.place.start
     if context.place.selector is not None:
         raise WrongUsage("--cluster selects an existing cluster and cannot be combined with --restore")
-    has_files = bool(select(context, Scope.FILES, project_options(context, options)).files)
+    has_files = bool(select(context, Scope.FILES).files)
     backup = context.machine.read_backup((start / backup_path).expanduser())
     if has_files or _has_node_counts(options):
-        plan = _plan_selected_project(context, options)
+        project = _load_selected_project(context, options)
     else:
         file = context.machine.cluster_file_from_backup(backup)
-        plan = UpPlan(start, file, (), f"{NO_PROJECT}: using the backup's nodes and settings")
-    if plan.cluster_exists:
+        project = LoadedProject(start, file, (), f"{NO_PROJECT}: using the backup's nodes and settings")
+    if project.cluster_exists:
         advice = "restore the backup in another directory, or delete this cluster's data with: swarmtui down --volumes"
-        raise CommandFailed(f"a cluster already exists in {plan.base}; {advice}")
-    return attrs.evolve(plan, backup=backup)
+        raise CommandFailed(f"a cluster already exists in {project.base}; {advice}")
+    return attrs.evolve(project, backup=backup)
 
 
 def _has_node_counts(options: UpOptions) -> bool:
     return options.managers is not None or options.workers is not None
 
 
-def _plan_selected_project(context: Context, options: UpOptions) -> UpPlan:
-    wanted = project_options(context, options)
+def _load_selected_project(context: Context, options: UpOptions) -> LoadedProject:
     is_new = _has_node_counts(options) and context.place.selector is None
-    selection = select(context, Scope.FILES if is_new else Scope.PROJECT, wanted)
+    selection = select(context, Scope.FILES if is_new else Scope.PROJECT)
     base = selection.base
     if is_new:
         check_trusted(selection.directory)
-    if selection.files:
-        return _plan_from_files(context, options, selection)
     if selection.is_packaged:
-        return _plan_default_cluster(context, base)
+        return _load_default_cluster(context, base)
+    project, cluster = _identify(context, selection, may_take_back=options.restore is None)
+    name = cluster.name if cluster is not None else cluster_name_for(project.directory_name)
+    if selection.files:
+        return _with_files(context, options, project, name, cluster)
     if is_new:
         try:
-            name = wanted.name or _default_name(context, base)
-            return UpPlan(base, nodes_only_file(name, options.managers, options.workers))
+            file = nodes_only_file(context.place.project.name or name, options.managers, options.workers)
         except InvalidClusterFile as error:
             raise to_command_error(error, "") from None
+        return attrs.evolve(project, file=file)
     if unused := project_file_in(base):
         named = shlex.quote(os.path.relpath(unused, context.place.start))
         without = f"using the cluster in {base}, which was created without a file"
-        return UpPlan(base, None, (), f"{without}; to use {unused}: swarmtui up -f {named}")
-    return UpPlan(base, None)
+        return attrs.evolve(project, introduction=f"{without}; to use {unused}: swarmtui up -f {named}")
+    return project
 
 
-def _plan_from_files(context: Context, options: UpOptions, selection: Selection) -> UpPlan:
-    place, base, wanted = context.place, selection.base, project_options(context, options)
+def _identify(context: Context, selection: Selection, *, may_take_back: bool) -> tuple[LoadedProject, Manifest | None]:
+    """Return the project without its file, and the cluster, present or former, after which it is named."""
+    directory, former = selection.directory, None
+    cluster = _existing_manifest(context, selection.base)
+    if cluster is None and may_take_back and not _has_cluster_files(directory):
+        former = find_former_cluster(context, selection)
+    if former is not None:
+        cluster = former.manifest
+    identity = read_identity(context, directory, cluster, selection) if cluster is not None else None
+    is_compose = bool(selection.files) and is_yaml(selection.files[0].name)
+    stated = stated_name(context, selection) if is_compose else None
+    directory_name = entered_project(context, selection.base).name
+    project = LoadedProject(
+        selection.base,
+        None,
+        selection=selection if selection.files else None,
+        identity=identity,
+        former=former,
+        name_in_compose=compose_name(stated.name if stated else directory_name) if is_compose else "",
+        directory_name=directory_name,
+    )
+    return project, None if identity is not None and identity.other_name else cluster
+
+
+def _with_files(
+    context: Context, options: UpOptions, project: LoadedProject, name: str, cluster: Manifest | None
+) -> LoadedProject:
+    place, selection = context.place, project.selection
+    assert selection is not None
     choice = Choice(
-        env_files=wanted.env_files,
+        env_files=place.project.env_files,
         profiles=options.profile,
         services=options.names,
         alone=options.no_deps,
-        project_name=wanted.name,
+        project_name=place.project.name,
         awaited=options.exit_code_from,
+        entered=entered_project(context, selection.files[0].parent),
         piped=selection.piped,
     )
-    name, existing = _default_name(context, base), _existing_manifest(context, base)
     file = read_project_files(
-        selection.files, choice, place.start, place.environment, name, options.managers, options.workers, existing
+        selection.files, choice, place.start, place.environment, name, options.managers, options.workers, cluster
     )
     is_resumed = place.selector is not None and not selection.is_named
     introduction = "" if is_resumed else f"using {describe_files(selection.files, place.start)}"
-    return UpPlan(base, file, selection.files, introduction, selection=selection)
+    return attrs.evolve(project, file=file, paths=selection.files, introduction=introduction)
 
 
 def describe_files(paths: Sequence[Path], start: Path) -> str:
@@ -215,32 +253,19 @@ def short_path(path: Path, start: Path) -> str:
     return path.name if path.parent == start.resolve() else str(path)
 
 
-def _plan_default_cluster(context: Context, base: Path) -> UpPlan:
+def _load_default_cluster(context: Context, base: Path) -> LoadedProject:
     try:
         text = context.machine.default_project_text()
         file = parse_cluster_file(text, environment=context.place.environment, name=DEFAULT_NAME)
     except InvalidClusterFile as error:
         raise to_command_error(error, "packaged ") from None
     introduction = f"{NO_PROJECT}: using the built-in default cluster {file.name!r}, with data in {base}"
-    return UpPlan(base, file, (), introduction, is_packaged=True)
-
-
-def _default_name(context: Context, base: Path) -> str:
-    existing = _existing_manifest(context, base)
-    return existing.name if existing is not None else cluster_name_for(base)
+    return LoadedProject(base, file, (), introduction, is_packaged=True)
 
 
 def _existing_manifest(context: Context, base: Path) -> Manifest | None:
     """Return the manifest of the cluster in `base`, or None if there is none or it is a copy of another cluster."""
     directory = base / CLUSTER_DIRECTORY
-    if _is_non_empty_directory(directory) and context.machine.find_copy_source(directory) is None:
+    if _has_cluster_files(directory) and context.machine.find_copy_source(directory) is None:
         return context.machine.manifest(directory)
     return None
-
-
-def cluster_name_for(base: Path) -> str:
-    """Derive a cluster name from the directory name: strip accents and replace non-DNS characters with `-`."""
-    letters = "".join(
-        one for one in unicodedata.normalize("NFKD", base.resolve().name) if not unicodedata.combining(one)
-    )
-    return re.sub("[^A-Za-z0-9]+", "-", letters).strip("-")[:NAME_LENGTH_MAX].strip("-") or "swarm"

@@ -8,38 +8,40 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.deploy.orphans import remove_orphans
-from swarmtui.commands.deploy.plan import read_project
-from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.deploy.project import read_project
+from swarmtui.commands.down.plan import DownFacts, DownOptions
+from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.build import tagged_image
 from swarmtui.commands.images.pins import remove_pin_tags
 from swarmtui.commands.images.transfer import local_images, missing_images, run_docker_per_image, used_images
-from swarmtui.commands.options.compose import TIMEOUT
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.all_services import for_all_services
 from swarmtui.commands.waiting.stop_start import stop_service
 from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
+from swarmtui.datadir.markers.image_engines import image_engines
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.util.errors import ExpectedError
 
 
-def _read_cluster_project(context: Context, arguments: Arguments, directory: Path) -> ClusterFile:
+def _read_cluster_project(context: Context, directory: Path, options: DownOptions) -> ClusterFile:
     place = attrs.evolve(context.place, selector=str(directory))
-    return read_project(attrs.evolve(context, place=place), UpOptions.from_arguments(arguments))[0]
+    return read_project(attrs.evolve(context, place=place), UpOptions(profile=options.profiles))[0]
 
 
-async def apply_down_options(context: Context, arguments: Arguments, directory: Path) -> None:
+async def stop_with_options(context: Context, directory: Path, facts: DownFacts, options: DownOptions) -> None:
     """Apply --timeout and --remove-orphans. Errors are only shown: `down` must work without a quorum or valid file."""
+    if not await context.machine.wake_host(directory):
+        return
     try:
         async with context.machine.connect(directory) as cluster:
             connected = attrs.evolve(context, found=cluster)
-            if (timeout_s := arguments.get(TIMEOUT)) is not None:
-                await _stop_services(connected, timeout_s)
-            if arguments.get_flag("remove_orphans"):
-                await remove_orphans(
-                    connected, _read_cluster_project(context, arguments, directory), UpOptions.from_arguments(arguments)
-                )
+            if options.timeout_s is not None:
+                await _stop_services(connected, options.timeout_s)
+            if options.remove_orphans:
+                file = _read_cluster_project(context, directory, options)
+                await remove_orphans(connected, file, facts.identity)
     except ExpectedError as error:
         context.out.show(Note(f"{str(error) or 'some services did not stop'}; shutting down anyway"))
 
@@ -55,10 +57,10 @@ async def _stop_services(context: Context, timeout_s: float) -> None:
     await for_all_services(context, "stop", stop)
 
 
-async def remove_images(context: Context, arguments: Arguments, directory: Path) -> None:
-    file = _read_cluster_project(context, arguments, directory)
-    images = used_images(file) if arguments.get_text("rmi") == "all" else local_images(file)
+async def remove_images(context: Context, directory: Path, options: DownOptions) -> None:
+    file = _read_cluster_project(context, directory, options)
+    images = used_images(file) if options.rmi == "all" else local_images(file)
     services = [name for name, spec in file.services.items() if tagged_image(spec) in images]
-    await remove_pin_tags(context, directory, context.machine.manifest(directory), services)
+    await remove_pin_tags(context, image_engines(directory), context.machine.manifest(directory), services)
     present = images - await missing_images(context, images)
     await run_docker_per_image(context, "rmi", present, quiet=False, may_fail=True)

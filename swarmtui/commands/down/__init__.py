@@ -1,0 +1,10 @@
+"""`down`, which stops a cluster and, with --volumes, deletes its data. Start with `plan`.
+
+facts           gathers what the plan depends on, and changes nothing
+rules           reads what the command's files say about volumes
+volumes         finds a cluster's volumes, and who created them
+bring_down      gathers, decides, and carries the plan out
+deletion        the one function that deletes a cluster's data
+option_steps    the steps for --timeout, --remove-orphans and --rmi
+report          what is about to be deleted, and what was kept; unsaved_state finds keys and secrets for that
+"""

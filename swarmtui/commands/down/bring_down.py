@@ -1,0 +1,87 @@
+"""Runs `down`: gathers the facts, asks `plan` for the steps, and carries them out."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from swarmtui.commands.down.facts import Found, find_target, read_down_facts
+from swarmtui.commands.down.plan import DownFacts, DownOptions, Step, Target, plan_down
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.framework.refusal import Refusal
+from swarmtui.commands.machine.deleted_cluster import remove_leftovers
+from swarmtui.commands.machine.shutdown import shut_down
+from swarmtui.commands.selection.project import ProjectNotStarted
+from swarmtui.datadir.cluster_records import describe_cluster, remember_cluster
+from swarmtui.datadir.markers.exited import clear_exited_marker
+
+
+async def bring_down(context: Context, options: DownOptions) -> None:
+    try:
+        found = await find_target(context, options)
+    except ProjectNotStarted as error:  # Compose scripts often start with `down` and expect it to succeed
+        context.out.show(Note(str(error)))
+        return
+    facts = await read_down_facts(context, found, options)
+    plan = plan_down(facts, options)
+    if isinstance(plan, Refusal):
+        raise plan.error
+    for step in plan:
+        await _carry_out(context, step, found, facts, options)
+
+
+async def _carry_out(context: Context, step: Step, found: Found, facts: DownFacts, options: DownOptions) -> None:
+    """Run one step. The modules that only some options need are imported here, because they are slow to load."""
+    match step:
+        case Step.CONFIRM:
+            from swarmtui.commands.down.report import confirm_deletion
+
+            await confirm_deletion(context, found, facts, is_confirmed=options.yes)
+        case Step.STOP_WITH_OPTIONS:
+            from swarmtui.commands.down.option_steps import stop_with_options
+
+            await stop_with_options(context, found.directory, facts, options)
+        case Step.STOP:
+            await _stop(context, found.directory, facts.name)
+        case Step.REMOVE_LEFTOVERS:
+            await remove_leftovers(context, found.record)
+            context.out.show(Note(f"{facts.name} is not running"))
+        case Step.REMOVE_IMAGES:
+            from swarmtui.commands.down.option_steps import remove_images
+
+            await remove_images(context, found.directory, options)
+        case Step.DELETE_DATA:
+            await _delete(context, found, facts)
+        case Step.REMEMBER:
+            remember_cluster(found.directory, context.machine.manifest(found.directory))
+            if facts.compose_advice:
+                context.out.show(Note(facts.compose_advice))
+
+
+async def _stop(context: Context, directory: Path, name: str) -> None:
+    machine = context.machine
+    if await machine.wake_host(directory):
+        await shut_down(context, directory, name, with_progress=True)
+    elif clear_exited_marker(directory):
+        await machine.kill_leftovers(directory)
+        context.out.show(Line(f"{name} is down"))
+    elif await machine.kill_leftovers(directory):
+        context.out.show(Line(f"{name} is down; its host had already exited"))
+    else:
+        context.out.show(Note(f"{name} is not running"))
+
+
+async def _delete(context: Context, found: Found, facts: DownFacts) -> None:
+    from swarmtui.commands.down.deletion import delete_data
+    from swarmtui.commands.down.report import describe_kept
+
+    directory, record = found.directory, found.record
+    if found.target is Target.CLUSTER:
+        record = describe_cluster(directory, record.manifest)  # stopping may have recorded more
+    kept = await delete_data(context, found.target, directory, record, facts.rules)
+    for text in describe_kept(kept, directory, are_found_again=found.target is not Target.ABANDONED):
+        context.out.show(Note(text))
+    if found.original is not None:
+        context.out.show(Line(f"deleted the copy {directory}; the cluster in {found.original.parent} is unchanged"))
+    else:
+        context.out.show(Line(f"deleted {facts.name}'s data: {directory}"))

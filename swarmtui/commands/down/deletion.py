@@ -1,0 +1,73 @@
+"""The one function that deletes a cluster's data. `plan.why_kept` decides which volumes it keeps."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.down.plan import Kept, Rules, Target, Volume, why_kept
+from swarmtui.commands.down.volumes import engine_of_volumes, find_volumes
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.images.pins import remove_pin_tags
+from swarmtui.datadir.cluster_records import ClusterRecord, forget_record, is_remainder, read_remainder, save_record
+from swarmtui.datadir.host_info import is_locked
+from swarmtui.datadir.output_directory import remove_output, remove_output_left_by
+from swarmtui.engine.labels import Owner
+
+
+async def delete_data(
+    context: Context, target: Target, directory: Path, record: ClusterRecord, rules: Rules
+) -> Mapping[Volume, Kept]:
+    """Delete a stopped cluster with the volumes that the rules allow, and return the others. Raises CommandFailed.
+
+    The volumes go first, so that the command can be repeated if it is interrupted.
+    """
+    has_directory = target in (Target.CLUSTER, Target.COPY) or (target is Target.DELETED and _owns(directory, record))
+    if has_directory and is_locked(directory):
+        raise CommandFailed(
+            f"the cluster in {directory.parent} is still in use, so its data was not deleted; try again in a moment"
+        )
+    # Look again, because a task may have created a volume while the cluster was stopping.
+    volumes = await find_volumes(record, directory if has_directory else None, rules.mounted_by_name)
+    kept = {volume: why for volume in volumes if (why := why_kept(volume, rules))}
+    for address in record.engines:
+        async with engine_of_volumes(address, record) as engine:
+            for volume in volumes:
+                if volume.engine == address and volume not in kept:
+                    await engine.remove_volume(volume.name)
+    # The record of a deleted cluster may be older than its first tag.
+    tagged = record.image_engines if target is Target.CLUSTER else {*record.engines, *record.image_engines}
+    await remove_pin_tags(context, tagged, record.manifest)
+
+    own = [volume for volume in kept if volume.owner is Owner.THIS_CLUSTER and target is not Target.ABANDONED]
+    left = _record_of_kept(record, {volume: kept[volume] for volume in own}, target) if own else None
+    if target is Target.CLUSTER:
+        remove_output(directory)
+    if has_directory:
+        context.machine.remove(directory, left, [volume.name for volume in own if not volume.engine])
+    if target is not Target.COPY:  # a copy's ID and output are the original's
+        remove_output_left_by(record.directory)
+        forget_record(record.manifest.id)
+        if left is not None:
+            save_record(left)
+    return kept
+
+
+def _owns(directory: Path, record: ClusterRecord) -> bool:
+    """Whether the directory is this deleted cluster's remainder, and not that of a project with another name."""
+    remainder = read_remainder(directory) if is_remainder(directory) else None
+    return remainder is not None and remainder.manifest.id == record.manifest.id
+
+
+def _record_of_kept(record: ClusterRecord, kept: Mapping[Volume, Kept], target: Target) -> ClusterRecord:
+    names = {volume.name for volume in kept}
+    return attrs.evolve(
+        record,
+        project=None if target is Target.COPY else record.project,  # no cluster may take over the original's ID
+        engines=tuple(sorted({volume.engine for volume in kept} - {""})),
+        kept=tuple(sorted(volume.name for volume, why in kept.items() if why is Kept.PROTECTED)),
+        adopted={name: key for name, key in record.adopted.items() if name in names},
+    )

@@ -1,0 +1,113 @@
+"""Gathers the facts that the plan of `down` depends on. Nothing is changed."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from pathlib import Path
+
+import attrs
+
+from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, holds_cluster
+from swarmtui.client.errors import NoCluster
+from swarmtui.commands.down.plan import DownFacts, DownOptions, Target
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.machine.deleted_cluster import wait_until_ended
+from swarmtui.commands.selection.identity import files_in_compose, read_identity, stated_name
+from swarmtui.commands.selection.links import entered_project
+from swarmtui.commands.selection.project import Selection, select, select_files_of
+from swarmtui.commands.selection.scopes import SCOPES, Scope
+from swarmtui.datadir.cluster_records import ClusterRecord, abandoned_clusters, describe_cluster
+from swarmtui.project.file_text import is_yaml
+from swarmtui.project.stated_name import compose_name
+
+
+@attrs.frozen
+class Found:
+    """What `down` acts on. `directory` is its `.swarmtui/`, which exists only for a cluster, a copy or a remainder."""
+
+    target: Target
+    directory: Path
+    record: ClusterRecord
+    selection: Selection | None = None  # the files of a deleted cluster
+    original: Path | None = None  # of a copy
+
+
+async def find_target(context: Context, options: DownOptions) -> Found:
+    """Raises NoCluster if the command selects nothing."""
+    try:
+        directory = select(context, SCOPES["down"], stopped_default=True).directory
+    except CopiedCluster as copy:
+        if not options.volumes:
+            raise
+        record = describe_cluster(copy.directory, context.machine.manifest(copy.directory))
+        return Found(
+            Target.COPY, copy.directory, attrs.evolve(record, engines=(), image_engines=()), original=copy.original
+        )
+    except UntrustedCluster:
+        raise
+    except NoCluster:
+        if found := await _find_deleted_cluster(context) or _find_abandoned_cluster(context):
+            return found
+        raise
+    return Found(Target.CLUSTER, directory, describe_cluster(directory, context.machine.manifest(directory)))
+
+
+async def _find_deleted_cluster(context: Context) -> Found | None:
+    from swarmtui.commands.selection.former_cluster import find_former_cluster  # loads the project's parsers
+
+    with suppress(CommandFailed):  # the error of the first search is the one to show
+        selection = select(context, Scope.FILES)
+        if context.place.selector or holds_cluster(selection.directory):
+            return None
+        if record := find_former_cluster(context, selection):
+            has_ended = await wait_until_ended(context, record, selection.directory)
+            return Found(Target.DELETED if has_ended else Target.ENDING, selection.directory, record, selection)
+    return None
+
+
+def _find_abandoned_cluster(context: Context) -> Found | None:
+    if not (name := context.place.project.name) or context.place.selector or context.place.project.paths:
+        return None
+    living = context.machine.clusters()
+    for record in abandoned_clusters() if name not in {one.name for one in living} else ():
+        if name == record.manifest.name and record.manifest.id not in {one.id for one in living}:
+            return Found(Target.ABANDONED, record.directory, record)
+    return None
+
+
+async def read_down_facts(context: Context, found: Found, options: DownOptions) -> DownFacts:
+    manifest = found.record.manifest
+    facts = DownFacts(name=manifest.name, target=found.target)
+    if found.target is not Target.ABANDONED:
+        identity = read_identity(context, found.directory, manifest, found.selection)
+        # A copy has the original's name until its first `up`, and that name leads to no data.
+        facts = attrs.evolve(
+            facts, identity=attrs.evolve(identity, other_name=None) if found.target is Target.COPY else identity
+        )
+    if not options.volumes:
+        return attrs.evolve(facts, compose_advice=_compose_advice(context, found))
+    from swarmtui.commands.down.rules import UNKNOWN_FILES, read_rules  # loads the project's parsers
+    from swarmtui.commands.down.volumes import find_volumes
+
+    if found.target is Target.ABANDONED:  # its path may hold another project by now
+        return attrs.evolve(facts, rules=UNKNOWN_FILES, volumes=await find_volumes(found.record, None))
+    selection = files_in_compose(context, found.selection or select_files_of(context, found.directory), manifest)
+    rules, problem = read_rules(context, selection, manifest, options.profiles)
+    volumes = await find_volumes(found.record, found.directory, rules.mounted_by_name)
+    return attrs.evolve(facts, rules=rules, volumes=volumes, file_problem=problem)
+
+
+def _compose_advice(context: Context, found: Found) -> str:
+    """Return a warning if `docker compose up` in this directory would start on other volumes than the cluster's."""
+    manifest = found.record.manifest
+    if found.target is not Target.CLUSTER or not found.record.engines or not is_yaml(manifest.cluster_file):
+        return ""
+    problem = "Docker Compose would not find this cluster's volumes"
+    if not manifest.uses_compose_names:
+        return f"{problem}, which have its ID in their names; to go back to Compose, give each one that `name`"
+    project = manifest.compose_project
+    if context.place.selector or compose_name(entered_project(context, found.directory.parent).name) == project:
+        return ""
+    is_stated = stated_name(context, select_files_of(context, found.directory)) is not None
+    return "" if is_stated else f"{problem}; to go back to it, add `name: {project}` to the Compose file"

@@ -1,0 +1,137 @@
+"""What `down` does. `plan_down` turns the facts into steps or a refusal, and neither reads nor changes anything.
+
+With --volumes, `why_kept` decides for each volume. In a Compose project, a volume is deleted only if this cluster
+created it and the command's files and profiles use it, which is never more than Compose deletes. For a `cluster.toml`
+or a Procfile, every volume that the cluster created is deleted, unless a file has protected it.
+"""
+
+from __future__ import annotations
+
+import enum
+
+import attrs
+
+from swarmtui.commands.framework.refusal import Reason, Refusal
+from swarmtui.commands.selection.identity import Identity, Intent, identity_refusal
+from swarmtui.engine.labels import Owner
+
+
+class Target(enum.Enum):
+    CLUSTER = enum.auto()
+    COPY = enum.auto()  # a copied `.swarmtui/`; the volumes in the engine are the original's
+    DELETED = enum.auto()  # what the directory's cluster left after `git clean`, or after an earlier `down -v`
+    ENDING = enum.auto()  # the same, but its host or a `run` of it is still there
+    ABANDONED = enum.auto()  # what a cluster left whose project directory is gone
+
+
+@attrs.frozen(kw_only=True)
+class Volume:
+    """A volume that exists, in an engine or as a directory in `.swarmtui/volumes/`."""
+
+    name: str
+    engine: str = ""  # its address; "" for a directory
+    owner: Owner = Owner.THIS_CLUSTER
+    key: str = ""  # its name in the project's files; "" if it is anonymous
+    service: str = ""  # whose anonymous volume it is
+    is_recorded_as_protected: bool = False  # an earlier file made it `external` or gave it a `name`
+    outside_user: str = ""  # a container of something else that mounts it
+
+
+@attrs.frozen(kw_only=True)
+class Rules:
+    """What the command's files and profiles say. The defaults delete no volume."""
+
+    is_full_reset: bool = False
+    protected: frozenset[str] | None = frozenset()  # see `compose.volumes.protected_volumes`; None if unreadable
+    services: frozenset[str] = frozenset()
+    container_volumes: frozenset[str] = frozenset()
+    process_volumes: frozenset[str] = frozenset()
+    mounted_by_name: frozenset[str] = frozenset()  # the protected volumes that the services use
+
+
+class Kept(enum.Enum):
+    COMPOSES = enum.auto()  # Docker Compose created it
+    PROTECTED = enum.auto()  # it is or was `external`, or has or had a `name`
+    UNUSED = enum.auto()  # the command's files and profiles do not use it
+    UNKNOWN = enum.auto()  # the files cannot be read, so it may be either of those
+
+
+def why_kept(volume: Volume, rules: Rules) -> Kept | None:
+    """Return why `down --volumes` keeps the volume, or None if it deletes it."""
+    if volume.is_recorded_as_protected or {volume.name, volume.key} & (rules.protected or set()):
+        return Kept.PROTECTED
+    if volume.owner is not Owner.THIS_CLUSTER:
+        return Kept.COMPOSES if volume.owner is Owner.COMPOSE else Kept.PROTECTED
+    if rules.protected is None:
+        # A broken cluster.toml must not prevent a reset. Only a named volume in an engine can have become external.
+        return None if rules.is_full_reset and not (volume.engine and volume.key) else Kept.UNKNOWN
+    if rules.is_full_reset or volume.service in rules.services:
+        return None
+    return None if volume.key in (rules.container_volumes if volume.engine else rules.process_volumes) else Kept.UNUSED
+
+
+@attrs.frozen(kw_only=True)
+class DownOptions:
+    volumes: bool = False
+    remove_orphans: bool = False
+    timeout_s: float | None = None
+    rmi: str = ""
+    yes: bool = False
+    profiles: tuple[str, ...] = ()
+
+
+@attrs.frozen(kw_only=True)
+class DownFacts:
+    """The last three are gathered only for --volumes."""
+
+    name: str
+    target: Target
+    identity: Identity | None = None
+    compose_advice: str = ""  # what Compose needs in order to find the volumes
+    rules: Rules = Rules()
+    volumes: tuple[Volume, ...] = ()
+    file_problem: str = ""  # why the Compose files cannot be read, unless the command selects its cluster outright
+
+
+class Step(enum.Enum):
+    CONFIRM = enum.auto()  # lists what will be deleted and, in a terminal, asks
+    STOP_WITH_OPTIONS = enum.auto()  # applies --timeout and --remove-orphans, if the cluster is running
+    STOP = enum.auto()  # stops the host, or kills what has outlived it
+    REMOVE_LEFTOVERS = enum.auto()  # removes the containers and networks of a deleted cluster
+    REMOVE_IMAGES = enum.auto()
+    DELETE_DATA = enum.auto()  # deletes the volumes that are not kept, then the cluster's state and output
+    REMEMBER = enum.auto()  # records the cluster, so that its volumes are found after `git clean`
+
+
+def plan_down(facts: DownFacts, options: DownOptions) -> tuple[Step, ...] | Refusal:
+    if refusal := _refusal(facts, options):
+        return refusal
+    is_cluster = facts.target is Target.CLUSTER
+    steps = {
+        Step.CONFIRM: options.volumes,
+        Step.STOP_WITH_OPTIONS: is_cluster and (options.remove_orphans or options.timeout_s is not None),
+        Step.STOP: is_cluster,
+        Step.REMOVE_LEFTOVERS: facts.target in (Target.DELETED, Target.ABANDONED),
+        Step.REMOVE_IMAGES: is_cluster and bool(options.rmi),
+        Step.DELETE_DATA: options.volumes,
+        Step.REMEMBER: is_cluster and not options.volumes,
+    }
+    return tuple(step for step, is_needed in steps.items() if is_needed)
+
+
+def _refusal(facts: DownFacts, options: DownOptions) -> Refusal | None:
+    intent = Intent.DELETE if options.volumes else Intent.STOP
+    if facts.identity is not None and (refusal := identity_refusal(facts.identity, intent)):
+        return refusal
+    if facts.target is Target.ENDING:
+        return Refusal(Reason.STOPPING, f"the deleted cluster {facts.name} still uses its volumes; try again later")
+    if not options.volumes:
+        return None
+    if facts.file_problem:
+        advice = "nothing was deleted, because the files say which volumes to keep"
+        return Refusal(Reason.UNREADABLE, f"{facts.file_problem}\n{advice}")
+    for volume in facts.volumes:
+        if volume.outside_user and why_kept(volume, facts.rules) is None:
+            problem = f"volume {volume.name} is in use by container {volume.outside_user}, so nothing was deleted"
+            return Refusal(Reason.IN_USE, f"{problem}; remove it with: docker rm --force {volume.outside_user}")
+    return None

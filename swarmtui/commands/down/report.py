@@ -1,0 +1,118 @@
+"""Tells the user what `down --volumes` is about to delete, and afterwards what it kept."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.commands.down.facts import Found
+from swarmtui.commands.down.plan import DownFacts, Kept, Target, Volume, why_kept
+from swarmtui.commands.down.unsaved_state import describe_unsaved_data
+from swarmtui.commands.down.volumes import engine_of_volumes
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.query.confirmation import is_interactive
+from swarmtui.objects.templates import VOLUMES_DIRECTORY
+
+SIZES_TIMEOUT_S = 10.0  # the engine measures all its volumes, not only ours
+FILES_MAX = 100_000  # files measured per volume; beyond that its size is shown as a lower bound
+_UNITS = ("B", "kB", "MB", "GB", "TB")
+_KEPT = {
+    Kept.COMPOSES: "that Docker Compose created",
+    Kept.PROTECTED: "that a file has declared `external` or given a `name`",
+    Kept.UNUSED: "that these files and profiles do not use",
+    Kept.UNKNOWN: "of a project whose files cannot be read",
+}
+
+
+@attrs.frozen
+class MeasuredVolume:
+    """A volume and its size. `is_lower_bound` is set if not all files were measured."""
+
+    name: str
+    size_bytes: int | None
+    is_lower_bound: bool = False
+
+    def __str__(self) -> str:
+        if self.size_bytes is None:
+            return f"{self.name} (size unknown)"
+        return f"{self.name} ({'more than ' if self.is_lower_bound else ''}{format_size(self.size_bytes)})"
+
+
+def format_size(size_bytes: float) -> str:
+    """Format a size in powers of 1000, as Docker does: `3 kB`, `1.2 GB`."""
+    unit = 0
+    while size_bytes >= 1000 and unit < len(_UNITS) - 1:
+        size_bytes /= 1000
+        unit += 1
+    return f"{size_bytes:.3g} {_UNITS[unit]}"
+
+
+def measure_directory(path: Path) -> MeasuredVolume:
+    total = 0
+    for count, size in enumerate(() if path.is_symlink() else _file_sizes(path)):
+        if count >= FILES_MAX:
+            return MeasuredVolume(path.name, total, is_lower_bound=True)
+        total += size
+    return MeasuredVolume(path.name, total)
+
+
+def _file_sizes(path: Path) -> Iterator[int]:
+    for root, _, names in os.walk(path):
+        for name in names:
+            try:
+                yield os.lstat(os.path.join(root, name)).st_size
+            except OSError:  # the file was deleted meanwhile
+                continue
+
+
+async def _measure(found: Found, volumes: Sequence[Volume]) -> list[MeasuredVolume]:
+    sizes: dict[str, int] = {}
+    for address in sorted({volume.engine for volume in volumes} - {""}):
+        with trio.move_on_after(SIZES_TIMEOUT_S), suppress(CommandFailed):
+            async with engine_of_volumes(address, found.record) as engine:
+                sizes |= await engine.volume_sizes()
+    return [
+        MeasuredVolume(one.name, sizes.get(one.name))
+        if one.engine
+        else measure_directory(found.directory / VOLUMES_DIRECTORY / one.name)
+        for one in volumes
+    ]
+
+
+async def confirm_deletion(context: Context, found: Found, facts: DownFacts, *, is_confirmed: bool) -> None:
+    """List the volumes to be deleted. In a terminal, also list other unsaved data and ask for confirmation.
+
+    Raises CommandFailed if the user declines.
+    """
+    volumes = await _measure(found, [one for one in facts.volumes if why_kept(one, facts.rules) is None])
+    if volumes:
+        context.out.show(Note(f"volumes to be deleted: {', '.join(map(str, volumes))}"))
+    if is_confirmed or context.confirm is None or not is_interactive():
+        return
+    has_state = found.target in (Target.CLUSTER, Target.COPY)
+    if unsaved := await describe_unsaved_data(context, found.directory) if has_state else "":
+        context.out.show(Note(unsaved))
+    if (volumes or unsaved) and not context.confirm("Delete them?"):
+        raise CommandFailed("nothing was changed")
+
+
+def describe_kept(kept: Mapping[Volume, Kept], directory: Path, *, are_found_again: bool) -> list[str]:
+    """Return a line for each reason, with the commands that delete those volumes."""
+    lines = []
+    for why, which in _KEPT.items():
+        volumes = [volume for volume in kept if kept[volume] is why]
+        names = [one.name for one in volumes if one.engine]
+        paths = [str(directory / VOLUMES_DIRECTORY / one.name) for one in volumes if not one.engine]
+        words = ((("docker", "volume", "rm"), names), (("rm", "-r"), paths))
+        if commands := [shlex.join((*command, *targets)) for command, targets in words if targets]:
+            again = ", and the next `up` uses them again" if are_found_again else ""
+            lines.append(f"kept the volumes {which}{again}; delete them with: {' && '.join(commands)}")
+    return lines

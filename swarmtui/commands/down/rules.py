@@ -1,0 +1,66 @@
+"""Reads what the files and profiles of a `down --volumes` say about the volumes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from swarmtui.agent.task.volumes import volume_variable, volume_variables
+from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
+from swarmtui.commands.down.plan import Rules
+from swarmtui.commands.down.volumes import volume_directories
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.selection.project import Selection, explicit_selector
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.states import MountType
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.file_text import is_yaml
+from swarmtui.project.loader import is_cluster_file
+
+UNKNOWN_FILES = Rules(protected=None)
+
+
+def read_rules(context: Context, selection: Selection, cluster: Manifest, profiles: Sequence[str]) -> tuple[Rules, str]:
+    """Return the rules, and the error for which the command should rather be refused, or ""."""
+    is_full_reset = _is_full_reset(selection, cluster)
+    if not selection.files:
+        return Rules(is_full_reset=True) if is_full_reset else UNKNOWN_FILES, ""
+
+    def read(paths: Sequence[Path]) -> ClusterFile:
+        place = context.place
+        choice = Choice(place.project.env_files, tuple(profiles), piped=selection.piped, may_be_empty=True)
+        return read_project_files(paths, choice, place.start, place.environment, cluster.name, existing=cluster)
+
+    try:
+        file = read(selection.files)
+    except CommandFailed as error:
+        # The cluster must stay deletable, so -p and --cluster go on and keep whatever the files might protect.
+        goes_on = is_full_reset or explicit_selector(context) or context.place.project.name
+        return Rules(is_full_reset=is_full_reset, protected=None), "" if goes_on else str(error)
+    protected = file.protected_volumes
+    if selection.defaults not in ((), selection.files):
+        with suppress(CommandFailed):  # these files are not the command's, so their errors are not either
+            protected |= read(selection.defaults).protected_volumes
+    templates = [service.task_template for service in file.services.values()]
+    mounts = [mount for one in templates if one.is_container for mount in one.container_spec.mounts]
+    volumes = [mount for mount in mounts if mount.type is MountType.VOLUME and mount.source]
+    variables = {name for one in templates if not one.is_container for name in volume_variables(one.container_spec)}
+    directories = (path.name for path in volume_directories(selection.directory))
+    return Rules(
+        is_full_reset=is_full_reset,
+        protected=protected,
+        services=frozenset(file.services),
+        container_volumes=frozenset(mount.source for mount in volumes if not mount.external),
+        process_volumes=frozenset(name for name in directories if volume_variable(name) in variables),
+        mounted_by_name=frozenset(mount.source for mount in volumes if mount.external),
+    ), ""
+
+
+def _is_full_reset(selection: Selection, cluster: Manifest) -> bool:
+    """Whether this is not a Compose project. One with a Procfile beside its Compose file may have started either."""
+    if not selection.files:
+        return not cluster.compose_project and not is_yaml(cluster.cluster_file)
+    first = selection.files[0].name
+    return is_cluster_file(first) or not any(is_yaml(path.name) for path in (*selection.files, *selection.defaults))

@@ -1,0 +1,95 @@
+"""Finds a cluster's volumes: directories in `.swarmtui/volumes/`, and volumes in the engines that it has used."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import AsyncIterator, Collection
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from swarmtui.commands.down.plan import Volume
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.datadir.cluster_records import ClusterRecord
+from swarmtui.datadir.markers.volume_engines import VOLUME_ENGINES_NAME
+from swarmtui.engine.labels import (
+    CLUSTER,
+    COMPOSE_VOLUME,
+    Owner,
+    name_with_id,
+    owner_from_labels,
+    parse_slot_volume,
+)
+from swarmtui.objects.templates import VOLUMES_DIRECTORY
+
+if TYPE_CHECKING:
+    from swarmtui.engine.api import Engine
+
+
+async def find_volumes(
+    record: ClusterRecord, directory: Path | None, mounted_by_name: Collection[str] = ()
+) -> tuple[Volume, ...]:
+    """Return the volumes that the cluster created or mounts. `directory` is its `.swarmtui/`.
+
+    Raises CommandFailed if an engine is unreachable, because nothing may be decided without its volumes.
+    """
+    volumes = [
+        Volume(name=path.name, key=path.name, is_recorded_as_protected=path.name in record.kept)
+        for path in (volume_directories(directory) if directory is not None else ())
+    ]
+    for address in record.engines:
+        async with engine_of_volumes(address, record) as engine:
+            volumes += await _engine_volumes(engine, record, mounted_by_name)
+    return tuple(volumes)
+
+
+def volume_directories(directory: Path) -> list[Path]:
+    """Return the volumes of processes. What a link leads to is not the cluster's, so only the link is ever deleted."""
+    parent = directory / VOLUMES_DIRECTORY
+    try:
+        return [] if parent.is_symlink() else sorted(parent.iterdir())
+    except OSError:
+        return []
+
+
+async def _engine_volumes(engine: Engine, record: ClusterRecord, mounted_by_name: Collection[str]) -> list[Volume]:
+    manifest, volumes = record.manifest, []
+    users = {
+        mount.get("Name"): container["Names"][0].lstrip("/")
+        for container in await engine.list_containers({})
+        if (container.get("Labels") or {}).get(CLUSTER) != manifest.id
+        for mount in container.get("Mounts") or ()
+    }
+    for found in await engine.list_volumes({}):
+        name, labels = found["Name"], found.get("Labels") or {}
+        owner = Owner.THIS_CLUSTER if name in record.adopted else owner_from_labels(labels, manifest)
+        is_mounted = name in mounted_by_name or (owner is Owner.COMPOSE and manifest.uses_compose_volumes)
+        if owner is Owner.THIS_CLUSTER or is_mounted:
+            slot = parse_slot_volume(record.adopted.get(name, name), manifest)
+            key = labels.get(COMPOSE_VOLUME) or name.removeprefix(name_with_id("", manifest))
+            volumes.append(
+                Volume(
+                    name=name,
+                    engine=engine.address,
+                    owner=owner,
+                    key="" if slot else key,
+                    service=slot.service if slot else "",
+                    is_recorded_as_protected=name in record.kept,
+                    outside_user=users.get(name, ""),
+                )
+            )
+    return volumes
+
+
+@contextlib.asynccontextmanager
+async def engine_of_volumes(address: str, record: ClusterRecord) -> AsyncIterator[Engine]:
+    """Connect to an engine that holds the cluster's volumes. Raises CommandFailed."""
+    from swarmtui.commands.interactive.attach import NotReached
+    from swarmtui.commands.interactive.containers import connect_to_engine  # loads an HTTP client
+
+    try:
+        async with connect_to_engine(address) as engine:
+            yield engine
+    except NotReached as error:
+        problem, marker = "cannot delete the container volumes", record.directory / VOLUME_ENGINES_NAME
+        advice = f". To leave them behind, delete {marker}" if marker.exists() else ""
+        raise CommandFailed(f"{problem}, so the cluster's data was kept: {error}{advice}") from None

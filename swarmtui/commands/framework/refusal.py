@@ -1,0 +1,32 @@
+"""What a plan returns instead of steps when its command must not run."""
+
+from __future__ import annotations
+
+import enum
+
+import attrs
+
+from swarmtui.commands.framework.errors import CommandFailed, TryLater
+
+
+class Reason(enum.Enum):
+    OTHER_NAME = enum.auto()  # the command states another name than the cluster's
+    OTHER_FILES = enum.auto()  # it would delete from a cluster that other files created
+    INCLUDED = enum.auto()  # it would stop or delete the project that includes this directory
+    UNREADABLE = enum.auto()  # the files that say what may be deleted cannot be read
+    IN_USE = enum.auto()  # something else uses the data
+    MISSING = enum.auto()  # an external volume or network does not exist, or the network is different
+    PORT_TAKEN = enum.auto()
+    NOT_WRITABLE = enum.auto()
+    NEWER_CLUSTER = enum.auto()
+    STOPPING = enum.auto()  # this cluster, or the directory's earlier one, has not ended yet
+
+
+@attrs.frozen
+class Refusal:
+    reason: Reason
+    text: str
+
+    @property
+    def error(self) -> CommandFailed:
+        return (TryLater if self.reason in (Reason.INCLUDED, Reason.STOPPING) else CommandFailed)(self.text)

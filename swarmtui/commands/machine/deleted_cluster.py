@@ -1,0 +1,62 @@
+"""Deals with a cluster whose `.swarmtui/` was deleted, as by `git clean`. Its host notices that and shuts down."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import aclosing, suppress
+from pathlib import Path
+
+import trio
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
+from swarmtui.datadir.cluster_records import ClusterRecord
+from swarmtui.datadir.host_info import parse_host_directory
+from swarmtui.datadir.manifest_file import has_manifest
+from swarmtui.engine.labels import CLUSTER, NODE
+
+END_TIMEOUT_S = 60.0  # longer than most tasks take to stop
+POLL_INTERVAL_S = 0.2
+
+
+async def wait_until_ended(context: Context, record: ClusterRecord, directory: Path) -> bool:
+    """Wait for the host to exit. Return False if it, or a container of `run`, is still there."""
+    directories = {directory, record.directory}
+    if _has_host(directories) and not has_manifest(directory):
+        context.out.show(Note(f"waiting for the deleted cluster {record.manifest.name} to stop"))
+        with trio.move_on_after(END_TIMEOUT_S) as waiting:
+            while _has_host(directories) and not has_manifest(directory):  # noqa: ASYNC110  (it is not our child)
+                await trio.sleep(POLL_INTERVAL_S)
+        if waiting.cancelled_caught:
+            return False
+    return not any([await _has_one_off_container(address, record.manifest.id) for address in record.engines])
+
+
+def _has_host(directories: Collection[Path]) -> bool:
+    """Whether a host still serves one of these paths, although no cluster is there."""
+    import psutil  # slow to import
+
+    hosts = (parse_host_directory(one.info["cmdline"] or []) for one in psutil.process_iter(["cmdline"]))
+    return any(one is not None and one in directories and not has_manifest(one) for one in hosts)
+
+
+async def _has_one_off_container(address: str, cluster_id: str) -> bool:
+    from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
+
+    with suppress(EngineAway, EngineRefused):
+        async with aclosing(Engine(address)) as engine:
+            running = await engine.list_containers({CLUSTER: cluster_id}, status=["running", "paused"])
+            return any(not one["Labels"].get(NODE) for one in running)
+    return False
+
+
+async def remove_leftovers(context: Context, record: ClusterRecord) -> None:
+    """Remove the containers and networks of a cluster that has ended, because they would block Compose."""
+    from swarmtui.engine.api import EngineAway, EngineRefused  # loads an HTTP client
+    from swarmtui.engine.removal import remove_containers
+
+    for address in record.engines:
+        try:
+            await remove_containers(address, {CLUSTER: record.manifest.id}, with_networks=True)
+        except (EngineAway, EngineRefused) as error:
+            context.out.show(Note(f"containers of the deleted cluster may be left at {address}: {error}"))

@@ -1,0 +1,5 @@
+"""`run`, which executes one command in a service's environment. Start with `plan`.
+
+prepare       gathers the facts, asks `plan` for the steps, and carries them out
+dependencies  keeps the service's dependencies running meanwhile
+"""

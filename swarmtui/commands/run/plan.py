@@ -1,0 +1,36 @@
+"""What `run` does. `plan_run` turns the facts into steps or a refusal, and neither reads nor changes anything.
+
+It refuses for the same reasons as `up`, judged for the service and its dependencies before any of them starts.
+"""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.commands.framework.refusal import Refusal
+from swarmtui.commands.up.plan import DataFacts, Prepare, creation_steps, data_refusal
+
+
+@attrs.frozen(kw_only=True)
+class RunFacts:
+    data: DataFacts
+    has_dependencies: bool = False  # and --no-deps was not given
+    needs_cluster_volumes: bool = False
+
+
+@attrs.frozen
+class RunPlan:
+    """The steps before the command is executed."""
+
+    prepare: tuple[Prepare, ...] = ()
+    starts_dependencies: bool = False  # with an `up`, and a `down` afterwards if the cluster was not running
+
+
+def plan_run(facts: RunFacts) -> RunPlan | Refusal:
+    if refusal := data_refusal(facts.data):
+        return refusal
+    if facts.has_dependencies:
+        return RunPlan(starts_dependencies=True)
+    # Volumes must belong to a cluster, but it need not run.
+    needs_new_cluster = facts.needs_cluster_volumes and not facts.data.state.has_cluster
+    return RunPlan(creation_steps(facts.data.state) if needs_new_cluster else ())

@@ -1,0 +1,74 @@
+"""Gathers the facts for `run`, asks `plan` for the steps, and carries them out."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+import attrs
+
+from swarmtui.agent.task.volumes import uses_volumes
+from swarmtui.commands.deploy.data_rules import record_data_rules
+from swarmtui.commands.deploy.project import LoadedProject
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.refusal import Refusal
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.run.dependencies import StderrOutput, running_dependencies
+from swarmtui.commands.run.plan import RunFacts, plan_run
+from swarmtui.commands.up.create import prepare_cluster
+from swarmtui.commands.up.facts import read_state, survey_data
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.states import MountType
+from swarmtui.project.selection import select_services
+
+
+@asynccontextmanager
+async def prepared_for_run(
+    context: Context, options: UpOptions, name: str, project: LoadedProject, *, no_deps: bool
+) -> AsyncIterator[LoadedProject]:
+    """Provide what the service `name` needs for the duration of the block. Raises CommandFailed for a refusal."""
+    quiet = attrs.evolve(context, out=StderrOutput(context.out))
+    service = project.services.get(name) if project.paths else None
+    state = await read_state(quiet, project)
+    survey = await survey_data(quiet, _narrowed(project, name, no_deps=no_deps), state)
+    facts = RunFacts(
+        data=survey.facts,
+        has_dependencies=service is not None and bool(service.depends_on) and not no_deps,
+        needs_cluster_volumes=service is not None and _needs_cluster_volumes(service),
+    )
+    plan = plan_run(facts)
+    if isinstance(plan, Refusal):
+        raise plan.error
+    # The `up` that starts the dependencies of a stopped cluster shows its own notes.
+    for note in () if plan.starts_dependencies and not context.machine.is_running(project.directory) else survey.notes:
+        context.out.show(Note(note))
+    if plan.prepare:
+        await prepare_cluster(
+            quiet, attrs.evolve(options, names=(name,), for_run=True), survey.project, state, plan.prepare
+        )
+    elif state.has_cluster and project.file is not None:
+        record_data_rules(project.directory, project.file)
+    is_separate = bool(plan.prepare) or plan.starts_dependencies  # a copy has then become a cluster of its own
+    prepared = attrs.evolve(project, copied=None) if is_separate else project
+    if plan.starts_dependencies:
+        async with running_dependencies(context, options, name, project):
+            yield prepared
+    else:
+        yield prepared
+
+
+def _narrowed(project: LoadedProject, name: str, *, no_deps: bool) -> LoadedProject:
+    """Return the project with only the services that `run` starts."""
+    if project.file is None:
+        return project
+    services = select_services(project.file.services, [name], no_deps)
+    others = (*project.file.others, *(one for one in project.file.services if one not in services))
+    return attrs.evolve(project, file=attrs.evolve(project.file, services=services, others=others))
+
+
+def _needs_cluster_volumes(service: ServiceSpec) -> bool:
+    container = service.task_template.container_spec
+    if not service.task_template.is_container:
+        return uses_volumes(container)
+    return any(mount.type is MountType.VOLUME and mount.source and not mount.external for mount in container.mounts)

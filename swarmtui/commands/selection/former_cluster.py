@@ -1,0 +1,42 @@
+"""Finds the deleted cluster whose volumes a project takes back, after `git clean` or a `down -v` that kept some."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.selection.identity import stated_name
+from swarmtui.commands.selection.links import entered_project
+from swarmtui.commands.selection.project import Selection
+from swarmtui.datadir.cluster_records import ClusterRecord, former_clusters, read_remainder
+from swarmtui.objects.templates import VOLUMES_DIRECTORY
+from swarmtui.project.naming import cluster_name_for
+from swarmtui.project.stated_name import StatedName, compose_name
+
+
+def find_former_cluster(context: Context, selection: Selection) -> ClusterRecord | None:
+    """Return the former cluster of a project that has none now."""
+    remainder = read_remainder(selection.directory)
+    if remainder is not None and any((selection.directory / VOLUMES_DIRECTORY).glob("*")):
+        return remainder  # any new cluster here would get these volumes, so the identity rule must protect them
+    if not (records := [one for one in former_clusters(selection.base) if one.engines]):
+        return None
+    living = {one.id for one in context.machine.clusters()}
+    ended = [one for one in records if one.manifest.id not in living]
+    return choose_former_cluster(ended, stated_name(context, selection), entered_project(context, selection.base).name)
+
+
+def choose_former_cluster(
+    records: Sequence[ClusterRecord], stated: StatedName | None, directory: str
+) -> ClusterRecord | None:
+    """Return the first record that the command names. Without a name, that is one named after this directory."""
+    for record in records:
+        cluster = record.manifest
+        if stated is not None:
+            if stated.is_name_of(cluster, directory):
+                return record
+            continue
+        names = {directory, *(path.name for path in cluster.project_directories)}  # the directory may have been renamed
+        if any(cluster.name == cluster_name_for(one) or cluster.compose_project == compose_name(one) for one in names):
+            return record
+    return None

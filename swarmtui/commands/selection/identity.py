@@ -1,0 +1,134 @@
+"""One identity: a command changes only the cluster of the project that it names.
+
+In Compose, another name or file in the same directory is another project, with volumes of its own. Here a directory
+holds one cluster, so such a command would reach this cluster's data. It is refused instead. A command that states no
+name means the directory's cluster, and --cluster selects a cluster whatever the files and variables say.
+"""
+
+from __future__ import annotations
+
+import enum
+import os
+import shlex
+from contextlib import suppress
+from pathlib import Path
+
+import attrs
+
+from swarmtui.client.discovery import cluster_option
+from swarmtui.commands.framework.command import Arguments, Command, Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.refusal import Reason, Refusal
+from swarmtui.commands.selection.files import COMPOSE_FILE
+from swarmtui.commands.selection.project import Selection, explicit_selector, select, select_files_of
+from swarmtui.commands.selection.scopes import Scope, command_scope
+from swarmtui.commands.selection.surroundings import Surroundings
+from swarmtui.commands.selection.variables import EnvFiles
+from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.datadir.markers.kept_files import read_kept_files
+from swarmtui.objects.manifest import Manifest
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
+from swarmtui.project.file_text import FileText, is_yaml
+from swarmtui.project.stated_name import NAME_VARIABLE, StatedName, read_stated_name
+
+OTHER_FILES = "was created with another file"
+_STOPPING = (
+    *("stop", "kill", "pause", "service rm", "stack rm", "secret rm", "config rm", "node rm", "swarm leave"),
+    *("docker", "stack deploy"),  # with the arguments that give them the scope OWN_CLUSTER
+)
+
+
+class Intent(enum.IntEnum):
+    """What a command does to a cluster. Whatever refuses one of these also refuses the later ones."""
+
+    CHANGE = enum.auto()  # starts, runs or changes something
+    STOP = enum.auto()  # stops something, or removes what it names
+    DELETE = enum.auto()  # deletes what belongs to the project
+
+
+@attrs.frozen(kw_only=True)
+class Identity:
+    """How the project that a command names differs from the cluster that it reaches."""
+
+    cluster: str  # the cluster's name
+    base: Path  # the cluster's project directory
+    other_name: StatedName | None = None
+    included_file: Path | None = None  # the working directory has this file, which the cluster's project includes
+    has_other_files: bool = False
+
+
+def identity_refusal(identity: Identity, intent: Intent) -> Refusal | None:
+    name, by_directory = identity.cluster, cluster_option(identity.base)
+    if stated := identity.other_name:
+        problem = f"{stated.source} is {stated.name}, but this directory's cluster is named {name}"
+        advice = f"to use that cluster and its data: swarmtui -p {shlex.quote(name)} COMMAND"
+        return Refusal(Reason.OTHER_NAME, f"{problem}; {advice}; a second project needs its own directory")
+    if intent >= Intent.STOP and identity.included_file:
+        problem = f"{identity.included_file} is only a part of the project in {identity.base}"
+        return Refusal(Reason.INCLUDED, f"{problem}; run the command there, or add {by_directory}")
+    if intent >= Intent.DELETE and identity.has_other_files:
+        problem = f"the cluster {name} {OTHER_FILES}, so nothing was deleted"
+        return Refusal(Reason.OTHER_FILES, f"{problem}; to delete from it, replace -f with {by_directory}")
+    return None
+
+
+def command_intent(command: Command, arguments: Arguments) -> Intent:
+    """Return the intent of a command that does more than read. `up`, `run` and `down` have theirs in their plans."""
+    if command.words == "rm":
+        return Intent.DELETE
+    may_stop = command.words in _STOPPING and command_scope(command, arguments) is Scope.OWN_CLUSTER
+    return Intent.STOP if may_stop else Intent.CHANGE
+
+
+def refuse_other_project(context: Context, directory: Path, intent: Intent) -> None:
+    """Raise CommandFailed if the command names another project than the one of this `.swarmtui/`."""
+    if refusal := identity_refusal(read_identity(context, directory, context.machine.manifest(directory)), intent):
+        raise refusal.error
+
+
+def read_identity(context: Context, directory: Path, cluster: Manifest, selection: Selection | None = None) -> Identity:
+    """Compare the command with the cluster that it selected. `selection` has its files, if they were selected too."""
+    options, base = context.place.project, directory.parent
+    is_selected = bool(explicit_selector(context)) or base == context.machine.default_base()
+    is_named = bool(options.name) and options.name in (cluster.name, cluster.compose_project)
+    is_task = bool(context.place.selector) and directory.name != DIRECTORY_NAME  # its credentials have no project
+    if is_task or (not options.paths and (is_selected or is_named)):
+        return Identity(cluster=cluster.name, base=base)
+    selection = files_in_compose(context, selection or select_files_of(context, directory), cluster)
+    stated = None if is_selected else stated_name(context, selection, cluster)
+    own = [os.path.realpath(base / name) for name in read_kept_files(directory, cluster).names[:1]]
+    has_own_file = any(os.path.realpath(path) in own for path in selection.files) and selection.base == base
+    return Identity(
+        cluster=cluster.name,
+        base=base,
+        other_name=None if stated is None or stated.is_name_of(cluster, base.name) else stated,
+        included_file=None if options.paths else Surroundings(context, options.env_files).file_below(directory),
+        has_other_files=selection.is_through_link or (selection.is_named and not has_own_file),
+    )
+
+
+def files_in_compose(context: Context, selection: Selection, cluster: Manifest) -> Selection:
+    """Add what Compose would read in place of the files that a cluster keeps: COMPOSE_FILE, or a new override file."""
+    if selection.is_named:
+        return selection
+    if is_yaml(cluster.cluster_file) and context.place.environment.get(COMPOSE_FILE):
+        with suppress(CommandFailed):  # a stale variable must not make the cluster unusable
+            return attrs.evolve(select(context, Scope.FILES), is_named=True)
+    has_new_override = selection.files and selection.defaults[: len(selection.files)] == selection.files
+    return attrs.evolve(selection, files=selection.defaults) if has_new_override else selection
+
+
+def stated_name(context: Context, selection: Selection, cluster: Manifest | None = None) -> StatedName | None:
+    """Return the name that the command states. A file that cannot be read states none."""
+    options, shell, files = context.place.project, context.place.environment, []
+    for path in selection.files:
+        with suppress(OSError):
+            files.append(FileText(path.name, selection.piped.get(path) or decode_text(read_user_file(path))))
+    variables = {}
+    if selection.files:
+        variables = EnvFiles(options.env_files, context.place.start, shell).project_variables(selection.files[0])
+    if cluster is not None and is_yaml(cluster.cluster_file) and not cluster.compose_project:
+        variables.pop(NAME_VARIABLE, None)  # swarmtui 0.5.0 created the cluster, and ignored this line of `.env`
+    stated = read_stated_name(files, {**variables, **shell}, options.name)
+    return stated if stated is not None and stated.name else None

@@ -1,0 +1,35 @@
+"""Follows Compose in a directory that was entered through a symbolic link.
+
+Compose never resolves links. It takes the working directory from $PWD, and removes `..` from a path as text. So the
+link's name is the project's name, and the link's parent is the project's parent.
+"""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+from swarmtui.commands.framework.command import Context, Place
+from swarmtui.datadir.host_info import is_same_directory
+
+
+def entered_directory(place: Place) -> Path:
+    """Return the working directory as the shell shows it."""
+    shown = Path(os.path.normpath(place.environment.get("PWD", "")))
+    return shown if shown.is_absolute() and is_same_directory(shown, place.start) else place.start.resolve()
+
+
+def entered_path(name: str, start: Path) -> Path:
+    """Return the absolute form of a path on the command line, with its links unresolved."""
+    return Path(os.path.normpath(start / os.path.expanduser(name)))
+
+
+def entered_project(context: Context, directory: Path) -> Path:
+    """Return the path by which the command reached a project's directory: from its files or the working directory."""
+    start = entered_directory(context.place)
+    listed = context.place.environment.get("COMPOSE_FILE", "").split(os.pathsep)
+    for path in (*(entered_path(name, start) for name in (context.place.project.paths or listed)[:1]), start):
+        for candidate in (path, *path.parents):
+            if is_same_directory(candidate, directory):
+                return candidate
+    return directory

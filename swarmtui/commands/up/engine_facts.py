@@ -1,0 +1,113 @@
+"""Asks the container engine what `up` and `run` must know about a project's volumes. Nothing is changed."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from datetime import datetime
+from pathlib import Path
+
+import attrs
+
+from swarmtui.agent.containers.data_uses import find_data_uses
+from swarmtui.agent.task.environment import TaskEnvironment
+from swarmtui.commands.deploy.declared_volumes import ask_engine
+from swarmtui.commands.deploy.project import LoadedProject
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.up.checkouts import Checkout
+from swarmtui.commands.up.plan import State
+from swarmtui.datadir.directory_id import directory_id
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.markers.shared_volumes import SharedVolumes
+from swarmtui.engine.adopted_volumes import RANDOM_NAME
+from swarmtui.engine.api import Engine
+from swarmtui.engine.labels import CLUSTER, COMPOSE_DIRECTORY, COMPOSE_PROJECT, Owner
+from swarmtui.engine.named_volumes import find_volume, is_named_volume
+from swarmtui.engine.one_writer import DataUse
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.specs import Mount, ServiceSpec
+
+HOW_TO_USE = "to use one, set its `name` under the top-level `volumes`"
+
+
+def container_mounts(services: Iterable[ServiceSpec]) -> list[Mount]:
+    templates = (service.task_template for service in services if service.task_template.is_container)
+    return [mount for template in templates for mount in template.container_spec.mounts]
+
+
+def named_mounts(services: Iterable[ServiceSpec]) -> list[Mount]:
+    return list(
+        {(one.source, one.external): one for one in filter(is_named_volume, container_mounts(services))}.values()
+    )
+
+
+def first_node_environment(project: LoadedProject, manifest: Manifest) -> TaskEnvironment:
+    node = manifest.nodes[0]
+    return TaskEnvironment(manifest, node, Layout(project.directory).node(node.name).directory, {})
+
+
+async def read_uses(
+    context: Context, project: LoadedProject, manifest: Manifest, shared: SharedVolumes
+) -> list[DataUse]:
+    mounts, env = container_mounts(project.services.values()), first_node_environment(project, manifest)
+    return await ask_engine(context, lambda engine: find_data_uses(engine, mounts, env, shared)) or []
+
+
+async def with_compose_history(context: Context, checkout: Checkout, name: str, base: Path) -> Checkout:
+    """Add what Compose's containers and volumes show about the directory in which it ran this project."""
+
+    async def ask(engine: Engine) -> Checkout:
+        containers = await engine.list_containers({COMPOSE_PROJECT: name})
+        places = {directory_id(Path(place)) for one in containers if (place := one["Labels"].get(COMPOSE_DIRECTORY))}
+        volumes = [one for one in await engine.list_volumes({COMPOSE_PROJECT: name}) if CLUSTER not in one["Labels"]]
+        created = [datetime.fromisoformat(one["CreatedAt"]).timestamp() for one in volumes if one.get("CreatedAt")]
+        own = directory_id(base)
+        return attrs.evolve(
+            checkout,
+            compose_ran_here=own in places,
+            compose_ran_elsewhere=bool(places - {own, None}),
+            younger_than_volumes_s=own.born_ns / 1e9 - max(created) if own is not None and created else 0.0,
+        )
+
+    return await ask_engine(context, ask) or checkout
+
+
+async def describe_existing_data(
+    context: Context, project: LoadedProject, manifest: Manifest, state: State
+) -> list[str]:
+    """Return notes on the volumes that exist already: those that the cluster takes over, and those that it leaves."""
+
+    async def ask(engine: Engine) -> list[str]:
+        volumes = [await find_volume(engine, mount, manifest) for mount in named_mounts(project.services.values())]
+        composes = [one.name for one in volumes if one.owner is Owner.COMPOSE and manifest.uses_compose_volumes]
+        notes = [f"using volumes created by Docker Compose: {', '.join(composes)}"] if composes else []
+        if state is State.DELETED and (own := [one.name for one in volumes if one.owner is Owner.THIS_CLUSTER]):
+            notes.append(f"using the volumes of this directory's earlier cluster: {', '.join(own)}")
+        if not state.has_cluster:
+            notes += await _orphan_volume_notes(context, engine, manifest)
+            notes += await _anonymous_volume_notes(engine, manifest)
+        return notes
+
+    return await ask_engine(context, ask) or []
+
+
+async def _orphan_volume_notes(context: Context, engine: Engine, manifest: Manifest) -> list[str]:
+    """Report volumes left by an unregistered cluster of the same name, which may have been moved and not deleted."""
+    known = {manifest.id[:8], *(cluster.id[:8] for cluster in context.machine.clusters())}
+    pattern = re.compile(rf"{re.escape(manifest.name)}-([a-z0-9]{{8}})_.+")
+    names = (one["Name"] for one in await engine.list_volumes({}))
+    orphans = [name for name in names if (match := pattern.fullmatch(name)) and match[1] not in known]
+    earlier = f"an earlier cluster named {manifest.name} left volumes that this one does not use"
+    return [f"{earlier}: {', '.join(orphans)}; {HOW_TO_USE}"] if orphans else []
+
+
+async def _anonymous_volume_notes(engine: Engine, manifest: Manifest) -> list[str]:
+    project = manifest.compose_project
+    containers = await engine.list_containers({COMPOSE_PROJECT: project}) if project else []
+    volumes = [
+        f"{mount['Name']} ({container['Names'][0].lstrip('/')}:{mount['Destination']})"
+        for container in containers
+        for mount in container.get("Mounts") or ()
+        if RANDOM_NAME.fullmatch(mount.get("Name") or "")
+    ]
+    return [f"not using Docker Compose's anonymous volumes: {', '.join(volumes)}; {HOW_TO_USE}"] if volumes else []

@@ -1,0 +1,204 @@
+"""Gathers the facts that the plans of `up` and `run` depend on. Nothing is changed."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Mapping
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.commands.deploy.data_rules import shared_volumes_of
+from swarmtui.commands.deploy.network_check import find_network_problem
+from swarmtui.commands.deploy.project import LoadedProject
+from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.machine.deleted_cluster import wait_until_ended
+from swarmtui.commands.machine.machine import permission_advice
+from swarmtui.commands.selection.identity import stated_name
+from swarmtui.commands.selection.project import Selection
+from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
+from swarmtui.commands.up.hints import hosts_hint, inactive_venv_note
+from swarmtui.commands.up.plan import DataFacts, Source, State, UpFacts
+from swarmtui.commands.waiting.polling import POLL_S
+from swarmtui.datadir.host_info import is_same_directory
+from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.engine.one_writer import warning_texts
+from swarmtui.objects.dependencies import dependency_graph
+from swarmtui.objects.manifest import Manifest, NodeEntry
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.states import NodeRole
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.file_text import is_yaml
+from swarmtui.project.stated_name import compose_name
+from swarmtui.util.errors import ExpectedError
+from swarmtui.util.git import in_main_worktree
+
+HOST_ANSWER_TIMEOUT_S = 5.0
+
+
+@attrs.frozen
+class DataSurvey:
+    """The facts about the project's data, with what to tell the user if the command goes on."""
+
+    facts: DataFacts
+    project: LoadedProject  # its file says whether a new cluster uses Compose's volumes
+    notes: tuple[str, ...] = ()
+
+
+async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFacts, DataSurvey]:
+    state, host_version = await _ask_host(context, project)
+    survey = await survey_data(context, project, state)
+    services = project.file.services if project.file is not None else {}
+    is_running = state is State.RUNNING
+    is_writable = not state.has_cluster or os.access(project.directory, os.W_OK)
+    unwritable = "" if is_writable else f"{project.directory} is not writable: {permission_advice(project.directory)}"
+    facts = UpFacts(
+        data=survey.facts,
+        source=_source_of(project),
+        has_containers=_has_containers(project.services),
+        needs_images=project.file is not None and _needs_images(project.file),
+        host_version=host_version,
+        permission_problem=unwritable,
+        port_problem="" if is_running else await _find_port_problem(context, services, project.directory),
+    )
+    hints = (
+        "" if is_running else hosts_hint(services),
+        inactive_venv_note(project.base, project.services, context.place.environment),
+        unwritable and f"{unwritable}; otherwise its managers will eventually fail",
+    )
+    return facts, attrs.evolve(survey, notes=(*survey.notes, *filter(None, hints)))
+
+
+async def read_state(context: Context, project: LoadedProject) -> State:
+    """Return the directory's state, without asking its host whether it is stopping."""
+    if project.copied is not None:
+        return State.COPY
+    has_ended = project.former is None or await wait_until_ended(context, project.former, project.directory)
+    if project.cluster_exists:  # checked last, because another `up` may have created it meanwhile
+        return State.RUNNING if context.machine.is_running(project.directory) else State.STOPPED
+    if project.former is None:
+        return State.NO_CLUSTER
+    return State.DELETED if has_ended else State.ENDING
+
+
+async def _ask_host(context: Context, project: LoadedProject) -> tuple[State, str | None]:
+    """Return the state and the host's version, once the host, if any, has answered or exited.
+
+    A killed process can take a while to exit, so only an answer shows that the cluster is still running. A host that
+    does neither is reported by the next step that needs it.
+    """
+    state = await read_state(context, project)
+    with trio.move_on_after(HOST_ANSWER_TIMEOUT_S):
+        while state is State.RUNNING:
+            try:
+                async with context.machine.connect(project.directory) as cluster:
+                    report = await cluster.host.report()
+            except ExpectedError:
+                await trio.sleep(POLL_S)
+                state = await read_state(context, project)
+            else:
+                return State.STOPPING if report.is_shutting_down else State.RUNNING, report.version
+    return state, None
+
+
+async def survey_data(context: Context, project: LoadedProject, state: State) -> DataSurvey:
+    """Look at the volumes and directories that the project's services would use.
+
+    An engine that does not answer yields no facts. Each task then makes the same checks when it starts.
+    """
+    if state is State.NO_CLUSTER:
+        project = await _with_compose_volumes_decided(context, project)
+    manifest, file = _manifest_after_creation(context, project, state), project.file
+    facts = DataFacts(name=manifest.name, state=state, identity=project.identity)
+    if file is None or not _has_containers(file.services):
+        return DataSurvey(facts, project)
+    from swarmtui.commands.up import engine_facts  # loads an HTTP client
+
+    services, is_running = file.services.values(), state is State.RUNNING
+    network = await find_network_problem(context, services, manifest if is_running else None)
+    missing, warnings = await find_declared_volume_problems(context, services, project.base, manifest)
+    uses = await engine_facts.read_uses(context, project, manifest, shared_volumes_of(file))
+    existing = [] if is_running else await engine_facts.describe_existing_data(context, project, manifest, state)
+    facts = attrs.evolve(facts, uses=tuple(uses), missing=tuple(filter(None, (network, *missing))))
+    return DataSurvey(facts, project, (*warnings, *existing, *warning_texts(uses)))
+
+
+def _manifest_after_creation(context: Context, project: LoadedProject, state: State) -> Manifest:
+    """Return the cluster's manifest, or what a new one will say about its volumes. A new ID matches no label."""
+    file = project.copied or project.file
+    if state.has_cluster or file is None:
+        return context.machine.manifest(project.directory)
+    planned = Manifest(
+        id="",
+        name=file.name,
+        profile=file.profile,
+        created_at=0,
+        nodes=(NodeEntry(id="", name="n1", role=NodeRole.MANAGER, address=""),),
+        base_directory=file.base_directory,
+        compose_project=file.compose_project,
+        uses_compose_volumes=file.uses_compose_volumes,
+        uses_compose_names=bool(file.compose_project),
+    )
+    return project.former.continued_by(planned) if project.former is not None else planned
+
+
+async def _with_compose_volumes_decided(context: Context, project: LoadedProject) -> LoadedProject:
+    file = project.file
+    if file is None or not file.compose_project or project.backup is not None:
+        return project
+    others = (context.machine.manifest(one.directory) for one in context.machine.clusters())
+    checkout = Checkout(
+        are_volumes_taken=any(
+            one.uses_compose_volumes and one.compose_project == file.compose_project for one in others
+        ),
+        is_linked_worktree=_name_in_main_worktree(context, project) == file.compose_project,
+    )
+    if _has_containers(file.services):
+        from swarmtui.commands.up.engine_facts import with_compose_history  # loads an HTTP client
+
+        checkout = await with_compose_history(context, checkout, file.compose_project, project.base)
+    return attrs.evolve(project, file=attrs.evolve(file, uses_compose_volumes=gets_compose_volumes(checkout)))
+
+
+def _name_in_main_worktree(context: Context, project: LoadedProject) -> str | None:
+    """Return the name that the same files give the project in Git's main worktree, if this is a linked one."""
+    if (main := in_main_worktree(project.base)) is None or context.place.project.name:
+        return None
+    files = tuple(main / os.path.relpath(path, project.base) for path in project.paths)
+    stated = stated_name(context, Selection(main / DIRECTORY_NAME, files))
+    return compose_name(stated.name if stated is not None else main.name)
+
+
+def _source_of(project: LoadedProject) -> Source:
+    if project.file_to_apply is None:
+        return Source.NOTHING
+    if project.first_path is None:
+        return Source.BUILT_IN
+    return Source.COMPOSE_FILE if is_yaml(project.first_path.name) else Source.OTHER_FILE
+
+
+def _has_containers(services: Mapping[str, ServiceSpec]) -> bool:
+    return any(service.task_template.is_container for service in services.values())
+
+
+def _needs_images(file: ClusterFile) -> bool:
+    return bool(file.builds) or any(spec.task_template.container_spec.pull_policy for spec in file.services.values())
+
+
+async def _find_port_problem(context: Context, services: Mapping[str, ServiceSpec], directory: Path) -> str:
+    """Describe a dependency's published port that another cluster holds, or return ""."""
+    needed_by = {other: name for name, others in dependency_graph(services.values()).items() for other in others}
+    for name in sorted(needed_by.keys() & services.keys()):
+        fixed = (one for one in services[name].endpoint_spec.ports if not one.published_range)
+        for port in (one.published_port for one in fixed if one.protocol == "tcp"):
+            other = context.machine.cluster_at_port(port) if await context.machine.is_port_open(port) else None
+            if other is not None and not is_same_directory(other, directory):
+                return (
+                    f"port {port} of {name} is taken by the cluster in {other.parent}, and {needed_by[name]} "
+                    "would connect to that cluster; publish another port, "
+                    f"or stop it with: swarmtui down --cluster {shlex.quote(str(other.parent))}"
+                )
+    return ""

@@ -1,0 +1,47 @@
+"""Applies the options of `up` that change the project's file, and checks those that name its services."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
+from swarmtui.commands.deploy.project import LoadedProject
+from swarmtui.commands.deploy.timing import with_timing_profile
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.parsing.tables import typo_hint
+
+
+def with_up_options(context: Context, project: LoadedProject, options: UpOptions) -> LoadedProject:
+    """Return the project as `up` is to start it. Raises CommandFailed if the options or its ports are invalid."""
+    _check_service_names(project, options)
+    project = _with_scale(project, options)
+    existing = context.machine.manifest(project.directory) if project.cluster_exists else None
+    file = with_timing_profile(project.file, options.timing, existing)
+    if file is not None:
+        refuse_port_conflicts(file.services)
+    return attrs.evolve(project, file=file)
+
+
+def _with_scale(project: LoadedProject, options: UpOptions) -> LoadedProject:
+    """Apply --scale as if it were in the file, so that the next `up` restores the file's count, as in Compose."""
+    for name, replicas in options.scale:
+        from swarmtui.commands.options.service import scaled_spec
+
+        if project.file is None or name not in project.services:
+            raise CommandFailed(f"--scale: no such service: {name}; {typo_hint(name, project.services)}")
+        services = {**project.services, name: scaled_spec(project.services[name], replicas)}
+        project = attrs.evolve(project, file=attrs.evolve(project.file, services=services))
+    return project
+
+
+def _check_service_names(project: LoadedProject, options: UpOptions) -> None:
+    for name in options.reset:
+        if name not in project.services:
+            raise CommandFailed(f"--reset: no such service in the file: {name}; {typo_hint(name, project.services)}")
+    name = options.exit_code_from
+    if project.file is not None and name in project.file.others:
+        raise WrongUsage(f"--exit-code-from: {name} is not among the services to start; add it to the command")
+    if name and name not in project.services:
+        raise WrongUsage(f"--exit-code-from: no such service: {name}; {typo_hint(name, project.services)}")

@@ -1,0 +1,166 @@
+"""What `up` does. `plan_up` turns the facts into steps or a refusal, and neither reads nor changes anything.
+
+A refusal therefore leaves everything as it was. Every step can be repeated, or run by two commands at once: creation is
+atomic, the host holds a lock, and a service that the other command has created is reused.
+"""
+
+from __future__ import annotations
+
+import enum
+
+import attrs
+
+from swarmtui.commands.framework.refusal import Reason, Refusal
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.selection.identity import Identity, Intent, identity_refusal
+from swarmtui.engine.one_writer import DataUse, refusal_text
+from swarmtui.version import __version__, rank
+
+
+class State(enum.Enum):
+    """What the project's directory holds."""
+
+    NO_CLUSTER = enum.auto()
+    COPY = enum.auto()  # a copy of another directory's cluster, which becomes a separate one
+    DELETED = enum.auto()  # its cluster was deleted and has ended, but left volumes
+    ENDING = enum.auto()  # its cluster was deleted, but the host or a `run` of it is still there
+    STOPPED = enum.auto()
+    STOPPING = enum.auto()
+    RUNNING = enum.auto()
+
+    @property
+    def has_cluster(self) -> bool:
+        return self in (State.STOPPED, State.STOPPING, State.RUNNING)
+
+
+class Source(enum.Enum):
+    """Where the services come from."""
+
+    NOTHING = enum.auto()  # the cluster starts with the services that it has
+    COMPOSE_FILE = enum.auto()
+    OTHER_FILE = enum.auto()  # a cluster.toml or a Procfile
+    BUILT_IN = enum.auto()  # the default cluster, or one that --managers and --workers describe
+
+
+@attrs.frozen(kw_only=True)
+class DataFacts:
+    """Whose data the command would start on. `run` decides by these facts too."""
+
+    name: str
+    state: State
+    identity: Identity | None = None
+    uses: tuple[DataUse, ...] = ()
+    missing: tuple[str, ...] = ()  # an error for each declared volume or network that cannot be used
+
+
+@attrs.frozen(kw_only=True)
+class UpFacts:
+    data: DataFacts
+    source: Source
+    has_containers: bool = False
+    needs_images: bool = False  # some are built, or have a pull policy
+    host_version: str | None = None  # None if no host has answered
+    permission_problem: str = ""  # why `.swarmtui/` cannot be written
+    port_problem: str = ""  # which port of a dependency another cluster holds
+
+
+class Prepare(enum.Enum):
+    """The steps before the host starts (`create`)."""
+
+    CREATE_CLUSTER = enum.auto()
+    TAKE_BACK_VOLUMES = enum.auto()  # also removes the containers and networks that the deleted cluster left
+    RECORD_PROJECT = enum.auto()  # writes the marker files that the host, the nodes and later commands read
+    CLAIM_NAMES = enum.auto()  # creates the named volumes, and reports each name of Compose's that is taken
+
+
+class Apply(enum.Enum):
+    """The steps once there is a leader (`apply`). After them, `up` waits until the services are healthy."""
+
+    COMPARE_SETTINGS = enum.auto()
+    STOP_REMOVED_SERVICES = enum.auto()
+    REMOVE_ORPHANS = enum.auto()
+    WRITE_SERVICES = enum.auto()  # with --scale, and with new tasks for --force-recreate or a newer image
+    RESTART_CHANGED_PROGRAMS = enum.auto()  # those that this shell's PATH resolves differently
+    START_IF_ALL_STOPPED = enum.auto()
+    START_NAMED_SERVICES = enum.auto()
+    REPORT_STOPPED_SERVICES = enum.auto()
+
+
+@attrs.frozen
+class UpPlan:
+    """The steps, in order. The host is started, if it is not running, after `prepare`."""
+
+    provides_images: bool  # builds and pulls come first, so that a failed one creates nothing
+    prepare: tuple[Prepare, ...]
+    may_upgrade: bool  # the running host is restarted if it is older, unless the user declines
+    apply: tuple[Apply, ...]
+
+
+def plan_up(facts: UpFacts, options: UpOptions) -> UpPlan | Refusal:
+    if refusal := data_refusal(facts.data) or _start_refusal(facts):
+        return refusal
+    return UpPlan(
+        provides_images=facts.needs_images or (bool(options.pull) and facts.has_containers),
+        prepare=(*creation_steps(facts.data.state), *([Prepare.CLAIM_NAMES] if facts.has_containers else [])),
+        may_upgrade=facts.data.state is State.RUNNING and facts.host_version != __version__,
+        apply=_apply_steps(facts, options),
+    )
+
+
+def data_refusal(facts: DataFacts) -> Refusal | None:
+    """Apply the rules of one identity and one writer."""
+    if facts.identity is not None and (refusal := identity_refusal(facts.identity, Intent.CHANGE)):
+        return refusal
+    if facts.state is State.ENDING:
+        return Refusal(Reason.STOPPING, f"the deleted cluster {facts.name} still uses its volumes; try again later")
+    if text := refusal_text(facts.uses):
+        return Refusal(Reason.IN_USE, text)
+    return Refusal(Reason.MISSING, "\n".join(facts.missing)) if facts.missing else None
+
+
+def _start_refusal(facts: UpFacts) -> Refusal | None:
+    name, state = facts.data.name, facts.data.state
+    if state is State.STOPPING:
+        return Refusal(Reason.STOPPING, f"the cluster {name} is stopping; try again when it is down")
+    if state is State.RUNNING:
+        return version_refusal(name, facts.host_version)
+    if facts.permission_problem:
+        return Refusal(Reason.NOT_WRITABLE, facts.permission_problem)
+    # A second checkout would connect to the first one's database, and migrate it.
+    return Refusal(Reason.PORT_TAKEN, facts.port_problem) if facts.port_problem else None
+
+
+def version_refusal(name: str, host_version: str | None) -> Refusal | None:
+    """One cluster must never run two versions, because they might apply the log differently."""
+    if host_version is None or rank(host_version) <= rank(__version__):
+        return None
+    problem = f"{name} runs swarmtui {host_version}, and this is {__version__}"
+    return Refusal(Reason.NEWER_CLUSTER, f"{problem}: use the newer one; nothing was changed")
+
+
+def creation_steps(state: State) -> tuple[Prepare, ...]:
+    """Return the steps after which the directory has a cluster of its own, which knows the project."""
+    steps = {
+        Prepare.CREATE_CLUSTER: not state.has_cluster,
+        Prepare.TAKE_BACK_VOLUMES: state is State.DELETED,
+        Prepare.RECORD_PROJECT: True,
+    }
+    return tuple(step for step, is_needed in steps.items() if is_needed)
+
+
+def _apply_steps(facts: UpFacts, options: UpOptions) -> tuple[Apply, ...]:
+    if facts.source is Source.NOTHING:
+        return ()
+    was_running, is_compose = facts.data.state is State.RUNNING, facts.source is Source.COMPOSE_FILE
+    starts_named = bool(options.names) and not options.for_run  # `run` leaves a stopped dependency stopped
+    steps = {
+        Apply.COMPARE_SETTINGS: True,
+        Apply.STOP_REMOVED_SERVICES: not was_running,
+        Apply.REMOVE_ORPHANS: options.remove_orphans and facts.source is not Source.BUILT_IN,
+        Apply.WRITE_SERVICES: True,
+        Apply.RESTART_CHANGED_PROGRAMS: was_running,
+        Apply.START_IF_ALL_STOPPED: was_running and is_compose and not options.names,  # as after `docker compose stop`
+        Apply.START_NAMED_SERVICES: starts_named,
+        Apply.REPORT_STOPPED_SERVICES: not starts_named,
+    }
+    return tuple(step for step, is_needed in steps.items() if is_needed)

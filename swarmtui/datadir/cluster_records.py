@@ -1,0 +1,170 @@
+"""Remembers a cluster beyond its `.swarmtui/`, so that the project's next cluster finds the volumes that are left.
+
+    STATE/records/CLUSTER_ID.json     written by `up`, `run` and `down`; outlives `git clean`
+    PROJECT/.swarmtui/kept.json       written by a `down --volumes` that kept some volumes
+
+With the second file, `.swarmtui/` is a *remainder*: it holds no cluster, only that record and the kept volumes of
+processes. A record applies only to the very directory for which it was written, not to another one at the same path.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from itertools import islice
+from pathlib import Path
+
+import attrs
+
+from swarmtui.datadir.directory_id import DirectoryId, directory_id
+from swarmtui.datadir.files import PRIVATE_DIRECTORY
+from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.datadir.manifest_file import has_manifest
+from swarmtui.datadir.markers.adopted_volumes import adopted_volumes, record_adopted_volume
+from swarmtui.datadir.markers.home import exists_elsewhere, forget_home, record_home
+from swarmtui.datadir.markers.image_engines import image_engines, record_image_engine
+from swarmtui.datadir.markers.kept_volumes import keep_volume, kept_volumes
+from swarmtui.datadir.markers.volume_engines import record_volume_engine, volume_engines
+from swarmtui.datadir.output_directory import ORPHAN_AGE_MAX_S
+from swarmtui.datadir.user_state import state_directory
+from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.objects.manifest import Manifest
+from swarmtui.storage.files import replace_file
+
+REMAINDER_NAME = "kept.json"
+RECORDS_MAX = 10_000  # the most records that are read
+
+
+@attrs.frozen(kw_only=True)
+class ClusterRecord:
+    """What identifies a cluster's volumes. The last four fields are copies of its marker files."""
+
+    manifest: Manifest
+    project: DirectoryId | None
+    engines: tuple[str, ...] = ()
+    image_engines: tuple[str, ...] = ()
+    kept: tuple[str, ...] = ()
+    adopted: Mapping[str, str] = {}
+
+    @property
+    def directory(self) -> Path:
+        """The path that `.swarmtui/` had when the record was written."""
+        return Path(self.manifest.home)
+
+    def continued_by(self, new: Manifest) -> Manifest:
+        """Return a new cluster's manifest with everything that the names and labels of the volumes depend on."""
+        old = self.manifest.with_home(new.home)
+        return attrs.evolve(
+            new,
+            id=old.id,
+            name=old.name,
+            compose_project=old.compose_project,
+            uses_compose_volumes=old.uses_compose_volumes,
+            uses_compose_names=old.uses_compose_names,
+            former_homes=old.former_homes,
+        )
+
+    def restore_markers(self, directory: Path) -> None:
+        """Write the marker files into a new `.swarmtui/`. Raises OSError."""
+        for address in self.engines:
+            record_volume_engine(directory, address)
+        for address in self.image_engines:
+            record_image_engine(directory, address)
+        for name in self.kept:
+            keep_volume(directory, name)
+        for name, key in self.adopted.items():
+            record_adopted_volume(directory, key, name)
+
+
+def describe_cluster(directory: Path, manifest: Manifest, engines: Iterable[str] = ()) -> ClusterRecord:
+    """Return the record of the cluster in this `.swarmtui/`. `engines` may get volumes of it later."""
+    return ClusterRecord(
+        manifest=attrs.evolve(manifest.with_home(str(directory)), nodes=()),
+        project=directory_id(directory.parent),
+        engines=tuple(sorted({*volume_engines(directory), *engines})),
+        image_engines=tuple(image_engines(directory)),
+        kept=tuple(sorted(kept_volumes(directory))),
+        adopted=adopted_volumes(directory),
+    )
+
+
+def remember_cluster(directory: Path, manifest: Manifest, engines: Iterable[str] = ()) -> None:
+    """Record the cluster in this `.swarmtui/`, as far as the directories can be written."""
+    with suppress(OSError):
+        record_home(directory, manifest.id)
+    save_record(describe_cluster(directory, manifest, engines))
+
+
+def prune_records(now: float) -> None:
+    """Forget the deleted clusters that had no containers, once their output has expired too."""
+    for record in _deleted_clusters():
+        with suppress(OSError):
+            is_old = now - _record_path(record.manifest.id).stat().st_mtime > ORPHAN_AGE_MAX_S
+            if is_old and not record.engines and not record.directory.exists():
+                forget_record(record.manifest.id)
+
+
+def save_record(record: ClusterRecord) -> None:
+    """Save the record in the state directory, if that is writable."""
+    path = _record_path(record.manifest.id)
+    if _read(path) != record:
+        with suppress(OSError):
+            for parent in (state_directory(), path.parent):
+                parent.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
+            replace_file(path, encode_json(record).encode())
+
+
+def forget_record(cluster_id: str) -> None:
+    forget_home(cluster_id)
+    with suppress(OSError):
+        _record_path(cluster_id).unlink()
+
+
+def write_remainder(directory: Path, record: ClusterRecord) -> None:
+    """Save the record in a `.swarmtui/` whose cluster is about to be deleted. Raises OSError."""
+    replace_file(directory / REMAINDER_NAME, encode_json(record).encode())
+
+
+def read_remainder(directory: Path) -> ClusterRecord | None:
+    """Return the record of a remainder, unless it was copied from another project's directory."""
+    record = _read(directory / REMAINDER_NAME) if is_remainder(directory) else None
+    return record if record is not None and record.project == directory_id(directory.parent) else None
+
+
+def is_remainder(directory: Path) -> bool:
+    try:
+        return (directory / REMAINDER_NAME).is_file() and not has_manifest(directory)
+    except OSError:
+        return False
+
+
+def former_clusters(project: Path) -> list[ClusterRecord]:
+    """Return the deleted clusters of a project's directory, the most recent first."""
+    own, remainder = directory_id(project), read_remainder(project / DIRECTORY_NAME)
+    found = [one for one in _deleted_clusters() if one.project == own] if own is not None and own.is_proof else []
+    if remainder is None:
+        return found
+    return [remainder, *(one for one in found if one.manifest.id != remainder.manifest.id)]
+
+
+def abandoned_clusters() -> list[ClusterRecord]:
+    """Return the clusters whose project directory has been deleted, or moved to another disk."""
+    return [one for one in _deleted_clusters() if directory_id(one.directory.parent) != one.project]
+
+
+def _deleted_clusters() -> list[ClusterRecord]:
+    """Return the records of the clusters whose `.swarmtui/` is not known to exist."""
+    records = filter(None, map(_read, islice(_record_path("").parent.glob("*.json"), RECORDS_MAX)))
+    deleted = (one for one in records if not exists_elsewhere(one.manifest.id))
+    return sorted(deleted, key=lambda one: one.manifest.created_at, reverse=True)
+
+
+def _record_path(cluster_id: str) -> Path:
+    return state_directory() / "records" / f"{cluster_id}.json"
+
+
+def _read(path: Path) -> ClusterRecord | None:
+    try:
+        return decode_json(path.read_bytes(), ClusterRecord)
+    except (OSError, MalformedObject):
+        return None

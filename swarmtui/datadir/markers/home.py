@@ -1,0 +1,70 @@
+"""Records which directory the cluster last started in, so that a copy can be told from the original.
+
+The record has a second hard link in the user's state directory. Its link count shows whether the original still
+exists, wherever it has been moved to. There is no second link if the two directories are on different file systems.
+"""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from pathlib import Path
+
+import attrs
+
+from swarmtui.datadir.directory_id import DirectoryId, directory_id
+from swarmtui.datadir.files import PRIVATE_DIRECTORY
+from swarmtui.datadir.user_state import state_directory
+from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.storage.files import replace_file
+
+FILE_NAME = "home.json"
+MOVED_NAME, COPIED_NAME = "moved", "copied"  # the user creates one of these if swarmtui cannot tell
+
+
+@attrs.frozen
+class Home:
+    cluster: DirectoryId | None  # of `.swarmtui/`
+    project: DirectoryId | None  # of its parent
+
+
+def read_home(directory: Path) -> Home | None:
+    """Return the record, or None for a cluster that has not started since an earlier release."""
+    try:
+        return decode_json((directory / FILE_NAME).read_bytes(), Home)
+    except (OSError, MalformedObject):
+        return None
+
+
+def record_home(directory: Path, cluster_id: str) -> None:
+    """Record this `.swarmtui/` as the cluster's own. Raises OSError."""
+    home, link = Home(directory_id(directory), directory_id(directory.parent)), _link_path(cluster_id)
+    if read_home(directory) != home:
+        replace_file(directory / FILE_NAME, encode_json(home).encode())
+    (directory / MOVED_NAME).unlink(missing_ok=True)
+    with suppress(OSError):
+        link.unlink(missing_ok=True)
+        for parent in (state_directory(), link.parent):
+            parent.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
+        os.link(directory / FILE_NAME, link)
+
+
+def exists_elsewhere(cluster_id: str, directory: Path | None = None) -> bool | None:
+    """Whether the cluster's own `.swarmtui/` still exists and is not `directory`. None if that is unknown."""
+    try:
+        link = _link_path(cluster_id).stat()
+    except OSError:
+        return None
+    with suppress(OSError):
+        if directory is not None and os.path.samestat(link, (directory / FILE_NAME).stat()):
+            return link.st_nlink > 2
+    return link.st_nlink > 1
+
+
+def forget_home(cluster_id: str) -> None:
+    with suppress(OSError):
+        _link_path(cluster_id).unlink()
+
+
+def _link_path(cluster_id: str) -> Path:
+    return state_directory() / "homes" / cluster_id

@@ -1,0 +1,42 @@
+"""Deletes a `.swarmtui/`, or all of it but a remainder (`cluster_records`)."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Collection
+from pathlib import Path
+
+from swarmtui.datadir.cluster_records import REMAINDER_NAME, ClusterRecord, is_remainder, write_remainder
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.manifest_file import has_manifest
+from swarmtui.datadir.markers import kept_volumes
+from swarmtui.objects.templates import VOLUMES_DIRECTORY
+
+
+def remove_cluster_directory(directory: Path, record: ClusterRecord | None, volumes: Collection[str]) -> None:
+    """Delete the directory. With a `record` of kept volumes, leave that and the named `volumes`. Raises OSError."""
+    if not (has_manifest(directory) or is_remainder(directory)):
+        return
+    spared = {directory / name for name in (REMAINDER_NAME, ".gitignore")} if record is not None else set()
+    if record is not None:
+        write_remainder(directory, record)
+    if volumes:
+        spared |= {directory / VOLUMES_DIRECTORY, directory / kept_volumes.DIRECTORY_NAME}
+        for volume in (directory / VOLUMES_DIRECTORY).iterdir():
+            if volume.name not in volumes:
+                _remove(volume)
+    # The files that identify the cluster go last, so that an interrupted command can be repeated.
+    last = (Layout(directory).manifest, directory / REMAINDER_NAME)
+    for path in sorted(
+        set(directory.iterdir()) - spared, key=lambda path: (path.name != VOLUMES_DIRECTORY, path in last)
+    ):
+        _remove(path)
+    if record is None:
+        directory.rmdir()
+
+
+def _remove(path: Path) -> None:
+    if path.is_dir() and not path.is_symlink():
+        shutil.rmtree(path)
+    else:
+        path.unlink()

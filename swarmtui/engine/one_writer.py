@@ -1,0 +1,140 @@
+"""One writer: nothing starts on a writable volume or data directory while another run of the project writes to it.
+
+Two databases on one directory corrupt it, and their lock files do not help, because containers cannot see each other's
+processes. Another run is Docker Compose, another checkout or a temporary cluster. This module only decides;
+`agent.containers.data_uses` gathers the facts.
+"""
+
+from __future__ import annotations
+
+import enum
+import re
+import shlex
+from collections.abc import Iterable
+
+import attrs
+
+
+class Runner(enum.Enum):
+    """What started a container."""
+
+    CLUSTER = enum.auto()
+    TEMPORARY_CLUSTER = enum.auto()
+    ONE_OFF = enum.auto()  # `swarmtui run` in a project that has no cluster
+    COMPOSE = enum.auto()
+    OTHER = enum.auto()  # such as `docker run`
+
+
+@attrs.frozen
+class Run:
+    """One run of a project. Any of the texts may be empty if it is not known."""
+
+    runner: Runner
+    cluster_id: str = ""
+    project: str = ""  # its name
+    directory: str = ""
+    repository: str = ""  # see `util.git.place_in_repository`
+
+
+class Relation(enum.Enum):
+    SAME_RUN = enum.auto()
+    SAME_PROJECT = enum.auto()
+    UNRELATED = enum.auto()
+
+
+class Sharing(enum.Enum):
+    """Why a volume or directory may have several writers."""
+
+    EXTERNAL = enum.auto()
+    ALLOWED = enum.auto()  # it is listed in `allow_volumes`
+    SOURCE = enum.auto()  # it is the project's directory or contains it, is a build context, or has files in Git
+    NO_DATA = enum.auto()  # it is a single file, a socket, or a directory of sockets or devices
+
+
+@attrs.frozen(kw_only=True)
+class DataUse:
+    """A container's writable mount of something that we want to write to as well."""
+
+    data: str  # for messages: "volume shop_data" or "directory /srv/shop/pgdata"
+    key: str  # what `allow_volumes` would have to list
+    container: str
+    run: Run
+    relation: Relation
+    is_running: bool = True
+    sharing: Sharing | None = None
+    is_composes_volume: bool = False
+
+
+class Verdict(enum.Enum):
+    SHARE = enum.auto()
+    WARN = enum.auto()
+    REFUSE = enum.auto()
+
+
+def relation_between(ours: Run, theirs: Run) -> Relation:
+    if ours.cluster_id and ours.cluster_id == theirs.cluster_id:
+        return Relation.SAME_RUN
+    is_same_directory = bool(ours.directory) and ours.directory == theirs.directory
+    if is_same_directory and {ours.runner, theirs.runner} in ({Runner.ONE_OFF}, {Runner.ONE_OFF, Runner.CLUSTER}):
+        return Relation.SAME_RUN  # `run` shares the volumes of its own directory's cluster
+    has_same_name = bool(ours.project) and _letters(ours.project) == _letters(theirs.project)
+    is_checkout = bool(ours.repository) and ours.repository == theirs.repository
+    return Relation.SAME_PROJECT if is_same_directory or has_same_name or is_checkout else Relation.UNRELATED
+
+
+def _letters(name: str) -> str:
+    """Drop the punctuation, in which a cluster's name can differ from Compose's name for the same directory."""
+    return re.sub("[^a-z0-9]", "", name.lower())
+
+
+def judge_use(use: DataUse) -> Verdict:
+    if use.relation is Relation.SAME_RUN or use.sharing is not None:
+        return Verdict.SHARE
+    if not use.is_running:
+        # Nothing can keep `docker compose up` from starting its stopped container beside ours.
+        is_composes = use.relation is Relation.SAME_PROJECT and use.run.runner is Runner.COMPOSE
+        return Verdict.WARN if is_composes else Verdict.SHARE
+    # A container that `docker run` started on Compose's volume is probably the same database, run by hand.
+    is_by_hand = use.is_composes_volume and use.run.runner is Runner.OTHER
+    return Verdict.REFUSE if use.relation is Relation.SAME_PROJECT or is_by_hand else Verdict.WARN
+
+
+def refusal_text(uses: Iterable[DataUse]) -> str:
+    """Return why nothing may start, or ""."""
+    use = next((one for one in uses if judge_use(one) is Verdict.REFUSE), None)
+    if use is None:
+        return ""
+    share = f"if both may write to it, add {use.key} to `allow_volumes` under `x-swarmtui` or [cluster]"
+    return f"{use.data} is in use by {_describe_user(use)}; {_how_to_stop(use)}; {share}"
+
+
+def warning_texts(uses: Iterable[DataUse]) -> list[str]:
+    texts = (
+        f"{use.data} is also in use by {_describe_user(use)}, and two databases on it would corrupt it"
+        if use.is_running
+        else f"`docker compose up` would start the stopped container {use.container} as a second writer of {use.data}; "
+        f"remove it with: {_compose_down(use.run)}"
+        for use in uses
+        if judge_use(use) is Verdict.WARN
+    )
+    return list(dict.fromkeys(texts))
+
+
+def _describe_user(use: DataUse) -> str:
+    owner = {Runner.CLUSTER: "the cluster", Runner.TEMPORARY_CLUSTER: "a temporary cluster"}.get(use.run.runner)
+    where = f" of {owner} in {use.run.directory}" if owner and use.run.directory else ""
+    return f"container {use.container}{where}"
+
+
+def _how_to_stop(use: DataUse) -> str:
+    if use.run.runner is Runner.COMPOSE:
+        return f"stop it with: {_compose_down(use.run)}"
+    if use.run.runner is Runner.CLUSTER and use.run.directory:
+        return f"stop it with: swarmtui down --cluster {shlex.quote(use.run.directory)}"
+    if use.run.runner is Runner.TEMPORARY_CLUSTER:
+        return "wait until its test has ended"
+    return f"stop it with: docker stop {use.container}"
+
+
+def _compose_down(run: Run) -> str:
+    return f"docker compose -p {run.project} down"

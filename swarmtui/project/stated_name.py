@@ -1,0 +1,74 @@
+"""Reads the project name that a command states, by Compose's precedence: `-p`, COMPOSE_PROJECT_NAME, the files' `name`.
+
+Most commands that change something read it, so the parsers are imported only for a file that may have a name.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+
+import attrs
+
+from swarmtui.objects.manifest import Manifest
+from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
+from swarmtui.project.file_text import FileText, is_yaml
+
+NAME_OPTION, NAME_VARIABLE = "--project-name", "COMPOSE_PROJECT_NAME"
+_MAY_HAVE_NAME = re.compile(r"\bname\W*[:=]")
+
+
+@attrs.frozen
+class StatedName:
+    name: str  # empty if a file's `name` is an unset variable
+    source: str  # for messages
+
+    @property
+    def is_from_file(self) -> bool:
+        return self.source not in (NAME_OPTION, NAME_VARIABLE)
+
+    def is_name_of(self, cluster: Manifest, directory: str) -> bool:
+        """Whether this names the cluster. One that no Compose file created also answers to its directory's name."""
+        return self.name == cluster.name or compose_name(self.name) == (
+            cluster.compose_project or compose_name(directory) or cluster.name
+        )
+
+
+def read_stated_name(files: Sequence[FileText], environment: Mapping[str, str], option: str) -> StatedName | None:
+    """Return the stated name, or None if the directory names the project. `option` is the value of -p."""
+    if option:
+        return StatedName(option, NAME_OPTION)
+    is_compose = bool(files) and is_yaml(files[0].name)
+    if is_compose and environment.get(NAME_VARIABLE):
+        return StatedName(environment[NAME_VARIABLE], NAME_VARIABLE)
+    for file in reversed(files):
+        if _MAY_HAVE_NAME.search(file.text) and (is_yaml(file.name) or not is_compose):
+            for written in _written_names(file):
+                with suppress(InvalidInterpolation):  # reported when the whole project is read
+                    return StatedName(interpolate(written, environment, set()), f"the name in {file.name}")
+    return None
+
+
+def compose_name(text: str) -> str:
+    """Normalize a name as Compose does: `My Shop.v2` becomes `myshopv2`."""
+    return re.sub("[^a-z0-9_-]", "", text.lower()).lstrip("_-")
+
+
+def _written_names(file: FileText) -> Iterator[str]:
+    """Yield the name of each of the file's documents, the last first."""
+    from swarmtui.parsing.located import Source
+    from swarmtui.parsing.tables import InvalidClusterFile
+
+    names: list[object] = []
+    with suppress(InvalidClusterFile):  # reported when the whole project is read
+        if is_yaml(file.name):
+            from swarmtui.parsing.yaml import read_yaml
+
+            names = [name.value for one in read_yaml(file.text, Source(file.name)) if (name := one.get("name"))]
+        else:
+            from swarmtui.parsing.toml import read_toml
+
+            cluster = read_toml(file.text).get("cluster")
+            names = [cluster.get("name")] if isinstance(cluster, dict) else []
+    yield from (name for name in reversed(names) if isinstance(name, str))

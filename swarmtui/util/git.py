@@ -1,0 +1,42 @@
+"""Asks Git about a directory. Without Git or a repository, every answer is empty. These functions block."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from pathlib import Path
+
+TIMEOUT_S = 10.0
+
+
+def tracked_files(directory: Path) -> list[Path]:
+    """Return the files below the directory that Git tracks."""
+    return [directory / name for name in _ask(directory, "ls-files", "-z").split("\0") if name]
+
+
+def place_in_repository(directory: Path) -> str:
+    """Return a text that is the same for this directory in every clone and worktree of its repository."""
+    first_commit = _ask(directory, "rev-list", "--max-parents=0", "--first-parent", "HEAD").strip()
+    return first_commit and f"{first_commit}:{_ask(directory, 'rev-parse', '--show-prefix').strip()}"
+
+
+def in_main_worktree(directory: Path) -> Path | None:
+    """Return the same directory in the repository's main worktree, or None unless this is a linked worktree."""
+    root = next((one for one in (directory, *directory.parents) if os.path.lexists(one / ".git")), None)
+    if root is None or not (root / ".git").is_file():
+        return None
+    common = Path(root, _ask(root, "rev-parse", "--git-common-dir").strip())
+    return common.parent / directory.relative_to(root) if common.name == ".git" else None
+
+
+def _ask(directory: Path, *arguments: str) -> str:
+    # A Git hook exports variables that point to its own repository, and `core.fsmonitor` would run a program.
+    environment = {key: value for key, value in os.environ.items() if not key.startswith("GIT_")}
+    command = ["git", "-c", "core.fsmonitor=false", "-C", str(directory), *arguments]
+    try:
+        done = subprocess.run(
+            command, stdin=subprocess.DEVNULL, capture_output=True, env=environment, timeout=TIMEOUT_S, check=True
+        )
+    except (OSError, subprocess.SubprocessError):
+        return ""
+    return os.fsdecode(done.stdout)

@@ -1,0 +1,160 @@
+"""Which mounts of other containers count as a second writer, with real directories and a real Git repository."""
+
+from __future__ import annotations
+
+import shutil
+import socket
+import subprocess
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import attrs
+import pytest
+
+from swarmtui.agent.containers.data_uses import find_data_uses, run_labels
+from swarmtui.agent.task.environment import TaskEnvironment
+from swarmtui.client.discovery import register_cluster
+from swarmtui.datadir.manifest_file import encode_manifest
+from swarmtui.datadir.markers.shared_volumes import SharedVolumes
+from swarmtui.engine.labels import CLUSTER, COMPOSE_DIRECTORY, COMPOSE_PROJECT, TASK
+from swarmtui.engine.one_writer import Verdict, judge_use
+from swarmtui.objects.specs import Mount
+from swarmtui.objects.states import MountType
+from tests.agent.containers.test_named_volumes import COMPOSES, DATA, NEW, FakeVolumeEngine
+from tests.agent.fakes import NODE
+
+pytestmark = pytest.mark.skipif(shutil.which("git") is None, reason="not installed: git")
+
+HASH = "com.docker.compose.config-hash"
+COMPOSE = {COMPOSE_PROJECT: "shop", HASH: "1"}
+TRACKED = {"src/app.py": "pass", "pgdata/.gitkeep": "", "uploads/README.md": "Uploads", "empty/marker": "", "a.db": "x"}
+
+
+def git(directory: Path, *words: str) -> None:
+    user = ("-c", "user.name=Test", "-c", "user.email=test@example.com")
+    subprocess.run(["git", *user, *words], cwd=directory, check=True, capture_output=True)
+
+
+@pytest.fixture(scope="module")
+def shop(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    shop = tmp_path_factory.mktemp("uses") / "shop"
+    for name, text in TRACKED.items():
+        (shop / name).parent.mkdir(parents=True, exist_ok=True)
+        (shop / name).write_text(text)
+    for words in ("init", "add .", "commit -m first", "worktree add ../feature", "clone . ../clone"):
+        git(shop, *words.split())
+    for name in ("api", "sockets", "pgdata/base"):
+        (shop / name).mkdir()
+    with socket.socket(socket.AF_UNIX) as server, pytest.MonkeyPatch.context() as patch:
+        patch.chdir(shop)  # the path of a socket is limited in length
+        server.bind("sockets/.s.PGSQL.5432")
+    (shop / "sockets/.s.PGSQL.5432.lock").touch()
+    (shop / "link").symlink_to("pgdata")
+    return shop
+
+
+class Engine(FakeVolumeEngine):
+    def __init__(self, container: Mapping[str, Any], device: str) -> None:
+        super().__init__(shop_data=COMPOSES)
+        self._container, self._device = container, device
+
+    async def list_containers(self, labels: Mapping[str, str], **filters: object) -> list[Any]:
+        return [self._container]
+
+    async def list_volumes(self, labels: Mapping[str, str]) -> list[Any]:
+        return [{"Name": "bound", "Driver": "local", "Options": {"o": "bind", "device": self._device}}]
+
+
+def bind(source: str, **fields: Any) -> Mount:
+    return Mount(MountType.BIND, source, "/data", **fields)
+
+
+async def verdict(
+    shop: Path, ours: Mount, theirs: str, labels: Mapping[str, str] = COMPOSE, state: str = "running", **options: Any
+) -> Verdict:
+    """Judge our mount beside a container that mounts `theirs`, which is a volume's name or a path in the project."""
+    is_bind = theirs.startswith((".", "/"))
+    place = {"Type": "bind", "Source": str(shop / theirs)} if is_bind else {"Type": "volume", "Name": theirs}
+    mounts = [{**place, "RW": options.pop("is_writable", True)}]
+    engine: Any = Engine({"Names": ["/db"], "State": state, "Labels": labels, "Mounts": mounts}, str(shop / "pgdata"))
+    env = TaskEnvironment(NEW, NODE, shop / ".swarmtui/nodes/n1", {})
+    uses = await find_data_uses(engine, [ours], env, SharedVolumes(**options))
+    return judge_use(uses[0]) if uses else Verdict.SHARE
+
+
+@pytest.mark.parametrize("source", ["./pgdata", "./uploads", "./empty", "./missing", "./api", "../outside", "./link"])
+async def test_a_directory_without_source_files_is_data(shop: Path, source: str) -> None:
+    assert await verdict(shop, bind(source), source) is Verdict.REFUSE
+
+
+@pytest.mark.parametrize(
+    "source", [".", "..", "./src", "./a.db", "./sockets", "./sockets/.s.PGSQL.5432", "/tmp", "/dev"]
+)
+async def test_source_single_files_and_sockets_are_shared(shop: Path, source: str) -> None:
+    assert await verdict(shop, bind(source), source) is Verdict.SHARE
+
+
+@pytest.mark.parametrize(
+    ("ours", "theirs", "expected"),
+    [
+        (bind("./pgdata"), "./link", Verdict.REFUSE),
+        (bind("./pgdata"), "./pgdata/base", Verdict.REFUSE),
+        (bind("./pgdata/base"), "./pgdata", Verdict.REFUSE),
+        (bind("./pgdata"), "bound", Verdict.REFUSE),
+        (attrs.evolve(DATA, source="mine", driver_opts={"o": "bind", "device": "./pgdata"}), "./link", Verdict.REFUSE),
+        (bind("./pgdata"), ".", Verdict.SHARE),
+        (bind("."), "./pgdata", Verdict.SHARE),
+        (bind("./pgdata"), "./pgdata2", Verdict.SHARE),
+        (bind("./pgdata", read_only=True), "./pgdata", Verdict.SHARE),
+        (DATA, "shop_data", Verdict.REFUSE),
+        (DATA, "shop_other", Verdict.SHARE),
+        (attrs.evolve(DATA, source="fixed", external=True), "fixed", Verdict.REFUSE),
+        (attrs.evolve(DATA, source="fixed", external=True, must_exist=True), "fixed", Verdict.SHARE),
+    ],
+)
+async def test_mounts_conflict_if_they_reach_the_same_data(shop: Path, ours: Mount, theirs: str, expected) -> None:
+    assert await verdict(shop, ours, theirs) is expected
+
+
+async def test_the_projects_files_can_allow_sharing(shop: Path) -> None:
+    assert await verdict(shop, bind("./api"), "./api", build_contexts=("api",)) is Verdict.SHARE
+    assert await verdict(shop, bind("./pgdata"), "./pgdata", build_contexts=(".",)) is Verdict.REFUSE
+    assert await verdict(shop, bind("./pgdata"), "./pgdata", allowed=("./link",)) is Verdict.SHARE
+    for name in ("data", "shop_data"):
+        assert await verdict(shop, DATA, "shop_data", allowed=(name,)) is Verdict.SHARE
+
+
+async def test_a_container_that_only_reads_is_no_second_writer(shop: Path) -> None:
+    assert await verdict(shop, DATA, "shop_data", is_writable=False) is Verdict.SHARE
+
+
+@pytest.mark.parametrize(
+    ("labels", "directory", "expected"),
+    [
+        ({COMPOSE_PROJECT: "shop", "io.podman.compose.config-hash": "1"}, "", Verdict.REFUSE),
+        ({COMPOSE_PROJECT: "other", HASH: "1"}, ".", Verdict.REFUSE),
+        ({COMPOSE_PROJECT: "feature", HASH: "1"}, "../feature", Verdict.REFUSE),
+        ({COMPOSE_PROJECT: "clone", HASH: "1"}, "../clone", Verdict.REFUSE),
+        ({COMPOSE_PROJECT: "src", HASH: "1"}, "src", Verdict.WARN),
+        ({COMPOSE_PROJECT: "blog", HASH: "1"}, "../blog", Verdict.WARN),
+        ({COMPOSE_PROJECT: "shop"}, "", Verdict.WARN),  # inherited from an image
+    ],
+)
+async def test_only_another_run_of_the_same_project_is_refused(shop: Path, labels, directory: str, expected) -> None:
+    place = {COMPOSE_DIRECTORY: str(shop / directory)} if directory else {}
+    assert await verdict(shop, bind("./pgdata"), "./pgdata", labels | place) is expected
+
+
+async def test_a_tasks_container_counts_from_its_creation(shop: Path) -> None:
+    temporary = attrs.evolve(NEW, name="shop-test", compose_project="", base_directory=str(shop))
+    labels = {CLUSTER: "other", TASK: "t1", **run_labels(temporary, Path("/elsewhere/.swarmtui"))}
+    for state, expected in (("created", Verdict.REFUSE), ("paused", Verdict.REFUSE), ("exited", Verdict.SHARE)):
+        assert await verdict(shop, bind("./pgdata"), "./pgdata", labels, state) is expected
+
+
+async def test_a_cluster_of_an_earlier_release_is_recognised_by_its_registration(shop: Path, tmp_path: Path) -> None:
+    (directory := tmp_path / ".swarmtui").mkdir()
+    (directory / "cluster.json").write_bytes(encode_manifest(attrs.evolve(NEW, id="earlier")))
+    register_cluster(directory)
+    assert await verdict(shop, bind("./pgdata"), "./pgdata", {CLUSTER: "earlier", TASK: "t1"}) is Verdict.REFUSE

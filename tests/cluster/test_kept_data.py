@@ -1,0 +1,187 @@
+"""What `down -v` and `git clean` leave is found again, and data has one writer. Real clusters and a real engine."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+import swarmtui
+from swarmtui.client import StartFailed
+from tests.cluster.conftest import RealCluster, ended
+from tests.cluster.test_containers import box, compose
+from tests.cluster.test_volumes import volumes
+from tests.container_engine import IMAGE, OwnEngine
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
+
+def enter(cluster: RealCluster, name: str) -> None:
+    cluster.directory /= name
+    cluster.directory.mkdir()
+
+
+def files(project: RealCluster, service: str, *directories: str) -> list[str]:
+    return project.run(
+        "exec", service, "sh", "-c", f"for one in {' '.join(directories)}; do ls $one; done"
+    ).stdout.split()
+
+
+def cluster_id(project: RealCluster) -> str:
+    return json.loads((project.data / "cluster.json").read_text())["id"]
+
+
+def test_the_volumes_of_an_inactive_profile_survive_and_are_used_again(project: RealCluster, engine: OwnEngine) -> None:
+    enter(project, "profiles")
+    services = {
+        "db": box(volumes=["data:/data", "/cache", "fixed:/fixed"]),
+        "search": box(volumes=["index:/data", "/cache"], profiles=["search"]),
+    }
+    compose(project, services, volumes={"data": {}, "index": {}, "fixed": {"name": "fixed-name"}})
+    project.run("up", "-d", "--profile", "search")
+    for service in services:
+        project.run("exec", service, "touch", "/data/named", "/cache/anonymous")
+
+    said = project.run("down", "-v").stderr
+    assert "profiles do not use, and the next `up` uses them again; delete them with: docker volume rm " in said
+    assert "given a `name`, and the next `up` uses them again; delete them with: docker volume rm fixed-name" in said
+    assert project.run("status", expect=4)
+    project.directory = project.directory.rename(project.directory.with_name("renamed"))
+    project.run("up", "-d", "--profile", "search")
+    assert files(project, "db", "/data", "/cache") == []
+    assert files(project, "search", "/data", "/cache") == ["named", "anonymous"]
+
+    project.run("down", "-v")
+    project.run("--profile", "*", "down", "-v")
+    assert [name for name in volumes(engine) if name.startswith(("profiles", "fixed"))] == ["fixed-name"]
+    assert not project.data.exists()
+
+
+def test_the_volumes_of_processes_follow_the_same_rules(cluster: RealCluster) -> None:
+    def program(volume: str, **more: object) -> dict[str, object]:
+        return {"command": "sleep 300", "volumes": [f"{volume}:/data"], **more}
+
+    services = {"db": program("data"), "search": program("index", profiles=["search"]), "mail": program("mail")}
+    compose(cluster, services, volumes={"data": {}, "index": {}, "mail": {"external": True}}, name="shop")
+    cluster.run("up", "-d", "--profile", "search")
+    cluster.run("kv", "put", "key", "value")
+    for name in ("data", "index", "mail"):
+        (cluster.data / "volumes" / name / "row").touch()
+    compose(cluster, services, volumes={"data": {}, "index": {}, "mail": {}}, name="shop")
+
+    assert f"rm -r {cluster.data}/volumes/index" in cluster.run("down", "-v").stderr
+    assert "swarmtui -p shop COMMAND" in cluster.run("up", "-d", "-p", "test", expect=1).stderr
+    cluster.run("up", "-d")
+    assert cluster.run("kv", "ls", "-q").stdout == ""
+    assert sorted(path.parent.name for path in cluster.data.glob("volumes/*/row")) == ["index", "mail"]
+    cluster.run("--profile", "search", "down", "-v")
+    assert [path.parent.name for path in cluster.data.glob("volumes/*/row")] == ["mail"]
+
+
+@pytest.mark.parametrize("state", ["stopped", "running", "killed"])
+def test_a_project_takes_its_volumes_back_after_git_clean(project: RealCluster, engine: OwnEngine, state: str) -> None:
+    enter(project, state)
+    compose(project, {"db": box(volumes=["data:/data", "/cache"])}, volumes={"data": {}})
+    project.run("up", "-d")
+    project.run("exec", "db", "touch", "/data/named", "/cache/anonymous")
+    id = cluster_id(project)
+    if state == "stopped":
+        project.run("down")
+    elif state == "killed":
+        project.kill_everything()
+    shutil.rmtree(project.data)
+
+    assert f"this directory's earlier cluster: {state}_data" in project.run("up", "-d").stderr
+    assert files(project, "db", "/data", "/cache") == ["named", "anonymous"]
+    assert engine.names(f"label=swarmtui.cluster={id}") == [f"{state}-db-1"]
+
+    project.kill_everything()
+    shutil.rmtree(project.data)
+    project.run("down", "-v")
+    assert not [name for name in volumes(engine) if name.startswith(state)]
+    assert state not in engine.docker("network", "ls").stdout.decode()
+    assert engine.names(f"label=swarmtui.cluster={id}") == []
+
+
+def test_a_refused_down_changes_nothing(project: RealCluster, engine: OwnEngine) -> None:
+    enter(project, "refused")
+    compose(project, {"db": box(volumes=["data:/data"])}, volumes={"data": {}})
+    project.run("up", "-d")
+    tasks = project.running("db")
+    engine.docker("create", "--name", "backup", "-v", "refused_data:/data", IMAGE, "true")
+    assert "refused_data is in use by container backup" in project.run("down", "-v", expect=1).stderr
+    engine.docker("rm", "backup")
+    (project.directory / "compose.yaml").write_text("services: {")
+    assert "the files say which volumes to keep" in project.run("down", "-v", expect=1).stderr
+    assert project.running("db") == tasks
+    assert "docker volume rm refused_data" in project.run("-p", "refused", "down", "-v").stderr
+
+
+def test_a_deleted_project_is_listed_until_its_output_is_deleted(project: RealCluster, engine: OwnEngine) -> None:
+    enter(project, "gone")
+    compose(project, {"db": box("echo password; exec sleep 300", volumes=["data:/data"])}, volumes={"data": {}})
+    project.run("up", "-d")
+    output = Path((project.data / "output-path").read_text())
+    project.run("down")
+    assert project.run("ls").stderr == ""
+    shutil.rmtree(project.directory)
+    project.directory = project.directory.parent
+    assert "have left output or volumes: gone" in project.run("ls").stderr
+    assert "docker volume rm gone_data" in project.run("-p", "gone", "down", "-v").stderr
+    assert (output.exists(), "gone_data" in volumes(engine), project.run("ls").stderr) == (False, True, "")
+
+
+@pytest.fixture
+def second(project: RealCluster, tmp_path: Path) -> Iterator[RealCluster]:
+    """Another project directory, with the same engine and state directory."""
+    second = RealCluster(tmp_path)
+    second.environment = project.environment
+    enter(second, "second")
+    yield second
+    ended(second)
+
+
+def test_a_second_checkout_does_not_start_on_the_first_ones_data(project: RealCluster, second: RealCluster) -> None:
+    enter(project, "first")
+    services = {"db": box(volumes=["../pgdata:/data"])}
+    for one in (project, second):
+        compose(one, services, name="shop")
+    project.run("up", "-d")
+    for words in ("up -d", "run db true"):
+        refusal = second.run(*words.split(), expect=1).stderr
+        assert f"container shop-db-1 of the cluster in {project.directory}" in refusal
+        assert "add ../pgdata to `allow_volumes`" in refusal
+    assert not second.data.exists()
+
+    project.run("stop", "db")
+    second.run("up", "-d")
+    assert f"of the cluster in {second.directory}" in project.run("start", "db", expect=1).stderr
+    compose(project, services, name="shop", **{"x-swarmtui": {"allow_volumes": ["../pgdata"]}})
+    project.run("up", "-d", "db")
+
+
+def test_an_unrelated_project_is_only_warned(project: RealCluster, second: RealCluster) -> None:
+    enter(project, "unrelated")
+    for one in (project, second):
+        compose(one, {"db": box(volumes=["../shared:/data"])})
+    project.run("up", "-d")
+    assert "is also in use by container unrelated-db-1" in second.run("up", "-d").stderr
+
+
+def test_a_test_shares_the_projects_source_but_not_its_live_data(project: RealCluster) -> None:
+    enter(project, "tested")
+    compose(project, {"db": box(volumes=["./pgdata:/data"]), "web": box(volumes=[".:/app"])})
+    project.run("up", "-d")
+    file, environment = project.directory / "compose.yaml", project.environment
+    with (
+        pytest.raises(StartFailed, match="pgdata is in use by container tested-db-1"),
+        swarmtui.start(file, environment=environment),
+    ):
+        pytest.fail("started")
+    for options in ({"services": ["web"]}, {"allow_volumes": ["./pgdata"]}):
+        with swarmtui.start(file, environment=environment, **options) as cluster:
+            assert cluster.services.list()
+    assert project.run("ls").stderr == ""

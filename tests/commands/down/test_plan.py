@@ -1,0 +1,98 @@
+"""The plan of `down`, for every combination of its facts. The expected results are the manual's rules, restated."""
+
+from __future__ import annotations
+
+import itertools
+from pathlib import Path
+
+import attrs
+import pytest
+
+from swarmtui.commands.down.plan import DownFacts, DownOptions, Rules, Step, Target, Volume, plan_down, why_kept
+from swarmtui.commands.framework.refusal import Reason, Refusal
+from swarmtui.commands.selection.identity import Identity
+from swarmtui.engine.labels import Owner, parse_slot_volume
+from swarmtui.objects.manifest import Manifest
+from swarmtui.project.stated_name import StatedName
+
+BOTH = (False, True)
+KINDS = {
+    "named": Volume(name="shop_data", engine="e", key="data"),
+    "anonymous": Volume(name="shop-aaaaaaaa_db.1.0badf00d.k3v9x2ab", engine="e", service="db"),
+    "of a process": Volume(name="data", key="data"),
+}
+USED = {"named": "container_volumes", "anonymous": "services", "of a process": "process_volumes"}
+
+
+def identities() -> list[Identity]:
+    differences = itertools.product((None, StatedName("test", "-p")), (None, Path("/shop/mail/compose.yaml")), BOTH)
+    return [
+        Identity(cluster="shop", base=Path("/shop"), other_name=name, included_file=file, has_other_files=has_files)
+        for name, file, has_files in differences
+    ]
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_volume_is_deleted_only_if_it_is_ours_unprotected_and_used(kind: str) -> None:
+    protections = ("none", "by its key", "by its name", "earlier", "unreadable files")
+    for owner, protection, used_as, is_reset in itertools.product(Owner, protections, (*USED.values(), None), BOTH):
+        volume = attrs.evolve(KINDS[kind], owner=owner, is_recorded_as_protected=protection == "earlier")
+        protected = {"by its key": {"data"}, "by its name": {volume.name}}.get(protection, {"other"})
+        rules = Rules(
+            is_full_reset=is_reset,
+            protected=None if protection == "unreadable files" else frozenset(protected),
+            **({used_as: frozenset({"db" if used_as == "services" else "data"})} if used_as else {}),
+        )
+        is_unprotected = protection == "none" or (protection == "by its key" and kind == "anonymous")
+        expected = owner is Owner.THIS_CLUSTER and is_unprotected and (is_reset or used_as == USED[kind])
+        if protection == "unreadable files":  # only what a cluster.toml cannot declare external is certain to be ours
+            expected = owner is Owner.THIS_CLUSTER and is_reset and kind != "named"
+        assert (why_kept(volume, rules) is None) == expected, (volume, rules)
+
+
+def test_down_refuses_exactly_if_a_rule_forbids_it_and_deletes_only_with_volumes() -> None:
+    rules = Rules(container_volumes=frozenset({"data"}))
+    in_use = [attrs.evolve(KINDS["named"], key=key, outside_user="backup") for key in ("data", "unused")]
+    options = [
+        DownOptions(volumes=a, remove_orphans=b, rmi=c) for a, b, c in itertools.product(BOTH, BOTH, ("", "all"))
+    ]
+    combinations = itertools.product(Target, identities(), ("", "line 3: bad"), (KINDS["named"], *in_use), options)
+    for target, identity, problem, volume, option in combinations:
+        facts = DownFacts(
+            name="shop", target=target, identity=identity, rules=rules, volumes=(volume,), file_problem=problem
+        )
+        reasons = {
+            Reason.OTHER_NAME: identity.other_name,
+            Reason.INCLUDED: identity.included_file,
+            Reason.OTHER_FILES: option.volumes and identity.has_other_files,
+            Reason.STOPPING: target is Target.ENDING,
+            Reason.UNREADABLE: option.volumes and problem,
+            Reason.IN_USE: option.volumes and volume is in_use[0],
+        }
+        plan = plan_down(facts, option)
+        if any(reasons.values()):
+            assert isinstance(plan, Refusal)
+            assert reasons[plan.reason]
+            continue
+        assert (plan[:1] == (Step.CONFIRM,)) == (Step.DELETE_DATA in plan) == option.volumes
+        assert not option.volumes or plan[-1] is Step.DELETE_DATA, "nothing is deleted under a running task"
+        assert (Step.STOP in plan) == (target is Target.CLUSTER)
+        if target is Target.COPY:  # every other step would reach the original's processes, containers or images
+            assert set(plan) <= {Step.CONFIRM, Step.DELETE_DATA}
+
+
+@pytest.mark.parametrize(
+    ("name", "service"),
+    [
+        ("shop-aaaaaaaa_db.1.0badf00d.k3v9x2ab", "db"),
+        ("shop-aaaaaaaa_db.12.0badf00d.deadbeef.12345678", "db"),
+        ("shop-aaaaaaaa_api.v2.n0de1d00.0badf00d.k3v9x2ab", "api.v2"),
+        ("shop-aaaaaaaa_blog_db.1.0badf00d.k3v9x2ab", "blog_db"),
+        ("db.1.0badf00d", "db"),
+        ("shop-aaaaaaaa_data", None),
+        ("shop_db.1", None),
+    ],
+)
+def test_an_anonymous_volume_is_traced_to_its_service(name: str, service: str | None) -> None:
+    slot = parse_slot_volume(name, Manifest(id="aaaaaaaabbbb", name="shop", profile="", created_at=0, nodes=()))
+    assert (slot and slot.service) == service

@@ -1,0 +1,102 @@
+"""The plans of `up` and `run`, for every combination of their facts. The expected results are the manual's rules."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+
+import attrs
+
+from swarmtui.commands.framework.refusal import Reason, Refusal
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.run.plan import RunFacts, plan_run
+from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
+from swarmtui.commands.up.plan import Apply, DataFacts, Prepare, Source, State, UpFacts, plan_up
+from swarmtui.engine.one_writer import DataUse, Relation, Run, Runner
+from swarmtui.version import __version__
+from tests.commands.down.test_plan import BOTH, identities
+
+WITHOUT_CLUSTER = (State.NO_CLUSTER, State.COPY, State.DELETED)
+USE = DataUse(data="volume v", key="v", container="c", run=Run(Runner.COMPOSE), relation=Relation.SAME_PROJECT)
+USES = ((), (USE,), (attrs.evolve(USE, relation=Relation.UNRELATED),), (attrs.evolve(USE, is_running=False),))
+
+
+def all_data_facts() -> Iterator[tuple[DataFacts, dict[Reason, object]]]:
+    """Yield each combination, with whether each reason to refuse applies."""
+    for state, identity, uses, missing in itertools.product(State, (None, *identities()), USES, ((), ("no v",))):
+        reasons = {
+            Reason.OTHER_NAME: identity and identity.other_name,
+            Reason.STOPPING: state is State.ENDING,
+            Reason.IN_USE: uses == (USE,),
+            Reason.MISSING: missing,
+        }
+        yield DataFacts(name="shop", state=state, identity=identity, uses=uses, missing=missing), reasons
+
+
+def is_refused(plan: object, reasons: dict[Reason, object]) -> bool:
+    """Check that the plan is a refusal exactly if a reason applies, and that it gives such a reason."""
+    assert isinstance(plan, Refusal) == any(reasons.values()), (plan, reasons)
+    assert not isinstance(plan, Refusal) or reasons[plan.reason]
+    return isinstance(plan, Refusal)
+
+
+def test_up_refuses_exactly_if_a_rule_forbids_it() -> None:
+    others = list(itertools.product((None, "0.7.0", __version__, "99.0.0"), ("", "read-only"), ("", "taken")))
+    for (data, reasons), (version, permission, port) in itertools.product(all_data_facts(), others):
+        is_running = data.state is State.RUNNING
+        facts = UpFacts(
+            data=data,
+            source=Source.COMPOSE_FILE,
+            host_version=version,
+            permission_problem=permission,
+            port_problem=port,
+        )
+        more = {
+            Reason.STOPPING: data.state in (State.ENDING, State.STOPPING),
+            Reason.NEWER_CLUSTER: is_running and version == "99.0.0",
+            Reason.NOT_WRITABLE: permission and not is_running,
+            Reason.PORT_TAKEN: port and not is_running,
+        }
+        if not is_refused(plan := plan_up(facts, UpOptions()), reasons | more):
+            assert (plan.prepare[0] is Prepare.CREATE_CLUSTER) == (data.state in WITHOUT_CLUSTER)
+            assert (Prepare.TAKE_BACK_VOLUMES in plan.prepare) == (data.state is State.DELETED)
+            assert plan.may_upgrade == (is_running and version != __version__)
+
+
+def test_up_starts_a_stopped_service_only_if_it_is_named_or_compose_stopped_them_all() -> None:
+    states = (*WITHOUT_CLUSTER, State.STOPPED, State.RUNNING)
+    for state, source, names, for_run, orphans in itertools.product(states, Source, ((), ("web",)), BOTH, BOTH):
+        facts = UpFacts(data=DataFacts(name="shop", state=state), source=source)
+        steps = plan_up(facts, UpOptions(names=names, for_run=for_run, remove_orphans=orphans)).apply
+        if source is Source.NOTHING:
+            assert steps == ()
+            continue
+        assert (Apply.START_NAMED_SERVICES in steps) == (bool(names) and not for_run)
+        is_composes_restart = state is State.RUNNING and source is Source.COMPOSE_FILE and not names
+        assert (Apply.START_IF_ALL_STOPPED in steps) == is_composes_restart
+        assert (Apply.REMOVE_ORPHANS in steps) == (orphans and source is not Source.BUILT_IN)
+        # A renamed service needs the ports and volumes of its old self.
+        assert not {Apply.REMOVE_ORPHANS, Apply.STOP_REMOVED_SERVICES} & set(steps[steps.index(Apply.WRITE_SERVICES) :])
+
+
+def test_run_refuses_like_up_and_creates_a_cluster_only_for_volumes() -> None:
+    for (data, reasons), has_dependencies, has_volumes in itertools.product(all_data_facts(), BOTH, BOTH):
+        plan = plan_run(RunFacts(data=data, has_dependencies=has_dependencies, needs_cluster_volumes=has_volumes))
+        if not is_refused(plan, reasons):
+            creates = has_volumes and not has_dependencies and data.state in WITHOUT_CLUSTER
+            assert (Prepare.CREATE_CLUSTER in plan.prepare) == bool(plan.prepare) == creates
+            assert (Prepare.TAKE_BACK_VOLUMES in plan.prepare) == (creates and data.state is State.DELETED)
+            assert plan.starts_dependencies == has_dependencies
+
+
+def test_composes_volumes_go_to_one_checkout_and_not_to_an_evident_second_one() -> None:
+    for taken, here, elsewhere, worktree, younger_s in itertools.product(*[BOTH] * 4, (-86_400, 5, 86_400)):
+        checkout = Checkout(
+            are_volumes_taken=taken,
+            compose_ran_here=here,
+            compose_ran_elsewhere=elsewhere,
+            is_linked_worktree=worktree,
+            younger_than_volumes_s=younger_s,
+        )
+        is_second = not here and (elsewhere or worktree or younger_s == 86_400)
+        assert gets_compose_volumes(checkout) == (not taken and not is_second), checkout

@@ -1,0 +1,60 @@
+"""The rule of one writer, for every combination of its facts."""
+
+from __future__ import annotations
+
+import itertools
+
+from swarmtui.engine.one_writer import (
+    DataUse,
+    Relation,
+    Run,
+    Runner,
+    Sharing,
+    refusal_text,
+    relation_between,
+    warning_texts,
+)
+
+BOTH = (False, True)
+
+
+def test_runs_are_of_one_project_if_they_share_a_name_a_directory_or_a_repository() -> None:
+    own_runners = (Runner.CLUSTER, Runner.TEMPORARY_CLUSTER, Runner.ONE_OFF)
+    for ours, theirs, name, directory, repository in itertools.product(own_runners, Runner, *[BOTH] * 3):
+        one = Run(ours, "1", "my-shop", "/shop", "commit")
+        other = Run(theirs, "2", "my_shop" * name, "/shop" if directory else "/other", "commit" * repository)
+        runners = {ours, theirs}
+        if directory and Runner.ONE_OFF in runners and runners <= {Runner.ONE_OFF, Runner.CLUSTER}:
+            expected = Relation.SAME_RUN
+        else:
+            expected = Relation.SAME_PROJECT if name or directory or repository else Relation.UNRELATED
+        assert relation_between(one, other) is expected, (one, other)
+        assert relation_between(one, one) is Relation.SAME_RUN
+
+
+def test_facts_that_are_unknown_on_both_sides_relate_nothing() -> None:
+    assert relation_between(Run(Runner.ONE_OFF), Run(Runner.OTHER)) is Relation.UNRELATED
+
+
+def test_another_run_of_the_project_is_refused_and_an_unrelated_writer_is_reported() -> None:
+    for runner, relation, is_running, sharing, is_composes in itertools.product(
+        Runner, Relation, BOTH, (None, *Sharing), BOTH
+    ):
+        use = DataUse(
+            data="directory /shop/pgdata",
+            key="./pgdata",
+            container="shop-db-1",
+            run=Run(runner, "2", "shop", "/other"),
+            relation=relation,
+            is_running=is_running,
+            sharing=sharing,
+            is_composes_volume=is_composes,
+        )
+        conflicts = sharing is None and relation is not Relation.SAME_RUN
+        is_rival = relation is Relation.SAME_PROJECT or (is_composes and runner is Runner.OTHER)
+        may_restart = relation is Relation.SAME_PROJECT and runner is Runner.COMPOSE
+        refusal, warnings = refusal_text([use]), warning_texts([use])
+        assert bool(refusal) == (conflicts and is_running and is_rival), use
+        assert bool(warnings) == (conflicts and (not is_rival if is_running else may_restart)), use
+        assert all("shop-db-1" in text and "/shop/pgdata" in text for text in (refusal, *warnings) if text)
+        assert not refusal or "add ./pgdata to `allow_volumes`" in refusal
