@@ -16,6 +16,7 @@ SPACIOUS = 42  # minimum height for blank lines between the log's rows
 TABLE_EDGES = 3  # rows for the frame and the header
 LIST_ROWS_MIN = 8
 STORY_ROWS_MIN, STORY_ROWS = 2, 5
+WIDE_LOWER_ROWS_MIN = 2 * STORY_ROWS + 1  # what the wide layout needs below the log
 
 Regions = dict[int, Region]
 
@@ -50,7 +51,7 @@ def arrange(needs: Needs) -> Regions:
     if needs.is_full:
         return {needs.active: area}
     if needs.layout is Layout.RAFT:
-        is_roomy = needs.height - needs.nodes[-1] - needs.managers - TABLE_EDGES >= 2 * STORY_ROWS + 1
+        is_roomy = _rows_below_log(needs) >= WIDE_LOWER_ROWS_MIN
         arrange_raft = _arrange_wide_raft if needs.width >= WIDE and is_roomy else _arrange_narrow_raft
         return arrange_raft(needs, area)
     if needs.layout is Layout.SWARM:
@@ -65,6 +66,11 @@ def stack_panes(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regio
         if min(height, area.height) > 0:
             regions[pane], area = area.split_horizontal(min(height, area.height))
     return regions, area
+
+
+def _rows_below_log(needs: Needs) -> int:
+    """Return the rows that the nodes and a log without blank rows leave."""
+    return needs.height - needs.nodes[-1] - needs.managers - TABLE_EDGES
 
 
 def _arrange_narrow_raft(needs: Needs, area: Region) -> Regions:
@@ -91,8 +97,9 @@ def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
 
     The graph is dropped if the user has selected Tasks, Output or Events.
     """
-    is_spacious = area.height >= SPACIOUS
-    log = needs.managers + TABLE_EDGES + (needs.managers - 1) * is_spacious
+    blank_rows = needs.managers - 1
+    is_spacious = area.height >= SPACIOUS and _rows_below_log(needs) - blank_rows >= WIDE_LOWER_ROWS_MIN
+    log = needs.managers + TABLE_EDGES + blank_rows * is_spacious
     if needs.lists_entries:
         log = max(log, area.height - needs.nodes[-1] - 2 * STORY_ROWS - 2)
     regions, area = stack_panes(area, [(NODES, needs.nodes[-1]), (RAFT, log)])
