@@ -12,7 +12,7 @@ From the public interface down:
     lock_claim        the rules of a lock, and key_changes those of a watch; the simulator runs both
     power, health     kill, stop and restart services and tasks; wait until they are healthy
     targets           resolves an argument such as leader, web or web.2
-    status, quorum    query all nodes and determine the leader and the fault tolerance
+    status            queries all nodes; `swarmtui.health` judges their answers
     replicated_state  reads, writes and watches records through any manager; lookups reads single keys
     elections         retries a linearizable read until there is a leader
     requests/         batches requests, finds the leader, and retries a write until its outcome is known

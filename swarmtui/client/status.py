@@ -1,24 +1,26 @@
 """Queries the host and all nodes concurrently and summarizes the cluster's status.
 
-The timeout is short, and is extended only while the answers do not yet show who leads (see `quorum`). It is longest if
-not even the host answers, because the machine must then be busy. A manager that does not answer is shown as the leader
+The timeout is short, and is extended only while the answers do not yet show who leads (`health.assessment`). It is
+longest if not even the host answers, because the machine must then be busy. A silent manager is shown as the leader
 sees it, and a worker as `unknown`. Only the host decides that a node is down, paused or stopped; without the host, a
 refused connection counts as down.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from typing import TYPE_CHECKING
 
 import attrs
 import trio
 
 from swarmtui.client.errors import ClientError, NoQuorum, NotReached
-from swarmtui.client.quorum import Quorum as Quorum  # re-exported for compatibility
-from swarmtui.client.quorum import QuorumAssessment, assess_quorum
-from swarmtui.objects.counting import completed_slot_count, down_nodes, replica_counts, task_counts
-from swarmtui.objects.jobs import describe_job, run_progress
+from swarmtui.health.assessment import Quorum as Quorum  # the public classes are re-exported
+from swarmtui.health.assessment import QuorumAssessment, assess_quorum
+from swarmtui.health.status import ClusterStatus as ClusterStatus
+from swarmtui.health.status import NodeStatus as NodeStatus
+from swarmtui.health.status import ServiceStatus as ServiceStatus
+from swarmtui.health.status import service_status
+from swarmtui.objects.counting import down_nodes, task_counts
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -41,54 +43,6 @@ _POWERED_OFF = {
     Power.STOPPED: "stopped",
     Power.PAUSED: "paused",
 }
-
-
-@attrs.frozen
-class NodeStatus:
-    """One node's status. `state` is leader, follower, candidate, learner, worker, down, paused, stopped or unknown.
-    `disk` says why its disk rejects writes, and is otherwise empty."""
-
-    name: str
-    id: str
-    address: str
-    pid: int | None
-    role: str
-    state: str
-    term: int | None
-    commit: int | None
-    applied: int | None
-    last: int | None
-    availability: str
-    status: str
-    disk: str = ""
-    why: str = ""  # why the node is not running, according to the host
-
-
-@attrs.frozen
-class ServiceStatus:
-    name: str
-    running: int
-    wanted: int
-    stopped: bool = False  # stopped by the user
-    completed: int = 0  # tasks that finished successfully and will not be restarted
-    job: str = ""  # a description of a job's progress; "" for other services
-
-
-@attrs.frozen
-class ClusterStatus:
-    """The fields of `swarmtui status --format json`. `ports` lists problems with published ports."""
-
-    cluster: str
-    name: str
-    term: int
-    leader: str | None
-    quorum: Quorum
-    stale: bool
-    nodes: tuple[NodeStatus, ...]
-    services: tuple[ServiceStatus, ...]
-    tasks: dict[str, int]
-    faults: tuple[str, ...]
-    ports: tuple[str, ...] = ()
 
 
 async def gather_status(cluster: Connections) -> tuple[ClusterStatus, Records | None, HostReport | None]:
@@ -259,11 +213,3 @@ def _node_state(
     if node_id in assessment.heard:
         return "leader" if node_id == assessment.leader else "follower"
     return "unknown"
-
-
-def service_status(service: Service, tasks: Collection[Task], down: Collection[str]) -> ServiceStatus:
-    own = [task for task in tasks if task.service_id == service.id]
-    if service.is_job:
-        run, counts = run_progress(service, own), replica_counts(service, own, down)
-        return ServiceStatus(service.name, *counts, service.stopped, run.completed, describe_job(service, run))
-    return ServiceStatus(service.name, *replica_counts(service, own, down), service.stopped, completed_slot_count(own))

@@ -15,7 +15,7 @@ from itertools import accumulate
 from typing import IO
 
 from swarmtui.commands.framework.output import Progress, ProgressLine, ProjectProgress
-from swarmtui.commands.framework.slot_progress import SlotMark
+from swarmtui.health.slot_progress import SlotMark
 from swarmtui.interpreter.formats import table_lines
 from swarmtui.util.screen_text import one_line
 

@@ -19,8 +19,8 @@ import trio
 from swarmtui.cli import run_command
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Column, Document, Failure, Inspection, Line, Listing, Note, Progress, Row
-from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.commands.registry import REGISTRY
+from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.interpreter.formats import parse_format
 from swarmtui.interpreter.grammar import UsageProblem, parse, split_line
 from swarmtui.interpreter.terminal import Terminal

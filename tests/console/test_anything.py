@@ -8,7 +8,6 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from swarmtui.commands.framework.quorum import Quorum, QuorumHealth
 from swarmtui.console.actions.risk import predict
 from swarmtui.console.drawing.ink import Pen, fit_to_width
 from swarmtui.console.keys.commands import Invocation
@@ -17,6 +16,7 @@ from swarmtui.console.model.fold import Model
 from swarmtui.console.model.lanes import Lane, lane_cells
 from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.health.quorum import Quorum, QuorumHealth
 from swarmtui.objects.membership import majority
 from swarmtui.wire.node_calls import LogLine, LogLines
 from tests.console.fake_cluster import ScriptedCluster

@@ -9,7 +9,6 @@ import attrs
 import pytest
 
 from swarmtui.commands.framework.output import ProgressLine, ProjectProgress
-from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.console.actions import programs
 from swarmtui.console.actions.dispatch import merge_one_word_lines
@@ -19,6 +18,7 @@ from swarmtui.console.keys.user_keys import parse_custom_keys
 from swarmtui.console.layouts import Layout, initial_layout
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
 from swarmtui.console.panes.line_widget import LineWidget
+from swarmtui.health.slot_progress import SlotMark
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.grammar import parse
 from swarmtui.interpreter.progress import PlainProgress

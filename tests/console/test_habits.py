@@ -4,10 +4,10 @@ import attrs
 import pytest
 from textual.driver import Driver
 
-from swarmtui.commands.query.service_health import Kind, Trouble
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge
+from swarmtui.health.troubles import Kind, Trouble
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.driver import wait_for_text
 

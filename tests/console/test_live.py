@@ -22,12 +22,12 @@ import psutil
 import pytest
 
 from swarmtui.client.discovery import read_manifest
-from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.start import open_console
+from swarmtui.health.quorum import QuorumHealth
 from tests.cluster.conftest import RealCluster, ended
 from tests.waiting import wait_for
 

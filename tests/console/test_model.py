@@ -9,7 +9,6 @@ import attrs
 import pytest
 
 import swarmtui.console.model
-from swarmtui.commands.framework.quorum import Quorum, QuorumHealth
 from swarmtui.console.actions.risk import predict
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.faults import largest_side_size
@@ -17,6 +16,7 @@ from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.model.services import shorten_error
+from swarmtui.health.quorum import Quorum, QuorumHealth
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
 from swarmtui.util.durations import format_age, format_duration

@@ -10,7 +10,7 @@ import random
 
 import pytest
 
-from swarmtui.commands.framework.quorum import Quorum
+from swarmtui.health.quorum import Quorum
 from swarmtui.raft.options import RaftOptions
 from swarmtui.sim.cluster import SimulatedCluster
 from swarmtui.sim.parameters import Parameters

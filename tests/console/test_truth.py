@@ -5,13 +5,13 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, MarkSeen, NodeLost, RecordsSeen
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge
 from swarmtui.explain.services import explain_service
+from swarmtui.health.quorum import QuorumHealth
 from swarmtui.objects.records import Cluster
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.node_calls import RecordsChanged

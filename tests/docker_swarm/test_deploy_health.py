@@ -8,8 +8,8 @@ from swarmtui.commands.docker_swarm.deploy_health import STEADY_MAX_S, STUCK_S, 
 from swarmtui.commands.docker_swarm.deploy_wait import StackWatch
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note, Recorder
-from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.docker_swarm.errors import NoLeader
+from swarmtui.health.slot_progress import SlotMark
 
 WEB = {"Spec": {"Mode": {"Replicated": {"Replicas": 1}}, "TaskTemplate": {}}}
 JOB = {

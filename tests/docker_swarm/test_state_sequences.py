@@ -13,8 +13,8 @@ from urllib.parse import quote
 import pytest
 import trio
 
-from swarmtui.commands.query.service_health import Kind, compute_standings, diagnose_service
 from swarmtui.docker_swarm.client import connect
+from swarmtui.health.troubles import Kind, compute_standings, diagnose_service
 from swarmtui.objects.crashing import EXITS_MIN
 from tests.commands.docker_swarm.conftest import Shell
 from tests.container_engine import why_unavailable

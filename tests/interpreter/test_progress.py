@@ -9,7 +9,7 @@ import re
 import pytest
 
 from swarmtui.commands.framework.output import Failure, Line, Note, Progress, ProgressLine, ProjectProgress
-from swarmtui.commands.framework.slot_progress import SlotMark
+from swarmtui.health.slot_progress import SlotMark
 from swarmtui.interpreter.formats import Format, parse_format
 from swarmtui.interpreter.progress import LiveProgress
 from swarmtui.interpreter.terminal import Terminal

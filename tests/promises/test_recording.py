@@ -8,9 +8,9 @@ from pathlib import Path
 
 from swarmtui.cli.main import main
 from swarmtui.client.recording_file import RecordingReader
-from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.health.quorum import QuorumHealth
 
 KEPT = Path(__file__).parents[1] / "data" / "recording-1.rec"
 

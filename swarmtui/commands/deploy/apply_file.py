@@ -19,8 +19,8 @@ from swarmtui.commands.deploy.port_choice import with_chosen_ports
 from swarmtui.commands.deploy.timing import RECREATE_ADVICE
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Failure, Line, Note
-from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.file_labels import DEPLOYED_LABEL, FILE_LABEL, is_from_project
 from swarmtui.objects.identifiers import new_id

@@ -10,11 +10,11 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
-from swarmtui.commands.query.convergence import compute_convergence, paused_update_advice
 from swarmtui.commands.query.targets import find_service, has_process
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.dependencies import Obstacle, find_obstacle, wait_for_one_shots
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
+from swarmtui.health.convergence import compute_convergence, paused_update_advice
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.records import Service

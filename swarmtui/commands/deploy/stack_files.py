@@ -20,7 +20,6 @@ from swarmtui.commands.framework.command import Arguments, Context, ProjectOptio
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.images.build import with_built_images
-from swarmtui.commands.query.service_health import find_rollback_since
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE_FILES
 from swarmtui.commands.selection.project import select
@@ -28,6 +27,7 @@ from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.commands.waiting.stop_start import start_or_report_stopped
 from swarmtui.datadir.markers.kept_files import read_kept_files
+from swarmtui.health.troubles import find_rollback_since
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.file_labels import DEPLOYED_LABEL
 from swarmtui.objects.project_paths import rebase_paths

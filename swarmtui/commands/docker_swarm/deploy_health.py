@@ -12,7 +12,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
+from swarmtui.health.slot_progress import SlotMark, SlotProgress
 
 STEADY_MIN_S, STEADY_MAX_S = 1.0, 5.0  # bounds on how long tasks must stay up (the service's `monitor` period)
 STUCK_S = 15.0  # longer than a removed service normally takes to free its ports and reservations

@@ -11,9 +11,9 @@ import trio
 from swarmtui.commands.docker_swarm.deploy_health import ServiceHealth, TaskReport, has_ended
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.output import Failure, Line, Note, Output
-from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.docker_swarm.client import DockerSwarm, filters
 from swarmtui.docker_swarm.errors import SwarmError
+from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.stacks import STACK_LABEL
 
 POLL_S = 0.5

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.client.quorum import Quorum
-from swarmtui.client.status import service_status
 from swarmtui.commands.docker_swarm.dispatch import add_docker_flags
 from swarmtui.commands.docker_swarm.reader import read_view, swarm_status
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Document
-from swarmtui.commands.query.service_health import compute_standings, diagnose_services
 from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.docker_swarm.errors import NoLeader
+from swarmtui.health.assessment import Quorum
+from swarmtui.health.status import service_status
+from swarmtui.health.troubles import compute_standings, diagnose_services
 from swarmtui.objects.counting import down_nodes, task_counts
 
 

@@ -9,9 +9,9 @@ import trio
 
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.convergence import Convergence
 from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.docker_swarm.errors import NoLeader, OutcomeUnknown, Unreachable
+from swarmtui.health.convergence import Convergence
 from swarmtui.objects.records import Service, Task
 from swarmtui.placement.node_usage import has_failed
 

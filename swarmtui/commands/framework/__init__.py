@@ -2,11 +2,11 @@
 
 command            `Command`, `Parameter`, `Arguments` and `Context`: start here
 errors             the errors that commands raise
-output             the items that commands print; `slot_progress` is one part of a progress item
+output             the items that commands print
 follow_ups         actions that the CLI runs after a command, such as opening the console
 up_behind_console  finishes `up` while the console is already open
 machine_api        the interface to this machine's files and processes
-effects, quorum    predict and describe the effect of a command on the quorum
+effects            predicts and describes the effect of a command on the quorum
 request_log        records key-value requests for lessons
 for_each           runs a command on several targets; `concurrently` runs several calls at once
 docker_text        formats values as Docker does

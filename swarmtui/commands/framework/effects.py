@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.client.targets import LIVE_MANAGER_STATES, Names
-from swarmtui.commands.framework.quorum import QuorumHealth, quorum_from_status
+from swarmtui.health.quorum import QuorumHealth, quorum_from_status
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node, Service, Task

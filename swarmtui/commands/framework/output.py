@@ -10,7 +10,7 @@ from typing import Any, Protocol
 
 import attrs
 
-from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
+from swarmtui.health.slot_progress import SlotMark, SlotProgress
 
 
 @attrs.frozen

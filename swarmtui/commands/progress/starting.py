@@ -7,10 +7,10 @@ from collections.abc import Iterable, Sequence
 import attrs
 
 from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProgress
-from swarmtui.commands.framework.slot_progress import SlotMark
-from swarmtui.commands.query.convergence import Convergence
-from swarmtui.commands.query.service_health import Trouble
 from swarmtui.engine.image_pull import PULLING
+from swarmtui.health.convergence import Convergence
+from swarmtui.health.slot_progress import SlotMark
+from swarmtui.health.troubles import Trouble
 from swarmtui.objects.dependencies import waits_for_volume
 from swarmtui.objects.health import enabled_health_check
 from swarmtui.objects.records import Service, Task

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import trio
 
 from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProgress
-from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.datadir.layout import Layout
+from swarmtui.health.slot_progress import SlotMark
 from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:

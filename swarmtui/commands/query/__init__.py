@@ -3,9 +3,9 @@
 views                            fetches tables and status: start here
 targets, running_task            resolve arguments to nodes, services and tasks
 target_effects, confirmation     predict a command's effect and ask the user to confirm it
-convergence, service_health      how far a service is from its desired state, and what is wrong with it
+troubles                         what `health` finds wrong with the services
 quorum_advice                    how to restore a lost quorum
-headline, status_text            the output of `status`
+status_text                      the output of `status`
 listings, listing_options        Docker's `ls` and `ps` tables; `container_state` adds Compose's states
 filters, time_span, event_lines  `--filter`, `--since`, `--until`, and the lines of `events`
 inspect_json, inspect_container  `inspect` as JSON; `pretty` formats it as text

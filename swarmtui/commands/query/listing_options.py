@@ -11,8 +11,8 @@ from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.container_state import ContainerState, container_state
 from swarmtui.commands.query.filters import apply_filters, parse_filter, task_filters
 from swarmtui.commands.query.listings import task_display_name, task_listing
-from swarmtui.commands.query.service_health import find_crash_loop
 from swarmtui.commands.query.views import Tables
+from swarmtui.health.troubles import find_crash_loop
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.records import Task

@@ -7,8 +7,8 @@ from collections.abc import Collection
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.listings import format_number_range
-from swarmtui.commands.query.service_health import port_trouble_text
 from swarmtui.commands.query.views import fetch
+from swarmtui.health.troubles import port_trouble_text
 from swarmtui.objects.addresses import slot_ports
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
-from swarmtui.commands.framework.quorum import QuorumHealth, quorum_from_status
-from swarmtui.commands.query.headline import Replicas, headline
-from swarmtui.commands.query.service_health import Trouble
+from swarmtui.health.headline import Replicas, headline
+from swarmtui.health.quorum import QuorumHealth, quorum_from_status
+from swarmtui.health.troubles import Trouble
 
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus, NodeStatus, ServiceStatus

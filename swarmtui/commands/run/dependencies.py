@@ -26,13 +26,13 @@ from swarmtui.commands.images.provide import provide_images
 from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.query.convergence import compute_convergence
-from swarmtui.commands.query.service_health import diagnose_service
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.commands.waiting.polling import POLL_S, STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.datadir.markers.for_run import run_marker
+from swarmtui.health.convergence import compute_convergence
+from swarmtui.health.troubles import diagnose_service
 from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState

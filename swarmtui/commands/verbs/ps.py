@@ -9,7 +9,6 @@ from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.container_state import without_replaced_tasks
-from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.commands.query.filters import has_filter
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
@@ -22,10 +21,11 @@ from swarmtui.commands.query.listing_options import (
     given_filters,
     show_tasks,
 )
-from swarmtui.commands.query.service_health import diagnose_service
 from swarmtui.commands.query.targets import resolve, tasks_of
 from swarmtui.commands.query.views import Tables, fetch_for_listing
 from swarmtui.commands.waiting.stop_start import report_stopped
+from swarmtui.health.convergence import compute_convergence
+from swarmtui.health.troubles import diagnose_service
 from swarmtui.objects.states import TaskState
 
 

@@ -11,11 +11,11 @@ from swarmtui.commands.framework.command import Arguments, Command, Completes, C
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Column, Listing, Note, Progress, Row
-from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.verbs.members import DETACH
 from swarmtui.commands.waiting.polling import Poller
+from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.fixed_ports import why_tasks_cannot_overlap

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.quorum_advice import quorum_advice
-from swarmtui.commands.query.service_health import find_service_troubles
 from swarmtui.commands.query.status_text import format_status, status_json
+from swarmtui.commands.query.troubles import find_service_troubles
 from swarmtui.commands.query.views import Tables, tables_from_records
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.version import FIRST_RELEASE, __version__, rank

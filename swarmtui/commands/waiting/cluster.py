@@ -22,20 +22,9 @@ from swarmtui.client.targets import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.output import Note, ProgressLine
-from swarmtui.commands.framework.slot_progress import SlotMark
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
-from swarmtui.commands.query.convergence import Convergence, compute_convergence
 from swarmtui.commands.query.port_notes import pending_ports, port_problems
-from swarmtui.commands.query.service_health import (
-    Kind,
-    Trouble,
-    diagnose_service,
-    explain_delay,
-    find_rollback_since,
-    port_troubles,
-    worst_first,
-)
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.dependencies import is_any_service_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
@@ -50,6 +39,17 @@ from swarmtui.commands.waiting.startup import (
     try_fetch_status,
 )
 from swarmtui.datadir.markers.shell_variables import withheld_names
+from swarmtui.health.convergence import Convergence, compute_convergence
+from swarmtui.health.slot_progress import SlotMark
+from swarmtui.health.troubles import (
+    Kind,
+    Trouble,
+    diagnose_service,
+    explain_delay,
+    find_rollback_since,
+    port_troubles,
+    worst_first,
+)
 from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
 from swarmtui.objects.health import enabled_health_check

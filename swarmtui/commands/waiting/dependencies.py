@@ -10,10 +10,10 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Progress
-from swarmtui.commands.query.convergence import compute_convergence
-from swarmtui.commands.query.service_health import Kind, Trouble, diagnose_service
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
+from swarmtui.health.convergence import compute_convergence
+from swarmtui.health.troubles import Kind, Trouble, diagnose_service
 from swarmtui.objects.crashing import EXITS_MIN
 from swarmtui.objects.dependencies import (
     Condition,

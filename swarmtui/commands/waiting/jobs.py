@@ -7,9 +7,9 @@ from collections.abc import Mapping
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, Progress
-from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
+from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.crashing import crash_loop, failure_hint, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.jobs import Run, is_run_requested, job_status_of, run_progress

@@ -15,13 +15,13 @@ import trio
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Progress
-from swarmtui.commands.query.convergence import Convergence, compute_convergence
 from swarmtui.commands.query.port_notes import show_port_problems
-from swarmtui.commands.query.service_health import paused_update_trouble
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
 from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
+from swarmtui.health.convergence import Convergence, compute_convergence
+from swarmtui.health.troubles import paused_update_trouble
 from swarmtui.objects.crashing import crash_loop, failure_hint, list_exits
 from swarmtui.objects.dependencies import Condition, make_lookup, why_not_running
 from swarmtui.objects.health import enabled_health_check, fails_health_check

@@ -13,11 +13,11 @@ import trio
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.query.convergence import compute_convergence
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import wait_for_changed_services
+from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.matching import with_slots_revived

@@ -11,11 +11,11 @@ from collections.abc import Mapping, Sequence
 
 import attrs
 
-from swarmtui.commands.framework.quorum import Quorum, QuorumHealth
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner, Leadership
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
+from swarmtui.health.quorum import Quorum, QuorumHealth
 from swarmtui.util.durations import format_duration
 
 SHOWN_FOR_S = 180.0

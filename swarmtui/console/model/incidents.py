@@ -11,7 +11,6 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.console.model import incident
 from swarmtui.console.model.drain import Drain
 from swarmtui.console.model.incident import Incident
@@ -20,6 +19,7 @@ from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
+from swarmtui.health.quorum import QuorumHealth
 from swarmtui.wire.host_calls import FaultReport, HostReport, Power
 
 REMEMBERED_MAX = 12  # how many past banners and past outages are kept

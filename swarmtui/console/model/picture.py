@@ -8,9 +8,6 @@ from collections.abc import Iterable, Mapping
 
 import attrs
 
-from swarmtui.commands.framework.quorum import Quorum
-from swarmtui.commands.query.headline import Headline, headline
-from swarmtui.commands.query.service_health import worst_first
 from swarmtui.console.model.capabilities import Capabilities
 from swarmtui.console.model.lanes import Changes
 from swarmtui.console.model.node_condition import NodeCondition
@@ -18,6 +15,9 @@ from swarmtui.console.model.observations import SwarmSeen, TaskUsage
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.model.traffic_marks import TrafficMark
 from swarmtui.explain.facts import Facts
+from swarmtui.health.headline import Headline, headline
+from swarmtui.health.quorum import Quorum
+from swarmtui.health.troubles import worst_first
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability
 

@@ -6,11 +6,11 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
+from swarmtui.health.quorum import QuorumHealth
 from swarmtui.util.durations import format_duration
 
 

@@ -10,15 +10,6 @@ from itertools import chain
 
 import attrs
 
-from swarmtui.commands.query.headline import Replicas
-from swarmtui.commands.query.service_health import (
-    Kind,
-    Standing,
-    Trouble,
-    compute_standings,
-    diagnose_services,
-    find_crash_loop,
-)
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.services import (
     Outages,
@@ -28,6 +19,15 @@ from swarmtui.console.model.services import (
     service_row,
     shorten_error,
     task_rows,
+)
+from swarmtui.health.headline import Replicas
+from swarmtui.health.troubles import (
+    Kind,
+    Standing,
+    Trouble,
+    compute_standings,
+    diagnose_services,
+    find_crash_loop,
 )
 from swarmtui.objects.counting import completed_slot_count, down_nodes, replica_counts
 from swarmtui.objects.crashing import TaskExit, crash_loop, list_exits

@@ -1,7 +1,7 @@
 """Builds service and task rows, including why a service is below its desired count.
 
 A task on a node known to be dead or paused does not count as running, even though the store still says so.
-`commands.query.service_health` decides whether a service is in trouble; this module describes the other states.
+`health.troubles` decides whether a service is in trouble; this module describes the other states.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from functools import lru_cache
 
 import attrs
 
-from swarmtui.commands.query.headline import Replicas
-from swarmtui.commands.query.service_health import Trouble
+from swarmtui.health.headline import Replicas
+from swarmtui.health.troubles import Trouble
 from swarmtui.objects.addresses import LOOPBACK, slot_port, slot_ports
 from swarmtui.objects.dependencies import waits_for_volume
 from swarmtui.objects.records import Service, Task

@@ -8,12 +8,12 @@ from functools import cached_property
 
 import attrs
 
-from swarmtui.commands.framework.quorum import Quorum
 from swarmtui.console.model import faults
 from swarmtui.console.model.node_book import NodeKnowledge
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Connection, Leadership
 from swarmtui.console.model.services import Outages
+from swarmtui.health.quorum import Quorum
 from swarmtui.objects.membership import majority, node_of
 from swarmtui.objects.states import NodeState
 from swarmtui.wire.node_calls import LinkFault

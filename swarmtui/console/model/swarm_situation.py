@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 
-from swarmtui.commands.framework.quorum import Quorum
 from swarmtui.console.model.node_book import NodeKnowledge
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import SwarmSeen
 from swarmtui.console.model.picture import Banner, Connection, Leadership
 from swarmtui.console.model.situation import Situation
 from swarmtui.docker_swarm.quorum import REACHABLE, UNKNOWN, SwarmQuorum
+from swarmtui.health.quorum import Quorum
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import NodeState

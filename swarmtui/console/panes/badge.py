@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.framework.quorum import QuorumHealth
-from swarmtui.commands.query.headline import Cause
 from swarmtui.console.drawing.ink import Span, shorten
 from swarmtui.console.model.picture import Connection, Picture
+from swarmtui.health.headline import Cause
+from swarmtui.health.quorum import QuorumHealth
 
 HEALTH_LOOKS = {
     QuorumHealth.UNKNOWN: ("?", "quiet-fill"),

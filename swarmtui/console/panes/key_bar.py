@@ -6,7 +6,6 @@ from collections.abc import Iterator, Sequence
 
 from textual import events
 
-from swarmtui.commands.query.service_health import Kind
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.ink import Line, one_line, shorten
 from swarmtui.console.keys.commands import Target
@@ -17,6 +16,7 @@ from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.list_pane import LEFT_BUTTON
 from swarmtui.console.view import View
+from swarmtui.health.troubles import Kind
 from swarmtui.objects.states import Availability
 
 ARROWS = "↑ ↓"

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from swarmtui.commands.framework.quorum import QuorumHealth
 from swarmtui.console.drawing.ink import Span, line_width, one_line, service_ink, shorten
 from swarmtui.console.drawing.node_card import NEW_ROW, Card, Standing, wrap_words
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import Override, TaskRow
+from swarmtui.health.quorum import QuorumHealth
 from swarmtui.objects.states import Availability
 from swarmtui.util.durations import format_age
 

@@ -4,9 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 
-from swarmtui.commands.framework.quorum import QuorumHealth
-from swarmtui.commands.query.headline import Cause
-from swarmtui.commands.query.service_health import Kind
 from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten, term_ink
 from swarmtui.console.model.picture import Connection, Picture
@@ -15,6 +12,9 @@ from swarmtui.console.panes.badge import health_badge
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.time_bar import history_label
 from swarmtui.console.view import View
+from swarmtui.health.headline import Cause
+from swarmtui.health.quorum import QuorumHealth
+from swarmtui.health.troubles import Kind
 from swarmtui.util.durations import clock_text, format_age
 
 NAME_SHARE = 6  # the cluster's name takes at most a sixth of the line

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.commands.query.convergence import compute_convergence
+from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import Dependency, UpdateConfig, with_forced_update

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import attrs
 import pytest
 
-from swarmtui.commands.query.convergence import compute_convergence
+from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY
 from swarmtui.objects.operations import Advance, Update
 from swarmtui.objects.quantities import SECOND_NS

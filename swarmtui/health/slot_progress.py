@@ -1,4 +1,4 @@
-"""Describes the progress of one slot. Separate from `output`, which the console's first frame does not need."""
+"""Describes the progress of one slot."""
 
 import enum
 

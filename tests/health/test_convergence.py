@@ -5,11 +5,11 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.commands.deploy.apply_file import ended_service_tasks
-from swarmtui.commands.framework.slot_progress import SlotMark
-from swarmtui.commands.query.convergence import compute_convergence
-from swarmtui.commands.query.service_health import diagnose_service
 from swarmtui.commands.query.views import Tables
 from swarmtui.commands.waiting.services import _build_progress
+from swarmtui.health.convergence import compute_convergence
+from swarmtui.health.slot_progress import SlotMark
+from swarmtui.health.troubles import diagnose_service
 from swarmtui.objects.counting import replica_counts
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.specs import (

@@ -1,4 +1,4 @@
-"""Computes how far a service is from its desired state. Does no I/O; `waiting.services` polls it.
+"""Computes how far a service is from its desired state.
 
 A slot has converged when it runs a task with the service's current spec.
 """
@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import attrs
 
-from swarmtui.commands.framework.slot_progress import SlotMark, SlotProgress
+from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.counting import down_nodes, may_stay_unreplaced, without_removed_slots
 from swarmtui.objects.crashing import failure_hint

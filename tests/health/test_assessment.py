@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from swarmtui.client.quorum import assess_quorum
+from swarmtui.health.assessment import assess_quorum
 from swarmtui.wire.node_calls import NodeReport
 
 VOTERS = ("a", "b", "c", "d", "e")

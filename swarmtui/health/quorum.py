@@ -1,7 +1,7 @@
 """Computes quorum and fault tolerance for `status` and the console. Does no I/O.
 
 N voters need N // 2 + 1 for a write, and so tolerate (N - 1) // 2 failures, including those that have already happened.
-The callers count the voters: `client.quorum` by polling them, and the console from its event streams.
+The callers count the voters: `health.assessment` by polling them, and the console from its event streams.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import attrs
 from swarmtui.objects.membership import majority
 
 if TYPE_CHECKING:
-    from swarmtui.client.status import ClusterStatus
+    from swarmtui.health.status import ClusterStatus
 
 
 class QuorumHealth(enum.Enum):

@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterable, Sequence
 
 import attrs
 
-from swarmtui.commands.framework.quorum import Quorum, QuorumHealth
-from swarmtui.commands.query.service_health import Trouble
+from swarmtui.health.quorum import Quorum, QuorumHealth
+from swarmtui.health.troubles import Trouble
 
 
 @attrs.frozen

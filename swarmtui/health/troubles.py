@@ -18,22 +18,16 @@ import enum
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING
 
 import attrs
 
-from swarmtui.commands.query.convergence import Convergence, compute_convergence, paused_update_advice
+from swarmtui.health.convergence import Convergence, compute_convergence, paused_update_advice
 from swarmtui.objects.crashing import CrashLoop, crash_loop, failure_hint, list_exits, shorten_error
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update, is_automatic_rollback
-from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, PublishedPort
-
-if TYPE_CHECKING:  # keeps trio and the command framework out of the console's startup
-    from swarmtui.commands.framework.command import Context
-    from swarmtui.commands.query.views import Tables
 
 _ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")  # a Docker message that names a failed task but no cause
 
@@ -139,18 +133,6 @@ def port_troubles(report: HostReport, services: Iterable[Service]) -> list[Troub
         for one in report.published
         if one.trouble and not one.listening and (one.service, one.port) in forwarded
     ]
-
-
-async def fetch_troubles(context: Context, tables: Tables) -> tuple[Trouble, ...]:
-    try:
-        host = await context.cluster.host.report()
-    except ExpectedError:
-        host = None
-    return find_service_troubles(tables, host, context.wall())
-
-
-def find_service_troubles(tables: Tables, host: HostReport | None, now: float) -> tuple[Trouble, ...]:
-    return diagnose_services(compute_standings(tables.services, tables.tasks, tables.nodes), host, now)
 
 
 def compute_standings(services: Iterable[Service], tasks: Iterable[Task], nodes: Sequence[Node]) -> list[Standing]:

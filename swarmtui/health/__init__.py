@@ -1,0 +1,11 @@
+"""Judges the health of a cluster, for the commands, the console and the Python API alike. Does no I/O.
+
+Callers bring the facts, which they get by polling, from event streams or from a recording, and the time.
+
+    status         what a poll of the cluster found: the fields of `status --format json`
+    assessment     who leads, according to the managers' reports
+    quorum         how many managers may still fail
+    convergence    how far a service is from its desired state; `slot_progress` describes one of its slots
+    troubles       what is wrong with a service
+    headline       all of that in a word or two
+"""
