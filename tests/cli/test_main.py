@@ -17,6 +17,7 @@ import pytest
 import trio
 
 from swarmtui.cli import run_command
+from swarmtui.client.errors import NoQuorum, Refused, Unknown
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Column, Document, Failure, Inspection, Line, Listing, Note, Progress, Row
 from swarmtui.commands.registry import REGISTRY
@@ -25,7 +26,6 @@ from swarmtui.interpreter.formats import parse_format
 from swarmtui.interpreter.grammar import UsageProblem, parse, split_line
 from swarmtui.interpreter.terminal import Terminal
 from swarmtui.objects.records import Service
-from tests.commands.fake_answers import FakeNoQuorum, FakeRefused, FakeUnknown
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
 from tests.tiers import slow
@@ -97,9 +97,9 @@ def test_service_commands_print_the_expected_text_in_each_format(swarmtui, machi
 @pytest.mark.parametrize(
     ("error", "code"),
     [
-        (FakeRefused("taken; choose another"), 1),
-        (FakeUnknown("unknown; read it again"), 3),
-        (FakeNoQuorum("no quorum"), 4),
+        (Refused("exists", "taken; choose another"), 1),
+        (Unknown("unknown; read it again"), 3),
+        (NoQuorum(1, 2, 3), 4),
     ],
 )
 def test_expected_errors_are_one_line_and_their_code(swarmtui, machine, error, code):
@@ -227,7 +227,7 @@ def test_progress_is_erased_before_other_output():
     drawn = terminal(redraws=True, width=20)
     drawn.show(Progress("web", (), 1, 200, text="a long text that would wrap around"))
     drawn.show(Note("stale"))
-    assert drawn.error.getvalue() == "overall progress: 1\n\x1b[1F\x1b[Jstale\n"
+    assert drawn.error.getvalue() == "overall progress:…\n\x1b[1F\x1b[Jstale\n"
 
 
 def test_control_characters_in_a_tasks_last_output_are_removed():

@@ -12,7 +12,6 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.version import __version__
 from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power, PublishedPort
 from swarmtui.wire.node_calls import LinkFault
-from tests.commands.fake_answers import FakeRefused
 
 if TYPE_CHECKING:
     from tests.commands.fakes import FakeCluster
@@ -57,7 +56,7 @@ class FakeHost:
     async def power(self, node: str, action: str, for_s: float | None = None, *, order: str = "") -> str:
         self._note(f"{action} {node}", for_s)
         if node in self.refuses:
-            raise FakeRefused(self.refuses[node])
+            raise Refused("refused", self.refuses[node])
         self.powers[node] = self.ends.get(node, (Power.RUNNING, ""))
         return ""
 

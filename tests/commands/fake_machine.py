@@ -10,12 +10,12 @@ from typing import Any
 import attrs
 
 from swarmtui.client.discovery import FoundCluster
+from swarmtui.client.errors import NoCluster
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.version import __version__
 from swarmtui.wire.host_calls import HostReport
-from tests.commands.fake_answers import FakeNoQuorum
 from tests.commands.fake_host import FakeHost
 from tests.commands.fakes import FakeCluster
 
@@ -49,7 +49,7 @@ class FakeMachine:
         if stopped_default and selector is None and default.is_dir():
             return default
         if self.cluster is None or selector not in (None, self.cluster.manifest.name):
-            raise FakeNoQuorum("no cluster here; start one with: swarmtui up")
+            raise NoCluster("no cluster here; start one with: swarmtui up")
         return self.cluster.directory
 
     def clusters(self) -> Sequence[FoundCluster]:

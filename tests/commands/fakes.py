@@ -9,10 +9,14 @@ from typing import Any
 
 import attrs
 
-from swarmtui.client.errors import ClientError
+from swarmtui.client.errors import ClientError, Conflict, NoQuorum, NotReached, Refused
 from swarmtui.client.nodes import Nodes
+from swarmtui.client.quorum import Quorum
+from swarmtui.client.status import ClusterStatus, service_status
+from swarmtui.client.status import NodeStatus as NodeRow
 from swarmtui.commands.framework.effects import View
 from swarmtui.objects.codec import encode
+from swarmtui.objects.counting import down_nodes, task_counts
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.operations import Advance, Create, Operation, Put, Remove, Result, Transaction, Update, Verdict
@@ -48,17 +52,7 @@ from swarmtui.wire.node_calls import (
     TransferLeadership,
 )
 from swarmtui.wire.task_calls import OutputLine, OutputLines, SignalTask, TaskOutput
-from tests.commands.fake_answers import (
-    NOW,
-    FakeConflict,
-    FakeNoQuorum,
-    FakeRefused,
-    NodeRow,
-    Quorum,
-    ServiceRow,
-    Status,
-    entry,
-)
+from tests.commands.fake_answers import NOW, entry
 from tests.commands.fake_host import FakeHost
 
 
@@ -244,7 +238,7 @@ class FakeCluster:
             host = await self.host.report()
         return status, records, host
 
-    async def status(self) -> Status:
+    async def status(self) -> ClusterStatus:
         rows = []
         for node in self.manifest.nodes:
             default = "worker" if node.role is NodeRole.WORKER else "leader" if node.name == self.leader else "follower"
@@ -269,28 +263,19 @@ class FakeCluster:
         voters = len(self.manifest.managers)
         up = sum(row.state in ("leader", "follower", "candidate") for row in rows if row.role == "manager")
         needed = voters // 2 + 1
-        counts: dict[str, int] = {}
-        for task in self.store.all(Task):
-            word = task.status.state.name.lower()
-            counts[word] = counts.get(word, 0) + 1
-        return Status(
+        tasks, down = self.store.all(Task), down_nodes(self.store.all(Node))
+        return ClusterStatus(
             self.manifest.id,
             self.manifest.name,
             7,
             self.leader,
             Quorum(voters, needed, up, up >= needed and self.leader is not None),
             self.stale,
-            rows,
-            [self._service_row(service) for service in self.store.all(Service)],
-            counts,
-            self.faults,
+            tuple(rows),
+            tuple(service_status(service, tasks, down) for service in self.store.all(Service)),
+            task_counts(tasks, down),
+            tuple(self.faults),
         )
-
-    def _service_row(self, service: Service) -> ServiceRow:
-        tasks = self.store.tasks(service_id=service.id)
-        running = sum(task.status.state is TaskState.RUNNING for task in tasks)
-        wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(tasks)
-        return ServiceRow(service.name, running, 0 if service.stopped else wanted, service.stopped)
 
     async def records(
         self,
@@ -303,7 +288,7 @@ class FakeCluster:
         for table in tables:
             found += self.store.all(TABLES[table])
         if self.stale and consistency is Consistency.LINEARIZABLE:
-            raise FakeNoQuorum("no quorum: 1 of 3 managers answer, 2 needed; try again when more are up")
+            raise NoQuorum(1, 2, 3)
         answering = self.manifest.node(self.leader or "n1")
         return Records(self.store.index, 7, self.stale, tuple(found), node=answering.id if answering else "")
 
@@ -312,9 +297,10 @@ class FakeCluster:
         self.transactions.append(transaction)
         data = encode_transactions([encode(transaction)], NOW)
         result = self.store.apply(self.store.index + 1, 7, data)[0]
+        if result.verdict is Verdict.CONFLICT:
+            raise Conflict(result.expected, result.found, result.text)
         if result.verdict is not Verdict.DONE:
-            error = FakeConflict if result.verdict is Verdict.CONFLICT else FakeRefused
-            raise error(result.text, result.verdict)
+            raise Refused(result.verdict, result.text)
         self.play(self)
         return result
 
@@ -348,7 +334,7 @@ class FakeCluster:
         node = self.manifest.node(name)
         assert node is not None
         if self.states.get(name) == "down":
-            raise FakeNoQuorum(f"{name} does not answer")
+            raise NotReached(name, "connection refused", refused=True)
         voters = tuple((manager.id, manager.name) for manager in self.manifest.managers)
         role = "leader" if name == self.leader else "follower"
         leader = self.manifest.nodes[0].id

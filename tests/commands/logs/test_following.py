@@ -9,7 +9,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.client.errors import NoCluster, NoHost
+from swarmtui.client.errors import NoCluster, NoHost, NotReached
 from swarmtui.commands.framework.command import Arguments, Context, Place
 from swarmtui.commands.framework.output import Document, Item, Note, Recorder
 from swarmtui.commands.logs import task_output
@@ -20,7 +20,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.task_calls import OutputLine, OutputLines, TaskOutput
-from tests.commands.fake_answers import NOW, FakeNoQuorum
+from tests.commands.fake_answers import NOW
 from tests.commands.fakes import FakeCluster
 
 LIVE = "live"
@@ -219,7 +219,7 @@ async def test_reconnecting_neither_skips_nor_repeats_lines(followed, streams, a
         yield OutputLines(call.task_id, tuple(lines[:4]), caught_up=True)
         yield OutputLines(call.task_id, tuple(lines[4:7]))
         if len(lines) > 7:
-            raise FakeNoQuorum("n1 does not answer: the connection ended")
+            raise NotReached("n1", "the connection ended")
 
     monkeypatch.setattr(streams.cluster, "stream", stream)
     shown = await followed(10.0)

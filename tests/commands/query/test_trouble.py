@@ -284,7 +284,7 @@ async def test_status_reports_a_crashing_service_instead_of_healthy(run_command,
     lines, value = await status_of(run_command)
     assert lines[0] == "dev: web CRASHING, leader n1, term 7"
     assert f"  {CRASHING}; see: swarmtui logs web" in lines
-    assert value["services"] == [
+    assert list(value["services"]) == [
         {"name": "web", "running": 2, "wanted": 2, "stopped": False, "completed": 0, "job": "", "trouble": CRASHING}
     ]
 

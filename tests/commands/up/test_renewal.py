@@ -7,13 +7,14 @@ import pytest
 
 from swarmtui.client.changes import change_service
 from swarmtui.client.compatibility import unsupported_features
+from swarmtui.client.errors import NoQuorum
 from swarmtui.datadir.markers.left_out import mark_left_out
 from swarmtui.datadir.markers.recreate import container_token, volumes_token
 from swarmtui.manager.tasks import new_task
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
-from tests.commands.fake_answers import NOW, FakeNoQuorum
+from tests.commands.fake_answers import NOW
 from tests.commands.fakes import FakeCluster
 
 COMMANDS = {"up -d -V": True, "up -d --force-recreate": False, "service update -d --force db": False}
@@ -38,10 +39,10 @@ def tokens(cluster: FakeCluster, service: Service | None = None) -> tuple[str, s
 @pytest.mark.parametrize("command", COMMANDS)
 async def test_a_change_that_is_not_accepted_renews_nothing(cluster, run_command, monkeypatch, command):
     async def no_quorum(_):
-        raise FakeNoQuorum("no quorum")
+        raise NoQuorum(1, 2, 3)
 
     monkeypatch.setattr(cluster, "transact", no_quorum)
-    with pytest.raises(FakeNoQuorum):
+    with pytest.raises(NoQuorum):
         await run_command(command)
     assert tokens(cluster) == ("", "")
 

@@ -13,7 +13,7 @@ import pytest
 import trio
 
 from swarmtui.client.discovery import CopiedCluster, UntrustedCluster
-from swarmtui.client.errors import NoHost, NotReached
+from swarmtui.client.errors import NoCluster, NoHost, NotReached
 from swarmtui.commands.deploy.project import load_project
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
@@ -26,7 +26,7 @@ from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeState, TaskState
 from swarmtui.project.naming import cluster_name_for
 from swarmtui.wire.host_calls import FaultReport, Power, PublishedPort
-from tests.commands.fake_answers import NOW, FakeNoQuorum
+from tests.commands.fake_answers import NOW
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
 
@@ -693,7 +693,7 @@ async def test_the_packaged_default_can_be_deleted_once_it_is_stopped(run_comman
     out = await run_command("down --volumes")
     assert texts(out)[0] == "demo is not running"
     assert empty.removed == [tmp_path / "state" / ".swarmtui"]
-    with pytest.raises(FakeNoQuorum):
+    with pytest.raises(NoCluster):
         await run_command("down --cluster other")
 
 
@@ -701,7 +701,7 @@ async def test_down_cleans_up_after_a_dead_or_unresponsive_host(run_command, clu
     machine.left_over = ["n1"]
 
     async def say_nothing() -> str:
-        raise FakeNoQuorum("the host does not answer")
+        raise NoHost("the host does not answer")
 
     monkeypatch.setattr(cluster.host, "shut_down", say_nothing)
     assert texts(await run_command("down")) == ["dev is down"]

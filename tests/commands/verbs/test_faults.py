@@ -8,6 +8,7 @@ import attrs
 import pytest
 import trio
 
+from swarmtui.client.errors import NoQuorum
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.operations import Advance, Create, Remove
@@ -17,7 +18,7 @@ from swarmtui.objects.traffic import TrafficRule
 from swarmtui.wire.host_calls import Bypass, FaultReport, Power
 from swarmtui.wire.node_calls import Done, TransferLeadership
 from swarmtui.wire.task_calls import SignalTask
-from tests.commands.fake_answers import NOW, FakeNoQuorum
+from tests.commands.fake_answers import NOW
 from tests.commands.fakes import FakeCluster
 
 
@@ -41,7 +42,7 @@ async def test_a_named_node_can_be_killed_when_no_manager_responds(run_command, 
         await trio.sleep_forever()
 
     async def refused(*_, **__):
-        raise FakeNoQuorum("nobody answers")
+        raise NoQuorum(0, 2, 3)
 
     for answer in (silent, refused):
         cluster.status = cluster.records = answer

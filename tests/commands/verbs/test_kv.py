@@ -6,10 +6,10 @@ from types import SimpleNamespace
 
 import pytest
 
+from swarmtui.client.errors import NoQuorum, Refused, Unknown
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Line
 from swarmtui.objects.records import KeyValue
-from tests.commands.fake_answers import FakeNoQuorum, FakeRefused, FakeUnknown
 
 
 async def test_put_prints_the_version_and_get_the_bytes(run_command, cluster):
@@ -32,7 +32,7 @@ async def test_values_are_bytes_read_from_standard_input(run_command):
 async def test_cas_swaps_only_at_the_expected_version(run_command, cluster):
     (first,) = (await run_command("kv cas lock 0 mine")).items
     assert first.text == str(cluster.store.index)
-    with pytest.raises(FakeRefused, match="out of sequence"):
+    with pytest.raises(Refused, match="out of sequence"):
         await run_command("kv cas lock 0 yours")
     (second,) = (await run_command(f"kv cas lock {first.text} yours")).items
     assert int(second.text) > int(first.text)
@@ -104,7 +104,7 @@ async def test_watch_says_when_it_cannot_name_the_deleted_keys(run_command, clus
     assert (marker.value["key"], marker.value["index"], marker.value["missed"]) == ("", 12, True)
 
 
-@pytest.mark.parametrize("error", [FakeRefused("x"), FakeUnknown("x"), FakeNoQuorum("x")])
+@pytest.mark.parametrize("error", [Refused("invalid", "x"), Unknown("x"), NoQuorum(1, 2, 3)])
 async def test_the_clients_errors_pass_through_with_their_codes(run_command, cluster, error):
     cluster.fails = error
     with pytest.raises(type(error)):
@@ -113,8 +113,8 @@ async def test_the_clients_errors_pass_through_with_their_codes(run_command, clu
 
 async def test_get_stale_works_without_a_quorum(run_command, cluster):
     await run_command("kv put a b")
-    cluster.fails = FakeNoQuorum("no quorum")
-    with pytest.raises(FakeNoQuorum):
+    cluster.fails = NoQuorum(1, 2, 3)
+    with pytest.raises(NoQuorum):
         await run_command("kv get a")
     (got,) = (await run_command("kv get --stale a")).items
     assert got.data == b"b"

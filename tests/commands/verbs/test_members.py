@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.client.errors import NoLeader, Refused, Unknown
+from swarmtui.client.errors import NoLeader, NoQuorum, Refused, Unknown
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole
-from tests.commands.fake_answers import FakeNoQuorum, FakeRefused
 from tests.commands.fakes import FakeCluster
 
 ARITHMETIC = "after this change 2 voters decide, 2 of them are needed, and n1 hears 1 (n1; not n2)"
@@ -222,7 +221,7 @@ async def test_an_address_changes_while_the_node_is_stopped(run_command, converg
 
 async def test_an_address_changes_though_no_manager_answers(run_command, converging, monkeypatch):
     async def nobody(*tables, **how):
-        raise FakeNoQuorum("no quorum: 0 of 3 managers reachable, 2 needed")
+        raise NoQuorum(0, 2, 3)
 
     monkeypatch.setattr(converging, "records", nobody)
     assert lines(await run_command("node update --address auto n2")) == ["n2"]
@@ -234,7 +233,7 @@ async def test_an_address_changes_though_no_manager_answers(run_command, converg
 async def test_a_non_loopback_address_is_refused(run_command, cluster, line, word):
     with pytest.raises(Exception, match="expected a loopback address") as wrong:
         await run_command(line.format(word))
-    assert not isinstance(wrong.value, CommandFailed | FakeRefused) or wrong.value.exit_code == 2
+    assert not isinstance(wrong.value, CommandFailed | Refused) or wrong.value.exit_code == 2
 
 
 def _remove(cluster: FakeCluster, name: str):

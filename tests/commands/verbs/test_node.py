@@ -5,10 +5,10 @@ from __future__ import annotations
 import attrs
 import pytest
 
+from swarmtui.client.quorum import Quorum
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Inspection, Line, Listing
 from swarmtui.objects.states import Availability
-from tests.commands.fake_answers import Quorum
 from tests.commands.fakes import FakeCluster
 
 
@@ -192,15 +192,19 @@ async def test_status_reports_a_quorum_at_risk_or_lost(run_command, cluster, sta
     assert words in document.text
 
 
+def with_second_node(status, **changes):
+    first, second, *others = status.nodes
+    return (first, attrs.evolve(second, **changes), *others)
+
+
 async def test_status_reports_an_unknown_quorum_as_unknown(run_command, cluster):
     """On a busy machine, slow responses must not be reported as a lost quorum."""
     plain = cluster.status
 
     async def status():
         known = await plain()
-        known.quorum = Quorum(3, 2, 1, held=False, known=False)
-        known.leader, known.nodes[1].state = None, "unknown"
-        return known
+        quorum = Quorum(3, 2, 1, held=False, known=False)
+        return attrs.evolve(known, quorum=quorum, leader=None, nodes=with_second_node(known, state="unknown"))
 
     cluster.status = status
     (document,) = (await run_command("status")).items
@@ -218,8 +222,8 @@ async def test_status_shows_notes_on_nodes_and_ports(run_command, cluster):
 
     async def status():
         known = await plain()
-        known.nodes[1].why, known.ports = "cannot listen on 127.0.0.1:7102", ("port 8080 is taken",)
-        return known
+        nodes = with_second_node(known, why="cannot listen on 127.0.0.1:7102")
+        return attrs.evolve(known, nodes=nodes, ports=("port 8080 is taken",))
 
     cluster.status = status
     (document,) = (await run_command("status")).items

@@ -6,6 +6,7 @@ import attrs
 import pytest
 import trio
 
+from swarmtui.client.errors import NoQuorum, Refused
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Failure, Inspection, Line, Listing, Note, Progress
 from swarmtui.objects.image_label import image_label
@@ -14,7 +15,6 @@ from swarmtui.objects.records import Cluster, Service
 from swarmtui.objects.specs import GlobalMode, HealthConfig, PortConfig, ReplicatedMode
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.wire.host_calls import PublishedPort
-from tests.commands.fake_answers import FakeNoQuorum, FakeRefused
 from tests.commands.fakes import FakeCluster
 
 
@@ -144,7 +144,7 @@ async def test_create_refuses_an_unknown_template(run_command):
 
 async def test_create_of_a_name_that_exists_is_refused(run_command):
     await run_command("service create -d --name web -- sleep 1")
-    with pytest.raises(FakeRefused, match="WEB already exists"):
+    with pytest.raises(Refused, match="WEB already exists"):
         await run_command("service create -d --name WEB -- sleep 1")
 
 
@@ -205,7 +205,7 @@ async def test_listings_without_a_quorum_are_marked_stale(run_command, cluster):
         f"stale: no quorum, 1 of 3 managers reachable, 2 needed; state as of index {cluster.store.index}"
     )
     assert listing.rows[0].values["Stale"] is True
-    with pytest.raises(FakeNoQuorum):
+    with pytest.raises(NoQuorum):
         await run_command("service ls --consistent")
 
 
@@ -378,8 +378,8 @@ async def test_scale_continues_with_other_services_after_a_failure(run_command, 
 
 async def test_scale_without_a_quorum_has_the_clients_exit_code(run_command, cluster):
     await run_command("service create -d --name web -- sleep 1")
-    cluster.fails = FakeNoQuorum("no quorum: 2 of 5 managers answer, 3 needed")
-    with pytest.raises(CommandFailed, match="2 of 5 managers answer, 3 needed") as failed:
+    cluster.fails = NoQuorum(2, 3, 5)
+    with pytest.raises(CommandFailed, match="2 of 5 managers reachable, 3 needed") as failed:
         await run_command("service scale web=5")
     assert failed.value.exit_code == 4
 
@@ -420,7 +420,7 @@ async def test_a_change_that_changes_nothing_is_refused_without_a_quorum_too(run
     await run_command("service create -d --name web --replicas 2 -- sleep 1")
     cluster.stale = True
     for line in ("service scale web=2", "service update --replicas 2 web", "activate n1"):
-        with pytest.raises((FakeNoQuorum, TryLater, FailedWith)) as refused:
+        with pytest.raises((NoQuorum, TryLater, FailedWith)) as refused:
             await run_command(line)
         assert refused.value.exit_code == 4
 

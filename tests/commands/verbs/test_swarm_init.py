@@ -7,12 +7,13 @@ from collections.abc import Awaitable, Callable
 import attrs
 import pytest
 
+from swarmtui.client.quorum import Quorum
+from swarmtui.client.status import ClusterStatus
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Note, Recorder
 from swarmtui.commands.verbs.swarm_init import RecoveryPlan, describe_recovery, plan_recovery
 from swarmtui.host.provision.recovery import Epoch
 from swarmtui.host.provision.survey import Condition, Survey
-from tests.commands.fake_answers import Quorum, Status
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
 
@@ -108,7 +109,7 @@ class RecoverableCluster(FakeCluster):
 
     voters = 3
 
-    async def status(self) -> Status:
+    async def status(self) -> ClusterStatus:
         status = await super().status()
         up = min(self.voters, status.quorum.reachable)
         needed = self.voters // 2 + 1
