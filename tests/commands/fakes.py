@@ -11,10 +11,10 @@ import attrs
 
 from swarmtui.client.errors import ClientError, Conflict, NoQuorum, NotReached, Refused
 from swarmtui.client.nodes import Nodes
-from swarmtui.client.quorum import Quorum
-from swarmtui.client.status import ClusterStatus, service_status
-from swarmtui.client.status import NodeStatus as NodeRow
 from swarmtui.commands.framework.effects import View
+from swarmtui.health.assessment import Quorum
+from swarmtui.health.status import ClusterStatus, service_status
+from swarmtui.health.status import NodeStatus as NodeRow
 from swarmtui.objects.codec import encode
 from swarmtui.objects.counting import down_nodes, task_counts
 from swarmtui.objects.events import Event

@@ -5,9 +5,9 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.client.quorum import Quorum
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Inspection, Line, Listing
+from swarmtui.health.assessment import Quorum
 from swarmtui.objects.states import Availability
 from tests.commands.fakes import FakeCluster
 

@@ -7,11 +7,11 @@ from collections.abc import Awaitable, Callable
 import attrs
 import pytest
 
-from swarmtui.client.quorum import Quorum
-from swarmtui.client.status import ClusterStatus
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Note, Recorder
 from swarmtui.commands.verbs.swarm_init import RecoveryPlan, describe_recovery, plan_recovery
+from swarmtui.health.assessment import Quorum
+from swarmtui.health.status import ClusterStatus
 from swarmtui.host.provision.recovery import Epoch
 from swarmtui.host.provision.survey import Condition, Survey
 from tests.commands.fake_machine import FakeMachine
