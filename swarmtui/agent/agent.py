@@ -32,6 +32,7 @@ from swarmtui.agent.task.volume_claims import VolumeClaims
 from swarmtui.agent.task_runner import MESSAGES, TaskRunner
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.datadir.markers.exited import keeps_stopped_containers
+from swarmtui.datadir.markers.left_out import are_holds_pending
 from swarmtui.engine.leftovers import remove_node_containers
 from swarmtui.objects.dispatch import Assignment
 from swarmtui.objects.events import Narrate
@@ -47,6 +48,7 @@ TASKS_MAX = 1000  # live tasks per node
 WARNINGS_MAX = 1000  # the most distinct warnings that are logged between restarts of a node
 
 WRITE_BEHIND_S = 1.0  # delay before the last assignment's index is saved; a new term is saved at once
+HOLDS_TIMEOUT_S, HOLDS_POLL_S = 30.0, 0.01
 LAST_REPORT_S = 1.0  # how long a stopping node waits for its last report to be acknowledged
 LAST_REMOVAL_S = 1.0  # how long a stopping node waits for its containers to be removed
 
@@ -190,7 +192,14 @@ class Agent:
                 await nursery.start(self._launcher.run, self._on_launcher_lost)
             nursery.start_soon(self._write_fence_on_change)
             task_status.started()
+            await self._wait_for_holds()
             await self._leader_session.run()
+
+    async def _wait_for_holds(self) -> None:
+        """Report no lost task before the host has held the services that `up` may update (`markers.left_out`)."""
+        with trio.move_on_after(HOLDS_TIMEOUT_S):
+            while are_holds_pending(self._directory.parent.parent):  # noqa: ASYNC110  (another process deletes the file)
+                await trio.sleep(HOLDS_POLL_S)
 
     async def stop(self) -> None:
         """Stop all tasks gracefully and concurrently, start no more, and tell the leader that this node is leaving."""

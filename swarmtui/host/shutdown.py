@@ -12,7 +12,12 @@ import trio
 
 from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.markers.left_out import transactions_to_hold, transactions_to_stop
+from swarmtui.datadir.markers.left_out import (
+    are_holds_pending,
+    record_expected_digests,
+    transactions_to_hold,
+    transactions_to_stop,
+)
 from swarmtui.datadir.markers.synced_files import SYNCED_NAME
 from swarmtui.engine.leftovers import remove_all_containers, remove_exited_containers
 from swarmtui.host.ending_order import dependents_limit_s, stop_dependents
@@ -29,6 +34,7 @@ from swarmtui.objects.updates import apply_start
 
 COMMIT_TIMEOUT_S = 1.0  # how long to try to commit the shutdown flag before continuing without it
 CLEAR_RETRY_S = 0.2
+HOLD_RETRY_S = 0.03  # short, because no task starts until then
 
 
 async def run_concurrently(functions: Iterable[Callable[[], Awaitable[object]]]) -> None:
@@ -125,6 +131,7 @@ class Shutdown:
 
     async def clear_shutdown_flag(self) -> None:
         """Clear the `shutting_down` flag that the last `down` set, as soon as there is a leader."""
+        await self._hold_services()
         while not self.requested.is_set():
             changed = self._next_change()
             cluster = self._feed.best.cluster
@@ -133,12 +140,26 @@ class Shutdown:
                 continue
             again = attrs.evolve(cluster, shutting_down=False)
             change = Transaction((Update(again, version=cluster.version),))
-            directory, services = self._layout.directory, self._feed.best.services.values()
-            stops = transactions_to_stop(directory, services)
-            for step in (*stops, *transactions_to_hold(directory, services), change):
-                if not await self._node_client.propose(self._powered_managers(), step, COMMIT_TIMEOUT_S):
-                    break
+            stops = transactions_to_stop(self._layout.directory, self._feed.best.services.values())
+            await self._propose_in_order((*stops, change))
             await trio.sleep(CLEAR_RETRY_S)
+
+    async def _hold_services(self) -> None:
+        """Hold the services that `up` may update, and then let the nodes register (`markers.left_out`)."""
+        directory = self._layout.directory
+        while are_holds_pending(directory) and not self.requested.is_set():
+            # The feed does not do here: until there is a leader, it may show only a part of the log.
+            services = await self._node_client.read_services(self._powered_managers())
+            if services is not None and await self._propose_in_order(transactions_to_hold(directory, services)):
+                record_expected_digests(directory, None)
+                return
+            await trio.sleep(HOLD_RETRY_S)
+
+    async def _propose_in_order(self, steps: Iterable[Transaction]) -> bool:
+        for step in steps:
+            if not await self._node_client.propose(self._powered_managers(), step, COMMIT_TIMEOUT_S):
+                return False
+        return True
 
     async def _clear_stopped_flags(self) -> None:
         """Clear the services' `stopped` flags, so that the next `up` starts them. They stay down until then."""

@@ -4,6 +4,9 @@ A service must not start if `up` did not select it, or if it was deleted from th
 stopped cluster's state, so it writes down which services the files define. The host compares that list with the store
 and stops the unwanted services before any task starts. It also holds each service that `up` may have to update, so
 that an old version never starts on data that a newer one has opened meanwhile.
+
+The nodes register only once the host has done so. Otherwise, after a shutdown that the log does not record, they would
+report their tasks as lost, and the leader would replace those at once.
 """
 
 from __future__ import annotations
@@ -40,6 +43,10 @@ def transactions_to_stop(directory: Path, services: Collection[Service]) -> list
 def record_expected_digests(directory: Path, digests: Collection[str] | None) -> None:
     """Record the spec digests that `up` will apply, so that outdated services wait for it. With None, none waits."""
     _write(directory / DIGESTS_NAME, digests)
+
+
+def are_holds_pending(directory: Path) -> bool:
+    return (directory / DIGESTS_NAME).exists()
 
 
 def transactions_to_hold(directory: Path, services: Collection[Service]) -> list[Transaction]:
