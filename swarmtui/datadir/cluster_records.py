@@ -61,6 +61,7 @@ class ClusterRecord:
             compose_project=old.compose_project,
             uses_compose_volumes=old.uses_compose_volumes,
             uses_compose_names=old.uses_compose_names,
+            is_linked_worktree=old.is_linked_worktree,
             former_homes=old.former_homes,
         )
 

@@ -5,7 +5,7 @@ For `data` in the project `shop`, the first of these that applies is used:
    shop-k3v9x2ab_data   exists              always preferred, so that a cluster never switches volumes
    shop_data            is this cluster's
    shop_data            is Compose's        mounted and never deleted, if the cluster `uses_compose_volumes`
-   shop_data            is free             created, if the cluster `uses_compose_names`
+   shop_data            is free             created, if the cluster `uses_compose_names` and is in no linked worktree
    shop-k3v9x2ab_data   otherwise           created
 
 The choice is not stored; the engine's labels are read at each start. Only the CLUSTER label proves that a volume
@@ -63,7 +63,7 @@ async def find_volume(engine: Engine, mount: Mount, manifest: Manifest) -> Named
         if (
             owner is Owner.THIS_CLUSTER
             or (owner is Owner.COMPOSE and manifest.uses_compose_volumes)
-            or (owner is None and manifest.uses_compose_names)
+            or (owner is None and manifest.uses_compose_names and not manifest.is_linked_worktree)
         ):
             return NamedVolume(name, owner)
     return NamedVolume(with_id, None)

@@ -99,6 +99,7 @@ class Manifest:
     compose_project: str = ""  # the Compose project name; "" without a Compose file, or if created by 0.5.0
     uses_compose_volumes: bool = False  # see `engine.named_volumes`
     uses_compose_names: bool = False  # whether containers get Compose's names; False if created before 0.7.0
+    is_linked_worktree: bool = False  # it leaves Compose's names for volumes to the main worktree
     created_by: str = ""  # the version that created the cluster; "" before 0.8.0
     format: int = MANIFEST_FORMAT
 

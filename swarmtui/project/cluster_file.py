@@ -90,8 +90,9 @@ class ClusterFile:
     allow_volumes: tuple[str, ...] = ()  # the volumes and directories that other runs of the project may share
     tables: Mapping[str, Any] = attrs.field(default={}, eq=False, repr=False)  # the normalized input
     notes: tuple[str, ...] = ()
-    compose_project: str = ""  # this field and the next two are documented in `Manifest`
+    compose_project: str = ""  # this field and the next three are documented in `Manifest`
     uses_compose_volumes: bool = False
+    is_linked_worktree: bool = False
     base_directory: str = ".."
 
     @property

@@ -141,11 +141,14 @@ def test_composes_volume_is_found_if_the_engine_starts_after_up(project: RealClu
     wait_for("Compose's data", lambda: rows(project) == ["row"])
 
 
-def test_a_linked_worktree_leaves_composes_volume_to_the_main_one(project: RealCluster) -> None:
-    compose(project, {"db": box(volumes=["data:/data"])}, volumes={"data": {}}, name="trees")
+@pytest.mark.parametrize("first", ["compose", "worktree"])
+def test_a_linked_worktree_leaves_composes_volume_to_the_main_one(project: RealCluster, first: str) -> None:
+    compose(project, {"db": box(volumes=["data:/data"])}, volumes={"data": {}}, name=f"{first}-first")
     main, feature = project.directory, project.directory.with_name("feature")
     for words in ("init", "add .", "commit -m first", f"worktree add {feature}"):
         git(main, *words.split())
+    if first == "worktree":
+        project.run("-f", str(feature), "run", "db", "true")
     docker_compose(project, "run --rm -T db touch /data/row")
     for project.directory, expected in ((feature, []), (main, ["row"])):
         assert project.run("run", "db", "ls", "/data").stdout.split() == expected

@@ -45,6 +45,7 @@ SOCKETS_MAX = 100  # the most entries of a directory of sockets
 _LIVE_STATES = ("running", "paused", "restarting")
 _DESKTOP_PREFIX = "/host_mnt"  # where Docker Desktop's VM has this machine's files
 _SYSTEM_DIRECTORIES = re.compile(r"/(dev|proc|sys|run)(/.*)?|(/private)?/(tmp|var/tmp|var/run)")
+_SETTINGS_SUFFIXES = (".conf", ".cnf", ".cfg", ".ini")
 _PLACEHOLDER = re.compile(r"\..*|(readme|keep|placeholder|empty)(\..*)?", re.IGNORECASE)
 
 
@@ -169,7 +170,17 @@ def _directory_sharing(env: TaskEnvironment, shared: SharedVolumes, path: Path, 
         return Sharing.SOURCE
     if path in (_real_path(context, env) for context in shared.build_contexts):
         return Sharing.SOURCE
-    return Sharing.SOURCE if any(map(_is_source_file, tracked_files(path))) else None
+    return Sharing.SOURCE if _holds_source(path) else None
+
+
+def _holds_source(directory: Path) -> bool:
+    """Whether Git tracks files here, other than placeholders and the settings of a database beside its data."""
+    tracked = tracked_files(directory)
+    files = [one for one in tracked if not _is_placeholder(one)]
+    if any(one.suffix not in _SETTINGS_SUFFIXES for one in files):
+        return True
+    names = {one.relative_to(directory).parts[0] for one in tracked}
+    return bool(files) and all(one.name in names or _is_placeholder(one) for one in directory.glob("*"))
 
 
 def _holds_no_data(path: Path) -> bool:
@@ -183,9 +194,9 @@ def _holds_no_data(path: Path) -> bool:
         return False
 
 
-def _is_source_file(path: Path) -> bool:
-    """Whether a tracked file is more than a placeholder that keeps an empty directory in Git."""
-    return not _PLACEHOLDER.fullmatch(path.name) and not (os.path.isfile(path) and os.path.getsize(path) == 0)
+def _is_placeholder(path: Path) -> bool:
+    """Whether a file may be there only to keep an empty directory in Git."""
+    return bool(_PLACEHOLDER.fullmatch(path.name)) or (os.path.isfile(path) and os.path.getsize(path) == 0)
 
 
 def _repository(directory: str) -> str:

@@ -17,6 +17,7 @@ from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.machine.deleted_cluster import wait_until_ended
 from swarmtui.commands.machine.machine import permission_advice
+from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.identity import stated_name
 from swarmtui.commands.selection.project import Selection
 from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
@@ -48,7 +49,7 @@ class DataSurvey:
     notes: tuple[str, ...] = ()
 
 
-async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFacts, DataSurvey]:
+async def read_up_facts(context: Context, project: LoadedProject, options: UpOptions) -> tuple[UpFacts, DataSurvey]:
     state, host_version = await _ask_host(context, project)
     survey = await survey_data(context, project, state)
     services = project.file.services if project.file is not None else {}
@@ -64,12 +65,17 @@ async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFac
         permission_problem=unwritable,
         port_problem="" if is_running else await _find_port_problem(context, services, project.directory),
     )
+    renamed = []
+    if is_running and facts.has_containers and not options.remove_orphans:
+        from swarmtui.commands.up.engine_facts import describe_renamed_writers  # loads an HTTP client
+
+        renamed = await describe_renamed_writers(context, project, context.machine.manifest(project.directory))
     hints = (
         "" if is_running else hosts_hint(services),
         inactive_venv_note(project.base, project.services, context.place.environment),
         unwritable and f"{unwritable}; otherwise its managers will eventually fail",
     )
-    return facts, attrs.evolve(survey, notes=(*survey.notes, *filter(None, hints)))
+    return facts, attrs.evolve(survey, notes=(*survey.notes, *renamed, *filter(None, hints)))
 
 
 async def read_state(context: Context, project: LoadedProject) -> State:
@@ -140,6 +146,7 @@ def _manifest_after_creation(context: Context, project: LoadedProject, state: St
         base_directory=file.base_directory,
         compose_project=file.compose_project,
         uses_compose_volumes=file.uses_compose_volumes,
+        is_linked_worktree=file.is_linked_worktree,
         uses_compose_names=bool(file.compose_project),
     )
     return project.former.continued_by(planned) if project.former is not None else planned
@@ -160,7 +167,9 @@ async def _with_compose_volumes_decided(context: Context, project: LoadedProject
         from swarmtui.commands.up.engine_facts import with_compose_history  # loads an HTTP client
 
         checkout = await with_compose_history(context, checkout, file.compose_project, project.base)
-    return attrs.evolve(project, file=attrs.evolve(file, uses_compose_volumes=gets_compose_volumes(checkout)))
+    gets_them = gets_compose_volumes(checkout)
+    is_linked = checkout.is_linked_worktree and not gets_them
+    return attrs.evolve(project, file=attrs.evolve(file, uses_compose_volumes=gets_them, is_linked_worktree=is_linked))
 
 
 def _name_in_main_worktree(context: Context, project: LoadedProject) -> str | None:

@@ -74,7 +74,8 @@ async def _volume_notes(engine: Engine, mount: Mount, env: TaskEnvironment, *, r
     if volume.name == usual:
         return []
     if (owner := await volume_owner(engine, usual, env.manifest)) is None:
-        return [f"volume {mount.source} is named {volume.name}, because {usual} was taken when it was created"]
+        why = "is left to the main worktree" if env.manifest.is_linked_worktree else "was taken when it was created"
+        return [f"volume {mount.source} is named {volume.name}, because {usual} {why}"]
     return [_describe_unused(usual, owner, volume.name, mount)]
 
 

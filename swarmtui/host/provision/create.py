@@ -308,6 +308,7 @@ def _build_manifest(definition: ClusterFile, layout: Layout, files: Sequence[str
         compose_project=definition.compose_project,
         uses_compose_volumes=definition.uses_compose_volumes,
         uses_compose_names=bool(definition.compose_project),
+        is_linked_worktree=definition.is_linked_worktree,
         created_by=__version__,
     )
 

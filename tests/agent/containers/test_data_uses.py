@@ -28,7 +28,15 @@ pytestmark = pytest.mark.skipif(shutil.which("git") is None, reason="not install
 
 HASH = "com.docker.compose.config-hash"
 COMPOSE = {COMPOSE_PROJECT: "shop", HASH: "1"}
-TRACKED = {"src/app.py": "pass", "pgdata/.gitkeep": "", "uploads/README.md": "Uploads", "empty/marker": "", "a.db": "x"}
+TRACKED = {
+    "redis/redis.conf": "x",
+    "settings/nginx.conf": "x",
+    "src/app.py": "pass",
+    "pgdata/.gitkeep": "",
+    "uploads/README.md": "Uploads",
+    "empty/marker": "",
+    "a.db": "x",
+}
 
 
 def git(directory: Path, *words: str) -> None:
@@ -50,6 +58,7 @@ def shop(tmp_path_factory: pytest.TempPathFactory) -> Path:
         patch.chdir(shop)  # the path of a socket is limited in length
         server.bind("sockets/.s.PGSQL.5432")
     (shop / "sockets/.s.PGSQL.5432.lock").touch()
+    (shop / "redis/dump.rdb").write_text("data")
     (shop / "link").symlink_to("pgdata")
     return shop
 
@@ -83,13 +92,15 @@ async def verdict(
     return judge_use(uses[0]) if uses else Verdict.SHARE
 
 
-@pytest.mark.parametrize("source", ["./pgdata", "./uploads", "./empty", "./missing", "./api", "../outside", "./link"])
+@pytest.mark.parametrize(
+    "source", ["./pgdata", "./uploads", "./empty", "./missing", "./api", "../outside", "./redis", "./link"]
+)
 async def test_a_directory_without_source_files_is_data(shop: Path, source: str) -> None:
     assert await verdict(shop, bind(source), source) is Verdict.REFUSE
 
 
 @pytest.mark.parametrize(
-    "source", [".", "..", "./src", "./a.db", "./sockets", "./sockets/.s.PGSQL.5432", "/tmp", "/dev"]
+    "source", [".", "..", "./src", "./settings", "./a.db", "./sockets", "./sockets/.s.PGSQL.5432", "/tmp", "/dev"]
 )
 async def test_source_single_files_and_sockets_are_shared(shop: Path, source: str) -> None:
     assert await verdict(shop, bind(source), source) is Verdict.SHARE
