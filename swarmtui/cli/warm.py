@@ -34,6 +34,9 @@ LAZY_IMPORTS = (
     "swarmtui.client.discovery",
     "swarmtui.commands.machine.machine",
     "swarmtui.commands.query.quorum_advice",
+    "swarmtui.commands.selection.identity",
+    "swarmtui.parsing.toml",
+    "swarmtui.parsing.yaml",
 )
 """Modules that commands import only when they run."""
 

@@ -81,6 +81,19 @@ def test_the_volumes_of_processes_follow_the_same_rules(cluster: RealCluster) ->
     assert [path.parent.name for path in cluster.data.glob("volumes/*/row")] == ["mail"]
 
 
+def test_another_projects_compose_file_does_not_decide_what_is_deleted(cluster: RealCluster) -> None:
+    services = {"db": {"command": "sleep 300", "volumes": ["data:/data"]}}
+    compose(cluster, services, volumes={"data": {}}, name="shop")
+    cluster.run("run", "db", "true")
+    volume = cluster.data / "volumes/data"
+    compose(cluster, services, volumes={"data": {"external": True}}, name="shop")
+    enter(cluster, "blog")
+    compose(cluster, services, volumes={"data": {}})
+    cluster.environment["COMPOSE_FILE"] = "compose.yaml"
+    cluster.run("--cluster", "..", "down", "-v")
+    assert volume.exists()
+
+
 @pytest.mark.parametrize("state", ["stopped", "running", "killed"])
 def test_a_project_takes_its_volumes_back_after_git_clean(project: RealCluster, engine: OwnEngine, state: str) -> None:
     enter(project, state)

@@ -92,7 +92,9 @@ async def read_down_facts(context: Context, found: Found, options: DownOptions) 
 
     if found.target is Target.ABANDONED:  # its path may hold another project by now
         return attrs.evolve(facts, rules=UNKNOWN_FILES, volumes=await find_volumes(found.record, None))
-    selection = files_in_compose(context, found.selection or select_files_of(context, found.directory), manifest)
+    selection = found.selection or select_files_of(context, found.directory)
+    if not (context.place.selector or context.place.project.name):  # else COMPOSE_FILE may be another project's
+        selection = files_in_compose(context, selection, manifest)
     rules, problem = read_rules(context, selection, manifest, options.profiles)
     volumes = await find_volumes(found.record, found.directory, rules.mounted_by_name)
     return attrs.evolve(facts, rules=rules, volumes=volumes, file_problem=problem)
