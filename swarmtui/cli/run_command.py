@@ -43,7 +43,7 @@ POLL_INTERVAL_S = 0.1
 
 def run_in_shell(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
     environment = {**os.environ, "TERM": "dumb"} if parsed.is_plain else os.environ
-    terminal = shell_terminal(parsed.format, quiet=parsed.arguments.get_flag("quiet"), environment=environment)
+    terminal = shell_terminal(parsed.format, quiet=parsed.is_quiet, environment=environment)
     try:
         return run(parsed, terminal, when_done=when_done)
     except KeyboardInterrupt:
@@ -74,7 +74,8 @@ def run(
             return DONE
         from swarmtui.commands.registry import REGISTRY
 
-        command, arguments = REGISTRY[("console",)], Arguments({})
+        command = REGISTRY[("console",)]
+        arguments = Arguments.of(command.parameters)
     if machine is None:
         from swarmtui.commands.machine.machine import ThisMachine
 

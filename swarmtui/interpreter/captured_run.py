@@ -138,7 +138,7 @@ async def _capture(
         )
     out, error_stream = io.StringIO(), io.StringIO()
     width = max(OUTPUT_WIDTH_MIN, shutil.get_terminal_size().columns - PAGE_FRAME_WIDTH)
-    terminal = WithoutProgress(out, error_stream, parsed.format, parsed.arguments.get_flag("quiet"), width)
+    terminal = WithoutProgress(out, error_stream, parsed.format, parsed.is_quiet, width)
     code = 0
     with time_limit() as limit:
         try:

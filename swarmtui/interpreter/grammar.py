@@ -62,6 +62,10 @@ class Parsed(NamedTuple):
         return _load_command(self.name) if self.name else None
 
     @property
+    def is_quiet(self) -> bool:
+        return bool(self.values.get("quiet"))
+
+    @property
     def arguments(self) -> Arguments:
         from swarmtui.commands.framework.command import Arguments
 

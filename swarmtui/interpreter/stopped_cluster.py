@@ -43,7 +43,7 @@ def accept_stop_or_rm(context: Context, command: Command, arguments: Arguments, 
     """Let `stop` and `rm` succeed in a project that is down, as in Compose. Return False for any other command."""
     if command.words not in _TEARDOWN:
         return False
-    if names := (*arguments.get_texts("targets"), *arguments.get_texts("names")):
+    if names := arguments.get_texts("targets" if command.words == "stop" else "names"):
         from swarmtui.commands.deploy.project import read_project  # slow to import
 
         file, _ = read_project(context, UpOptions())

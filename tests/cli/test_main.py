@@ -59,7 +59,7 @@ def swarmtui(machine: FakeMachine, tmp_path: Path, monkeypatch: pytest.MonkeyPat
             parsed = parse(split_line(line))
         except UsageProblem as problem:
             return Outcome(2, "", f"swarmtui: {problem}\n")
-        terminal = Terminal(out, error, form=parsed.format, quiet=parsed.arguments.get_flag("quiet"))
+        terminal = Terminal(out, error, form=parsed.format, quiet=parsed.is_quiet)
         code = run_command.run(parsed, terminal, machine)
         return Outcome(code, out.getvalue(), error.getvalue())
 

@@ -41,13 +41,13 @@ async def show_config(context: Context, arguments: Arguments) -> None:
 def _requested_names(file: ClusterFile, arguments: Arguments) -> list[str] | None:
     containers = [one.task_template.container_spec for one in file.services.values() if one.task_template.is_container]
     volumes = {mount.source for one in containers for mount in one.mounts if mount.type is MountType.VOLUME}
-    lists = {
-        "services": list(file.services),
-        "images": sorted({one.image for one in containers}),
-        "profiles": sorted(file.service_profiles),
-        "volumes": sorted(volumes - {""}),
-    }
-    return next((names for option, names in lists.items() if arguments.get_flag(option)), None)
+    if arguments.get_flag("services"):
+        return list(file.services)
+    if arguments.get_flag("images"):
+        return sorted({one.image for one in containers})
+    if arguments.get_flag("profiles"):
+        return sorted(file.service_profiles)
+    return sorted(volumes - {""}) if arguments.get_flag("volumes") else None
 
 
 def _refuse_redirect_to_input(path: Path) -> None:

@@ -12,7 +12,7 @@ from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Document, Item
 from swarmtui.commands.logs.lines import parse_tail
-from swarmtui.commands.logs.task_output import show_logs
+from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.commands.query.inspect_json import format_api_time
 from swarmtui.commands.query.targets import Kind
 
@@ -55,7 +55,7 @@ def _log_arguments(request: Request) -> Arguments:
         count = parse_tail("all" if tail.startswith("-") else tail)
     except ValueError as error:
         raise ApiError(str(error)) from None
-    return Arguments({"raw": True, "follow": request.get_flag("follow"), "tail": count, "since": lambda now: since})
+    return Arguments.of(LOG_OPTIONS, raw=True, follow=request.get_flag("follow"), tail=count, since=lambda now: since)
 
 
 @attrs.define

@@ -50,7 +50,7 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
     try:
         if command.on_docker is None:
             raise CommandFailed(_unavailable_message(command.words, target.context))
-        is_dry_run = arguments.get_flag("dry_run")
+        is_dry_run = bool(arguments.if_declared("dry_run"))
         if command.risk is not Risk.READ and not target.may_write and not is_dry_run:
             raise CommandFailed(
                 f"{target.context} is read-only: {command.words} needs --write after --docker {target.context}"

@@ -73,7 +73,8 @@ async def _change_nodes(
     format_result: Callable[[str, bool], str] = lambda name, changed: name,
 ) -> None:
     view = await read_view(context.swarm, tasks=False)
-    nodes = [resolve_node(word, view) for word in arguments.get_texts("nodes") or (arguments.get_text("node"),)]
+    words: tuple[str, ...] = arguments.if_declared("nodes") or (str(arguments.if_declared("node")),)
+    nodes = [resolve_node(word, view) for word in words]
     changes = {}
     # Change the node that we are connected to last, because once demoted it accepts no more changes.
     for node in sorted(nodes, key=lambda node: node.id == context.swarm.node_id):
@@ -98,8 +99,8 @@ async def _change_nodes(
         change = changes[name]
         if change.is_needed:
             await write_change(context, change)
-        if ROLE in values and not arguments.get_flag("detach"):
-            timeout_s = arguments.get(node_options.ROLE_TIMEOUT)
+        if ROLE in values and not arguments.if_declared("detach"):
+            timeout_s = arguments.if_declared(node_options.ROLE_TIMEOUT)
             await _wait_for_role(context, change, ROLE_TIMEOUT_S if timeout_s is None else timeout_s)
         context.out.show(Line(format_result(name, change.is_needed)))
 

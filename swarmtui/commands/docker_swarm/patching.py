@@ -5,15 +5,16 @@ from __future__ import annotations
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.options.node import LABEL_ADD
 from swarmtui.docker_swarm.changes import Change, apply_change
 
 
 def with_labels(change: Change, arguments: Arguments) -> Change:
-    for key in arguments.get_texts("label_rm"):
+    removed: tuple[str, ...] = arguments.if_declared("label_rm") or ()
+    added: tuple[tuple[str, str], ...] = arguments.if_declared("label_add") or ()
+    for key in removed:
         if change.old_value(("Labels", key)) is None:
             raise CommandFailed(f"{change.name} has no label {key!r} to remove")
-    labels = dict.fromkeys(arguments.get_texts("label_rm")) | dict(arguments.repeated(LABEL_ADD))
+    labels = dict.fromkeys(removed) | dict(added)
     return change.with_values({("Labels", key): value for key, value in labels.items()})
 
 

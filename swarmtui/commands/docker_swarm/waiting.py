@@ -68,7 +68,7 @@ async def wait_until_converged(
             context,
             id,
             outcome,
-            quiet=arguments.get_flag("quiet"),
+            quiet=bool(arguments.if_declared("quiet")),
             until_updated=until_updated,
             stall_timeout_s=PULL_STALL_TIMEOUT_S,
         )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 import os
 import time
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar
 
@@ -83,6 +83,12 @@ class Parameter(Generic[T]):
     is_bytes: bool = False  # accepts arguments that are not valid UTF-8
     completes: Completes = Completes.NOTHING
 
+    @property
+    def value_if_omitted(self) -> Any:
+        if self.repeated or self.rest:
+            return ()
+        return self.reader(self.default) if self.reader and isinstance(self.default, str) else self.default
+
 
 def positional(
     name: str,
@@ -143,43 +149,66 @@ YES = flag("-y --yes", "Do not ask for confirmation")
 """Accepted by every command that has an `effect` or changes a Docker swarm."""
 
 
+class UndeclaredArgument(LookupError):
+    """A command read a parameter that it does not declare. This is a bug, such as a misspelt name."""
+
+
 @attrs.frozen
 class Arguments:
     """The parsed values of a command's parameters, by name.
 
     An omitted option is None or its default, so that `update` changes only the fields that the user specified.
+    Reading a parameter that the command does not declare raises UndeclaredArgument.
     """
 
     values: Mapping[str, Any]
 
+    @classmethod
+    def of(cls, parameters: Iterable[Parameter], **given: Any) -> Arguments:
+        """Return the arguments of a command line that sets only the `given` parameters."""
+        omitted = {one.name: one.value_if_omitted for one in parameters}
+        if undeclared := given.keys() - omitted.keys():
+            raise UndeclaredArgument(f"the command declares no parameter {min(undeclared)!r}")
+        return cls(omitted | given)
+
     def get_text(self, name: str) -> str:
         """Return the value as a string, or "". Use the `get_*` methods when no `Parameter` object is available."""
-        value = self.values.get(name)
+        value = self._read(name)
         return "" if value is None else str(value)
 
     def get_texts(self, name: str) -> tuple[str, ...]:
-        return tuple(self.values.get(name) or ())
+        return tuple(self._read(name) or ())
 
     def get_flag(self, name: str) -> bool:
-        return bool(self.values.get(name))
+        return bool(self._read(name))
 
     def get(self, parameter: Parameter[T]) -> T | None:
         """Return the value, or None if the parameter was omitted."""
-        value: T | None = self.values.get(parameter.name)
+        value: T | None = self._read(parameter.name)
         return value
 
     def value(self, parameter: Parameter[T]) -> T:
         """Return the value of a parameter that is required or has a default."""
-        value: T = self.values[parameter.name]
+        value: T = self._read(parameter.name)
         return value
 
     def repeated(self, parameter: Parameter[T]) -> tuple[T, ...]:
-        return tuple(self.values.get(parameter.name) or ())
+        return tuple(self._read(parameter.name) or ())
 
     def by_name(self, name: str) -> Any:
         """Return the untyped value, or None if it was omitted, for code that takes option names from a table."""
-        value = self.values.get(name)
+        value = self._read(name)
         return None if value == () else value
+
+    def if_declared(self, parameter: Parameter[T] | str) -> T | None:
+        """Return the value, or None if it was omitted or is not declared, for code that several commands share."""
+        name = parameter if isinstance(parameter, str) else parameter.name
+        return self.by_name(name) if name in self.values else None
+
+    def _read(self, name: str) -> Any:
+        if name not in self.values:
+            raise UndeclaredArgument(f"the command declares no parameter {name!r}")
+        return self.values[name]
 
 
 DUMB_TERMINALS = ("dumb", "unknown")  # values of TERM for terminals without cursor movement

@@ -72,7 +72,7 @@ async def show_logs(
     """
     request = LogRequest.of(arguments, context.wall(), as_docker)
     lines = LinePrinter(context, request)
-    is_all = as_docker or arguments.get_flag("all") or request.span.since is not None
+    is_all = as_docker or arguments.if_declared("all") or request.span.since is not None
     started_at = 0.0 if is_all else await _cluster_start_time(context)
 
     def find(now: View) -> list[Source]:

@@ -54,7 +54,7 @@ def wants_terminal(arguments: Arguments) -> bool:
 def check_process_options(arguments: Arguments, service: str) -> None:
     """Reject the options that apply only to containers, and --user without root."""
     for name in ("volume", "detach", "privileged"):
-        if arguments.get_flag(name):
+        if arguments.if_declared(name):
             raise WrongUsage(f"--{name} applies only to containers, and {service} is a process; omit it")
     user = arguments.get_text("user").partition(":")[0]
     if user and os.geteuid() != 0 and not _is_current_user(user):

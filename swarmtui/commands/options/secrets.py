@@ -59,11 +59,12 @@ async def make_id_resolver(context: Context, arguments: Arguments) -> Callable[[
 
 
 def _added_references(kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
-    return tuple(arguments.by_name(kind) or arguments.by_name(f"{kind}_add") or ())
+    return tuple(arguments.if_declared(kind) or arguments.if_declared(f"{kind}_add") or ())
 
 
 def _edit_references(current: tuple[FileReference, ...], kind: str, arguments: Arguments) -> tuple[FileReference, ...]:
-    removed, added = arguments.get_texts(f"{kind}_rm"), _added_references(kind, arguments)
+    removed: tuple[str, ...] = arguments.if_declared(f"{kind}_rm") or ()
+    added = _added_references(kind, arguments)
     for name in removed:
         if all(one.name != name for one in current):
             raise CommandFailed(f"the service has no {kind} {name!r} to remove")

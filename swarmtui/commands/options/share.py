@@ -35,7 +35,7 @@ SHARE_ADDRESS = option(
 
 
 def share_address(arguments: Arguments) -> ShareAddress | None:
-    return arguments.get(SHARE_ADDRESS) or (ShareAddress() if arguments.get_flag("share") else None)
+    return arguments.if_declared(SHARE_ADDRESS) or (ShareAddress() if arguments.if_declared("share") else None)
 
 
 SHARE_OPTIONS = (flag("--share", "Print a URL at which browsers can watch this screen, read-only"), SHARE_ADDRESS)

@@ -6,6 +6,7 @@ To add an option, declare it in `verbs.up` and add a field with the same name he
 from __future__ import annotations
 
 import math
+from typing import Any
 
 import attrs
 
@@ -72,8 +73,9 @@ class UpOptions:
 
     @classmethod
     def from_arguments(cls, arguments: Arguments) -> UpOptions:
-        given = {name: value for name in attrs.fields_dict(cls) if (value := arguments.by_name(name)) is not None}
-        options = cls(**given)
+        """Read the options. Other commands than `up` declare only some of them, and the rest keep their defaults."""
+        given: dict[str, Any] = {name: arguments.if_declared(name) for name in attrs.fields_dict(cls)}
+        options = cls(**{name: value for name, value in given.items() if value is not None})
         return attrs.evolve(options, force_recreate=options.force_recreate or options.renew_anon_volumes)
 
     @property

@@ -28,7 +28,8 @@ CONSISTENT = flag("--consistent", "Fail instead of showing possibly stale state"
 
 
 def given_filters(arguments: Arguments) -> list[tuple[str, str]]:
-    return [*arguments.repeated(FILTER), *(("status", state) for state in arguments.repeated(STATUS))]
+    states: tuple[str, ...] = arguments.if_declared(STATUS.name) or ()
+    return [*arguments.repeated(FILTER), *(("status", state) for state in states)]
 
 
 def filter_tasks(arguments: Arguments, tables: Tables, tasks: Sequence[Task]) -> list[Task]:

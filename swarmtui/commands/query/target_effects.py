@@ -74,7 +74,7 @@ def pause_effect(view: View, arguments: Arguments) -> Effect:
 def restart_effect(view: View, arguments: Arguments) -> Effect:
     """Like `power_off_effect`, but ignore services, whose tasks are restarted one at a time."""
     words = [word for word in arguments.get_texts("targets") if not isinstance(resolve(word, view), ServiceTarget)]
-    return power_off_effect(view, Arguments({"targets": words}))
+    return power_off_effect(view, Arguments({**arguments.values, "targets": words}))
 
 
 def stop_effect(view: View, arguments: Arguments) -> Effect:

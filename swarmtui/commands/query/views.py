@@ -55,7 +55,8 @@ class Tables:
         return found
 
     def row_format(self, context: Context, arguments: Arguments) -> RowFormat:
-        return RowFormat(context.wall(), arguments.get_flag("no_trunc"), self.stale, context.place.docker is not None)
+        is_untruncated = bool(arguments.if_declared("no_trunc"))
+        return RowFormat(context.wall(), is_untruncated, self.stale, context.place.docker is not None)
 
 
 async def fetch_for_listing(context: Context, arguments: Arguments, *tables: str) -> Tables:

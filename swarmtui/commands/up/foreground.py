@@ -12,7 +12,7 @@ import trio
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output
-from swarmtui.commands.logs.task_output import show_logs
+from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
@@ -154,5 +154,5 @@ async def _run_showing_errors(step: Step, context: Context) -> bool:
 
 
 async def _follow_output(options: UpOptions, context: Context) -> None:
-    values = {"follow": True, "raw": options.no_log_prefix, "timestamps": options.timestamps}
-    await show_logs(context, Arguments(values), ())
+    arguments = Arguments.of(LOG_OPTIONS, follow=True, raw=options.no_log_prefix, timestamps=options.timestamps)
+    await show_logs(context, arguments, ())

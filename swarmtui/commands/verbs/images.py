@@ -22,7 +22,7 @@ INCLUDE_DEPS = flag("--include-deps", "Include the services' dependencies")
 
 
 def _service_selection(arguments: Arguments) -> UpOptions:
-    return attrs.evolve(UpOptions.from_arguments(arguments), no_deps=not arguments.get(INCLUDE_DEPS))
+    return attrs.evolve(UpOptions.from_arguments(arguments), no_deps=not arguments.if_declared(INCLUDE_DEPS))
 
 
 async def run_build(context: Context, arguments: Arguments) -> None:
@@ -56,7 +56,7 @@ async def run_push(context: Context, arguments: Arguments) -> None:
     images = built_images(file) - local_images(file)
     if not images:
         context.out.show(Note("nothing to push: no service has both build and image"))
-    may_fail = arguments.get_flag("ignore_push_failures")
+    may_fail = bool(arguments.if_declared("ignore_push_failures"))  # `build --push` has no such option
     await run_docker_per_image(context, "push", images, quiet=arguments.value(QUIET), may_fail=may_fail)
 
 

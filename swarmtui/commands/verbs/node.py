@@ -152,7 +152,7 @@ async def run_activate(context: Context, arguments: Arguments) -> None:
 
 async def _set_availability(context: Context, arguments: Arguments, availability: Availability) -> list[str]:
     view = await fetch_view(context, "node")
-    order = arguments.get(DRAIN_ORDER) or UpdateOrder.STOP_FIRST
+    order = arguments.if_declared(DRAIN_ORDER) or UpdateOrder.STOP_FIRST
     stops_tasks = availability is Availability.DRAIN and order is UpdateOrder.STOP_FIRST
     node_ids: list[str] = []
 

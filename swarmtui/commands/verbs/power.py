@@ -89,12 +89,12 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
 
     async def apply_to_target(word: str) -> None:
         target = NodeTarget(known[word], word) if view is None else resolve(word, view)
-        if (timeout_s := arguments.get(TIMEOUT)) is not None and not isinstance(target, ServiceTarget):
+        if (timeout_s := arguments.if_declared(TIMEOUT)) is not None and not isinstance(target, ServiceTarget):
             raise WrongUsage(f"--timeout applies only to services; {target.name} is a {target.kind}")
         if isinstance(target, NodeTarget) and action in _START_ACTIONS:
             await _start_node(context, target.name, action)
         elif isinstance(target, NodeTarget):
-            await context.cluster.host.power(target.name, action, for_s=arguments.get(FOR), order=order)
+            await context.cluster.host.power(target.name, action, for_s=arguments.if_declared(FOR), order=order)
         elif view and isinstance(target, ServiceTarget) and action == "restart" and not target.service.stopped:
             await restarts.request(target.service, view)
             return  # `restarts` shows the name, once the restart is accepted
@@ -151,7 +151,7 @@ async def _wait_until_started(context: Context, name: str) -> None:
 
 
 def _reject_duration_option(arguments: Arguments, target: Target) -> None:
-    if arguments.get(FOR) is not None:
+    if arguments.if_declared(FOR) is not None:
         raise WrongUsage(f"--for applies only to nodes; {target.name} is a {target.kind}")
 
 

@@ -39,7 +39,7 @@ class Shell:
 
     def run(self, parsed, expect):
         out, err = io.StringIO(), io.StringIO()
-        terminal = Terminal(out, err, parsed.format, parsed.arguments.get_flag("quiet"), 200)
+        terminal = Terminal(out, err, parsed.format, parsed.is_quiet, 200)
         code = run_command.run(parsed, terminal, self._machine)
         assert code == expect, (parsed.command.words, out.getvalue(), err.getvalue())
         return Result(out.getvalue(), err.getvalue())

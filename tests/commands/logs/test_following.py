@@ -14,7 +14,12 @@ from swarmtui.commands.framework.command import Arguments, Context, Place
 from swarmtui.commands.framework.output import Document, Item, Note, Recorder
 from swarmtui.commands.logs import task_output
 from swarmtui.commands.logs.merging import HELD_LINES_MAX, REORDER_WINDOW_S
-from swarmtui.commands.logs.task_output import FIRST_RESPONSE_TIMEOUT_S, FOLLOW_FIRST_RESPONSE_TIMEOUT_S, show_logs
+from swarmtui.commands.logs.task_output import (
+    FIRST_RESPONSE_TIMEOUT_S,
+    FOLLOW_FIRST_RESPONSE_TIMEOUT_S,
+    LOG_OPTIONS,
+    show_logs,
+)
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.util.exception_groups import primary_error
@@ -66,7 +71,7 @@ def followed_items(cluster, machine):
         out = Recorder()
         context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=cluster, wall=lambda: NOW)
         with trio.move_on_after(seconds):
-            await show_logs(context, Arguments({"follow": True, **how}), ("web",))
+            await show_logs(context, Arguments.of(LOG_OPTIONS, **{"follow": True, **how}), ("web",))
         return out.items
 
     return follow
@@ -177,7 +182,7 @@ async def test_a_split_line_is_joined_in_text_and_marked_partial_in_json(
     out = Recorder()
     context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=streams.cluster, wall=lambda: NOW)
     with trio.move_on_after(1):
-        await show_logs(context, Arguments({"follow": follow, "raw": True}), ("web",))
+        await show_logs(context, Arguments.of(LOG_OPTIONS, follow=follow, raw=True), ("web",))
     documents = [item for item in out.items if isinstance(item, Document)]
     whole = sorted(item.text for item in documents if not item.is_partial)
     assert whole == ["a0a1a2", "b0b1b2", *(["begun"] * (not follow))]
@@ -197,7 +202,7 @@ async def test_an_unfinished_line_is_previewed_and_then_shown_whole(streams, mac
     out = Recorder()
     context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=streams.cluster, wall=lambda: NOW)
     with trio.move_on_after(6):
-        await show_logs(context, Arguments({"follow": True}), ("web.1",))
+        await show_logs(context, Arguments.of(LOG_OPTIONS, follow=True), ("web.1",))
     assert [item.text[item.prefix_length :] for item in out.items if not item.is_partial] == [
         "Sure? …",
         "..…",

@@ -12,7 +12,7 @@ import trio
 from swarmtui.commands.framework.command import Arguments, Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Document, Note, Recorder
-from swarmtui.commands.logs.task_output import show_logs
+from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.objects.events import Event
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service, Task, TaskStatus
@@ -198,7 +198,7 @@ async def test_following_picks_up_tasks_that_appear(with_output, machine, autoju
     with trio.move_on_after(3):
         async with trio.open_nursery() as nursery:
             nursery.start_soon(add_later)
-            await show_logs(context, Arguments({"follow": True}), ("web",))
+            await show_logs(context, Arguments.of(LOG_OPTIONS, follow=True), ("web",))
     assert "web.7@n1    | hello" in [item.text for item in out.items]
 
 
