@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -15,12 +14,12 @@ from swarmtui.client.errors import ClientError, NoCluster
 from swarmtui.client.events import merged_events
 from swarmtui.client.kv import Keys
 from swarmtui.client.nodes import Nodes
-from swarmtui.client.power import apply_power_action
 from swarmtui.client.replicated_state import PROPOSE_TIMEOUT_S, ReplicatedState
 from swarmtui.client.routing.connections import QUICK_REPORT_S, Connections
 from swarmtui.client.secrets import Values
 from swarmtui.client.services import Services
 from swarmtui.client.status import ClusterStatus
+from swarmtui.client.targets import Names, ServiceTarget, TaskTarget
 from swarmtui.client.tasks import Tasks
 from swarmtui.datadir.credentials import load_role_credentials
 from swarmtui.objects.events import Event
@@ -31,7 +30,7 @@ from swarmtui.objects.records import Config, Secret
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.calls import Call, PeerRole
 from swarmtui.wire.certificates import Credentials, NotCertified
-from swarmtui.wire.host_calls import HostReport
+from swarmtui.wire.host_calls import HostReport, PowerAction
 from swarmtui.wire.node_calls import Consistency, GetKey, ListRecords, NodeReport, Outcome, Records, RecordsChanged
 
 if TYPE_CHECKING:
@@ -71,13 +70,18 @@ class Cluster:
         self.clock = self._connections.clock
         self.suspects = self._connections.suspects
         self.host = self._connections.host
-        self.host._apply_to_tasks = partial(apply_power_action, self._state)
+        self.host._apply_to_tasks = self._apply_power_action
         self.kv = Keys(self._state)
         self.services = Services(self._state)
         self.nodes = Nodes(self)
         self.tasks = Tasks(self._state)
         self.secrets = Values(self._state, Secret)
         self.configs = Values(self._state, Config)
+
+    async def _apply_power_action(self, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction) -> None:
+        from swarmtui.client.power import apply_power_action  # loads the rules of health, which few programs need
+
+        await apply_power_action(self, names, target, action)
 
     @property
     def manifest(self) -> Manifest:

@@ -1,63 +1,88 @@
-"""Implements `cluster.host.power` for services and tasks, like the commands but without waiting for new tasks."""
+"""Carries out the steps of `power_plan`, for the commands and for `cluster.host.power`."""
 
 from __future__ import annotations
 
+import time
 from functools import partial
-from typing import get_args
+from typing import Protocol
 
-from swarmtui.client.changes import change_service
-from swarmtui.client.errors import Refused
-from swarmtui.client.replicated_state import ReplicatedState
-from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_tasks, has_process, live_tasks
-from swarmtui.client.tasks import signal_target, wait_until_ended
+from swarmtui.client.changes import ClusterCalls, change_service
+from swarmtui.client.power_plan import Restart, RestartTask, Revive, Signal, Start, Step, Stop, plan_power
+from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, live_tasks, node_names
+from swarmtui.client.tasks import NodeCalls, send_signal, wait_until_ended
+from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.matching import with_slots_revived
-from swarmtui.objects.records import Service, Task
-from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import Phase, apply_start, apply_stop, phase_of
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.updates import apply_restart, apply_start, apply_stop
 from swarmtui.wire.host_calls import PowerAction
+from swarmtui.wire.node_calls import Consistency, Records
+
+
+class PowerCalls(ClusterCalls, NodeCalls, Protocol):
+    async def records(self, *tables: str, consistency: Consistency = ..., service_id: str = ...) -> Records: ...
+
+
+async def carry_out(cluster: PowerCalls, names: Names, step: Step, spec: ServiceSpec | None = None) -> Service | None:
+    """Carry out a step without waiting for its effect. Return the service's new record if the step changes it.
+
+    A start or restart also switches to `spec`, unless the service has been changed in the meantime.
+    """
+    match step:
+        case Stop(service):
+            return await stop_service(cluster, service)
+        case Start(service, first):
+            for dependency in first:
+                await change_service(cluster, dependency, apply_start)
+            return await change_service(
+                cluster, service, lambda now: apply_start(now, spec if now.spec == service.spec else None)
+            )
+        case Restart(service):
+            return await restart_service(cluster, service, spec)
+        case Revive(service):
+            return await revive_exited_replicas(cluster, service)
+        case RestartTask(task):
+            if not task.status.state.is_terminal:
+                await send_signal(cluster, task, node_names(names), "stop")
+        case Signal(tasks, action):
+            for task in tasks:
+                await send_signal(cluster, task, node_names(names), action)
+    return None
+
+
+async def stop_service(cluster: ClusterCalls, service: Service) -> Service:
+    return await change_service(cluster, service, apply_stop)
+
+
+async def restart_service(cluster: ClusterCalls, service: Service, spec: ServiceSpec | None) -> Service:
+    return await change_service(
+        cluster, service, lambda now: apply_restart(now, spec if now.spec == service.spec else None)
+    )
+
+
+async def revive_exited_replicas(cluster: PowerCalls, service: Service) -> Service | None:
+    """Start the replicas that have exited for good, and return the new record. Return None if there are none."""
+    records = (await cluster.records(Task.TABLE, Node.TABLE, service_id=service.id)).records
+    tasks = [one for one in records if isinstance(one, Task)]
+    nodes = [one for one in records if isinstance(one, Node)]
+    if service.is_job or not compute_convergence(service, tasks, nodes).ended:
+        return None
+    return await change_service(cluster, service, partial(with_slots_revived, service_tasks=tasks))
 
 
 async def apply_power_action(
-    state: ReplicatedState, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction
+    cluster: PowerCalls, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction
 ) -> None:
-    """Apply a power action to a service or a task. Raises ClientError."""
-    match target, action:
-        case ServiceTarget(service), "stop":
-            await change_service(state, service, apply_stop)
-            if tasks := live_tasks(names, target):
-                await wait_until_ended(state, tasks, with_grace=True)
-        case ServiceTarget(service), "start" if not service.stopped and current_tasks(names, service):
-            await _refill_empty_slots(state, service)
-        case ServiceTarget(service), "start" | "restart":
-            is_paused = not service.restarted and phase_of(service) in (Phase.PAUSED, Phase.ROLLBACK_PAUSED)
-            if is_paused and current_tasks(names, service):  # new tasks would run the paused update's failing spec
-                raise Refused("update", f"the update of {service.name} is paused; roll it back or resume it first")
-            await change_service(state, service, apply_start)
-        case TaskTarget(task), "start":
-            if not has_process(task):
-                raise Refused("task", f"{target.name} is not running; start its service, {task.service_name}")
-        case TaskTarget() as one, "restart":
-            await _restart_task(state, names, one)
-        case _, ("kill" | "stop" | "pause" | "resume") as signal:
-            await signal_target(state, names, target, signal)
-        case _:
-            raise Refused("invalid", f"unknown action {action!r}: expected one of {', '.join(get_args(PowerAction))}")
-
-
-async def _restart_task(state: ReplicatedState, names: Names, target: TaskTarget) -> None:
-    service = next((one for one in names.services if one.id == target.task.service_id), None)
-    if service is not None and phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK):
-        # The update would count the exit as a failure.
-        raise Refused("update", f"{service.name} is being updated; wait for that, or restart the whole service")
-    await signal_target(state, names, target, "stop")
-    if service is not None:
-        await _refill_empty_slots(state, service)
-
-
-async def _refill_empty_slots(state: ReplicatedState, service: Service) -> None:
-    """Start a new task in each slot that the restart policy has left empty."""
-    records = (await state.records(Task.TABLE, service_id=service.id)).records
-    tasks = [one for one in records if isinstance(one, Task)]
-    filled = {task.name for task in tasks if task.desired_state <= TaskState.RUNNING}
-    if not service.is_job and any(task.name not in filled for task in tasks):
-        await change_service(state, service, partial(with_slots_revived, service_tasks=tasks))
+    """Implement `cluster.host.power`, which waits for tasks to end but not for new ones. Raises ClientError."""
+    step = plan_power(names, target, action, time.time())
+    await carry_out(cluster, names, step)
+    match step:
+        case Stop():
+            await wait_until_ended(cluster, live_tasks(names, target), with_grace=True)
+        case Signal(tasks, "kill" | "stop"):
+            await wait_until_ended(cluster, tasks, with_grace=action == "stop")
+        case RestartTask(task):
+            await wait_until_ended(cluster, [task], with_grace=True)
+            for service in names.services:
+                if service.id == task.service_id:
+                    await revive_exited_replicas(cluster, service)

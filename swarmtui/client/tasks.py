@@ -2,37 +2,47 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Literal
+from typing import Any, Literal, Protocol
 
 import attrs
 import trio
 
 from swarmtui.client.errors import ClientError, NotReached, Refused
 from swarmtui.client.replicated_state import ReplicatedState
-from swarmtui.client.routing.connections import Connections
 from swarmtui.client.targets import (
     Kind,
-    Names,
     NodeTarget,
     NoSuchTarget,
     ServiceTarget,
     TaskTarget,
     live_task,
     live_tasks,
+    node_names,
     resolve,
 )
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.stopping import time_to_stop_s
+from swarmtui.wire.calls import Call
+from swarmtui.wire.node_calls import NodeReport, Records
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, SignalTask, TaskOutput
 
 REPORT_TIMEOUT_S = 0.8
 REPORTED_WITHIN_S = 5.0  # how long to wait for the managers to learn that a task has ended
 
 SignalAction = Literal["kill", "stop", "pause", "resume"]
+
+
+class NodeCalls(Protocol):
+    async def report(self, node: str, timeout_s: float) -> NodeReport | None: ...
+    async def ask(self, node: str, call: Call) -> Any: ...
+
+
+class TaskReads(Protocol):
+    async def records(self, *tables: str, service_id: str = ...) -> Records: ...
 
 
 @attrs.frozen
@@ -79,7 +89,13 @@ class Tasks:
             # The argument may be a `Task.name`, which for a global service contains a node ID.
             target = TaskTarget(await self.inspect(task), "")
         assert not isinstance(target, NodeTarget)
-        await signal_target(self._state, names, target, action)
+        tasks = live_tasks(names, target) if isinstance(target, ServiceTarget) else [live_task(names, target)]
+        if not tasks:
+            raise Refused("task", f"{target.name} has no running task")
+        for one in tasks:
+            await send_signal(self._state.connections, one, node_names(names), action)
+        if action in ("kill", "stop"):  # so that later reads see it
+            await wait_until_ended(self._state, tasks, with_grace=action == "stop")
 
     async def output(
         self, task: str, *, follow: bool = False, tail: int = OUTPUT_TAIL_MAX, since: float = 0.0
@@ -95,31 +111,21 @@ class Tasks:
                     yield TaskLine(found, line)
 
 
-async def signal_target(
-    state: ReplicatedState, names: Names, target: ServiceTarget | TaskTarget, action: SignalAction
-) -> None:
-    """Signal the target's tasks. After a kill or stop, wait until the store records it, so later reads see it."""
-    tasks = live_tasks(names, target) if isinstance(target, ServiceTarget) else [live_task(names, target)]
-    if not tasks:
-        raise Refused("task", f"{target.name} has no running task")
-    for task in tasks:
-        await _signal(state.connections, task, action)
-    if action in ("kill", "stop"):
-        await wait_until_ended(state, tasks, with_grace=action == "stop")
-
-
-async def _signal(connections: Connections, task: Task, action: SignalAction) -> None:
-    node = _assigned_node(task)
+async def send_signal(nodes: NodeCalls, task: Task, node_names: Mapping[str, str], action: SignalAction) -> None:
+    """Have a task's node signal it. Raises Refused, NotReached or Unknown."""
+    node = node_names.get(_assigned_node(task), task.node_id)
     # Check that the node responds, because a paused node would deliver the signal when it resumes.
-    if await connections.report(node, REPORT_TIMEOUT_S) is None:
-        raise NotReached(connections.link(node).name, "it is not responding")
-    answer = await connections.ask(node, SignalTask(task.id, action))
+    if await nodes.report(node, REPORT_TIMEOUT_S) is None:
+        raise NotReached(node, "it is not responding")
+    answer = await nodes.ask(node, SignalTask(task.id, action))
     if refused := getattr(answer, "refused", ""):
         raise Refused("task", refused)
 
 
-async def wait_until_ended(state: ReplicatedState, tasks: Sequence[Task], *, with_grace: bool) -> None:
+async def wait_until_ended(state: TaskReads, tasks: Sequence[Task], *, with_grace: bool) -> None:
     """Wait until the store records that these tasks of one service have ended. Give up silently if it does not."""
+    if not tasks:
+        return
     ids = {task.id for task in tasks}
     grace_s = max(time_to_stop_s(task.spec.container_spec) for task in tasks) if with_grace else 0
     with trio.move_on_after(grace_s + REPORTED_WITHIN_S), suppress(ClientError):

@@ -6,26 +6,26 @@ from collections.abc import Sequence
 
 import attrs
 
+from swarmtui.client import power
+from swarmtui.client.changes import change_service
+from swarmtui.client.power_plan import KeptDown, refuse_if_kept_down, refuse_unsafe_restart
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.effects import View
-from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
-from swarmtui.commands.query.targets import find_service, has_process
-from swarmtui.commands.query.views import Tables, fetch
-from swarmtui.commands.waiting.dependencies import Obstacle, find_obstacle, wait_for_one_shots
+from swarmtui.commands.query.targets import as_command_errors, find_service
+from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.dependencies import wait_for_one_shots
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
-from swarmtui.health.convergence import compute_convergence, paused_update_advice
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import service_references
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.updates import Phase, apply_restart, phase_of
+from swarmtui.objects.updates import apply_restart
 
 
 async def restart_service(context: Context, name: str, *, has_new_image: bool) -> Service:
     """Request a restart for `watch` without waiting. A paused update is retried, because the files have changed."""
-    from swarmtui.client.changes import change_service
 
     def change(service: Service) -> Service:
         return apply_restart(attrs.evolve(service, image_id="") if has_new_image else service)
@@ -40,18 +40,6 @@ async def spec_for_restart(context: Context, service: Service) -> ServiceSpec:
     from swarmtui.commands.deploy.current_files import upload_changed_files  # loads the project's parsers
 
     return await upload_changed_files(context, service.spec)
-
-
-def refuse_if_kept_down(context: Context, service: Service, view: View | Tables) -> None:
-    """Raise CommandFailed if a restart would stop working tasks whose replacements could not start."""
-    if obstacle := _obstacle_to_restart(context, service, view):
-        advice = f"{obstacle.trouble.see}, or restart both: swarmtui restart {obstacle.trouble.service} {service.name}"
-        raise CommandFailed(f"cannot restart {service.name}: it would stay down, because {obstacle}; {advice}")
-
-
-def _obstacle_to_restart(context: Context, service: Service, view: View | Tables) -> Obstacle | None:
-    is_running = any(task.service_id == service.id and has_process(task) for task in view.tasks)
-    return find_obstacle(service, view, context.wall()) if is_running else None
 
 
 class Restarts:
@@ -69,22 +57,18 @@ class Restarts:
         self._postponed: dict[str, Service] = {}  # by name
 
     async def request(self, service: Service, view: View) -> None:
-        """Restart the service, now or in `wait`. `view` shows the cluster before this command changed it."""
-        await self._refuse_if_update_paused(service)
-        if _obstacle_to_restart(self._context, service, view):
-            self._postponed[service.name] = service
-        else:
-            await self._write(service)
+        """Restart a service that is not stopped, now or in `wait`. `view` is from before this command's changes."""
+        with as_command_errors():
+            try:
+                refuse_unsafe_restart(view, service, self._context.wall())
+            except KeptDown:
+                self._postponed[service.name] = service
+                return
+        await self._write(service)
 
     async def _write(self, service: Service) -> None:
-        from swarmtui.client.changes import change_service
-
         spec = await spec_for_restart(self._context, service)
-
-        def change(current: Service) -> Service:
-            return apply_restart(current, spec if current.spec == service.spec else None)
-
-        self._written.append(await change_service(self._context.cluster, service, change))
+        self._written.append(await power.restart_service(self._context.cluster, service, spec))
         self._restarted.add(service.name)
         self._context.out.show(Line(service.name))
 
@@ -97,7 +81,8 @@ class Restarts:
             for service in tables.services:
                 # A service whose spec has changed was restarted by the leader, along with its dependency.
                 if service.name in group and service.spec == self._postponed[service.name].spec:
-                    refuse_if_kept_down(self._context, service, tables)
+                    with as_command_errors():
+                        refuse_if_kept_down(tables, service, self._context.wall())
                     await self._write(service)
             await self._wait_for_written()
 
@@ -114,18 +99,6 @@ class Restarts:
         services = (await fetch(self._context, "service")).services
         ids = [one.id for one in services if one.name in names or one.name in needed & self._restarted]
         await wait_for_one_shots(self._context, ids, quiet=False)
-
-    async def _refuse_if_update_paused(self, service: Service) -> None:
-        """Raise CommandFailed if an update is paused halfway: a restart would give every task the failed spec."""
-        if service.restarted or phase_of(service) not in (Phase.PAUSED, Phase.ROLLBACK_PAUSED):
-            return
-        tables = await fetch(self._context, "task", "node", service_id=service.id)
-        standing = compute_convergence(service, tables.tasks, tables.nodes)
-        if standing.outdated or standing.kept:
-            raise CommandFailed(
-                f"cannot restart {service.name}: its update is paused, and the tasks that still run the "
-                f"other version would get the one that failed; {paused_update_advice(service, tables.tasks, standing)}"
-            )
 
 
 def _restarted_dependents(restarted: Sequence[Service], services: Sequence[Service]) -> list[str]:

@@ -7,14 +7,16 @@ state and is not a fault.
 from __future__ import annotations
 
 import secrets
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import partial
 
 import attrs
 import trio
 
-from swarmtui.commands.deploy.restart import Restarts, refuse_if_kept_down, spec_for_restart
+from swarmtui.client.power import carry_out
+from swarmtui.client.power_plan import RestartTask, Revive, Start, Stop, plan_power, why_no_task_runs
+from swarmtui.commands.deploy.restart import Restarts, spec_for_restart
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -38,30 +40,23 @@ from swarmtui.commands.query.targets import (
     ServiceTarget,
     Target,
     TaskTarget,
+    as_command_errors,
     current_tasks,
     has_process,
-    live_task,
-    live_tasks,
-    node_names,
     resolve,
 )
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services
-from swarmtui.commands.waiting.dependencies import find_obstacle
+from swarmtui.commands.waiting.services import wait_for_changed_services
 from swarmtui.commands.waiting.stop_start import (
-    start_exited_replicas,
-    start_service,
-    stop_service,
     wait_until_replaced,
+    wait_until_stopped,
     warn_of_tasks_left,
 )
 from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
-from swarmtui.objects.records import Service, Task
-from swarmtui.objects.updates import Phase, phase_of
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import Power, PowerAction
-from swarmtui.wire.task_calls import SignalTask
 
 START_TIMEOUT_S = 5.0  # time for a started node to respond or exit
 START_POLL_INTERVAL_S = 0.05
@@ -156,74 +151,27 @@ def _reject_duration_option(arguments: Arguments, target: Target) -> None:
 
 
 async def _apply_to_service_or_task(
-    context: Context, view: View | None, target: TaskTarget | ServiceTarget, action: str
+    context: Context, view: View | None, target: TaskTarget | ServiceTarget, action: PowerAction
 ) -> None:
+    """Carry out the action as `cluster.host.power` does, and then wait for its effect."""
     if view is None:  # cannot happen: without a view, every target is a node
         raise CommandFailed(f"no such node: {target.name}")
-    if isinstance(target, ServiceTarget):
-        if await _try_service_action(context, view, target.service, action):
-            return
-        tasks = current_tasks(view, target.service) if action == "start" else live_tasks(view, target)
-    else:
-        tasks = [target.task if action == "start" else live_task(view, target)]
-        if action == "restart":
-            _refuse_task_restart(context, view, tasks[0])
-    names = node_names(view)
-    if action == "start":
-        _require_running_task(target, tasks, view, context.wall())
-        return
-    if not tasks and action in ("pause", "kill", "stop"):
-        raise CommandFailed(f"{target.name} has no running task")
-    for task in tasks:
-        await _signal_task(context, task, names, "stop" if action == "restart" else action)
-        if action == "restart":
+    with as_command_errors():
+        step = plan_power(view, target, action, context.wall())
+        spec = await spec_for_restart(context, step.service) if isinstance(step, Start) else None
+        written = await carry_out(context.cluster, view, step, spec)
+    match step:
+        case Stop(service):
+            await wait_until_stopped(context, service, hint_command=f"swarmtui service ps {service.name}")
+            await warn_of_tasks_left(context, service)
+        case Start(service) if service.stopped and service.schedule:
+            pass  # a stopped scheduled job only resumes its schedule
+        case Start() | Revive() if written is not None:
+            await wait_for_changed_services(context, [written])
+        case Revive(service) if not any(map(has_process, current_tasks(view, service))):
+            raise CommandFailed(why_no_task_runs(view, target, context.wall()))
+        case RestartTask(task):
             await wait_until_replaced(context, task)
-
-
-def _refuse_task_restart(context: Context, view: View, task: Task) -> None:
-    """Refuse to restart a task that would stay down, or during an update, which would count the exit as a failure."""
-    for service in (one for one in view.services if one.id == task.service_id):
-        refuse_if_kept_down(context, service, view)
-        if phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK):
-            advice = f"wait for that, or restart all its tasks with: swarmtui restart {service.name}"
-            raise CommandFailed(f"{service.name} is being updated; {advice}")
-
-
-async def _try_service_action(context: Context, view: View, service: Service, action: str) -> bool:
-    """Stop or start a whole service. Return False if the action must be applied to its tasks instead."""
-    if action == "stop":
-        await stop_service(context, service)
-        await warn_of_tasks_left(context, service)
-        return True
-    if action in _START_ACTIONS and (service.stopped or not current_tasks(view, service)):
-        await start_service(context, service, await spec_for_restart(context, service))
-        return True
-    return action == "start" and await start_exited_replicas(context, service)
-
-
-def _require_running_task(target: TaskTarget | ServiceTarget, tasks: Sequence[Task], view: View, now: float) -> None:
-    """Raise an error with advice if none of the tasks is running. Only the managers can start tasks."""
-    if any(map(has_process, tasks)):
-        return
-    service = target.service.name if isinstance(target, ServiceTarget) else target.task.service_name
-    if isinstance(target, TaskTarget) and target.task.status.state.is_terminal:
-        raise CommandFailed(f"{target.name} is not running; start exited replicas with: swarmtui start {service}")
-    if obstacle := next((find_obstacle(one, view, now) for one in view.services if one.name == service), None):
-        raise CommandFailed(f"{target.name} is not running, because {obstacle}; {obstacle.trouble.see}")
-    raise CommandFailed(
-        f"{target.name} is not running; to see why the managers have not started it: swarmtui service ps {service}"
-    )
-
-
-async def _signal_task(context: Context, task: Task, names: Mapping[str, str], action: str) -> None:
-    if task.status.state.is_terminal and action in ("kill", "stop"):
-        return
-    node = names.get(task.node_id)
-    if node is None or task.status.state.is_terminal:
-        raise CommandFailed(f"{task.name_on(node or '')} is not running")
-    answer = await context.cluster.ask(node, SignalTask(task.id, action))
-    if answer.refused:
-        raise CommandFailed(answer.refused)
 
 
 def _make_handler(action: PowerAction) -> Callable[[Context, Arguments], Awaitable[None]]:

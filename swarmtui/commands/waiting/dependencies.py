@@ -4,41 +4,25 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-import attrs
-
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Progress
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
 from swarmtui.health.convergence import compute_convergence
-from swarmtui.health.troubles import Kind, Trouble, diagnose_service
+from swarmtui.health.obstacles import unmet_services
+from swarmtui.health.troubles import Kind, diagnose_service
 from swarmtui.objects.crashing import EXITS_MIN
 from swarmtui.objects.dependencies import (
     Condition,
     RecordLookup,
-    describe_waiting,
     make_lookup,
     seconds_until_met,
-    unmet_dependencies,
 )
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.specs import Dependency
 from swarmtui.objects.states import TaskState
 
 _FATAL = (Kind.PAUSED, Kind.CRASHING, Kind.NOT_STARTING, Kind.FAILED)
-
-
-@attrs.frozen
-class Obstacle:
-    """The dependencies that a service waits for, and the trouble that keeps one from being met."""
-
-    unmet: tuple[Dependency, ...]
-    trouble: Trouble
-
-    def __str__(self) -> str:
-        return f"it {describe_waiting(self.unmet)} ({self.trouble.text})"
 
 
 async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, quiet: bool) -> None:
@@ -80,17 +64,6 @@ def unfinished_one_shots(dependents: Iterable[Service], lookup: RecordLookup) ->
     return {one.service for one in on_completion if seconds_until_met(one, lookup) > 0}
 
 
-def find_obstacle(service: Service, view: View | Tables, now: float) -> Obstacle | None:
-    """Return the dependency that keeps new tasks of the service from starting, unless it only needs more time."""
-    lookup = make_lookup(view.services, view.tasks, view.nodes, now)
-    for needed in _unmet_services(service, lookup):
-        own = list(lookup.tasks(needed.id))
-        trouble = diagnose_service(needed, own, compute_convergence(needed, own, view.nodes), now)
-        if trouble is not None:
-            return Obstacle(unmet_dependencies(service.spec.depends_on, lookup), trouble)
-    return None
-
-
 def is_any_service_running(names: Iterable[str], lookup: RecordLookup) -> bool:
     services = filter(None, map(lookup.service, names))
     tasks = (task for service in services for task in lookup.tasks(service.id))
@@ -100,17 +73,7 @@ def is_any_service_running(names: Iterable[str], lookup: RecordLookup) -> bool:
 def _unmet_dependencies(service: Service, lookup: RecordLookup) -> list[Service]:
     """Return the service's unmet dependencies, or [] if none of its tasks is held back."""
     is_held_back = any(task.desired_state is TaskState.READY for task in lookup.tasks(service.id))
-    return _unmet_services(service, lookup) if is_held_back else []
-
-
-def _unmet_services(service: Service, lookup: RecordLookup) -> list[Service]:
-    """Return the services that a new task would wait for, directly or indirectly."""
-    found = [service]
-    for dependent in found:  # the list grows during the loop
-        for dependency in unmet_dependencies(dependent.spec.depends_on, lookup):
-            if (other := lookup.service(dependency.service)) is not None and other not in found:
-                found.append(other)
-    return found[1:]
+    return unmet_services(service, lookup) if is_held_back else []
 
 
 def _raise_if_failed(services: Iterable[Service], tables: Tables, lookup: RecordLookup) -> None:

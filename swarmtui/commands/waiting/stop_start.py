@@ -20,14 +20,11 @@ from swarmtui.commands.waiting.services import wait_for_changed_services
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
-from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, Task
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.stopping import time_to_stop_s
-from swarmtui.objects.updates import apply_start, apply_stop, without_hold
-from swarmtui.project.selection import select_services
+from swarmtui.objects.updates import apply_start, without_hold
 from swarmtui.wire.host_calls import Power
 
 STOP_MARGIN_S = 5.0  # added to the tasks' stop grace period
@@ -35,7 +32,9 @@ REPORT_TIMEOUT_S = 5.0
 
 
 async def stop_service(context: Context, service: Service) -> None:
-    await _change_service(context, service, apply_stop)
+    from swarmtui.client import power  # slow to import, and `ps` does not need it
+
+    await power.stop_service(context.cluster, service)
     await wait_until_stopped(context, service, hint_command=f"swarmtui service ps {service.name}")
 
 
@@ -63,39 +62,13 @@ async def wait_until_stopped(context: Context, service: Service, hint_command: s
     raise CommandFailed(f"timed out waiting for {service.name} to stop; see: {hint_command}")
 
 
-async def start_service(context: Context, service: Service, spec: ServiceSpec) -> None:
-    """Start the service and wait until it runs. This also revives a service whose tasks have all exited for good.
-
-    Dependencies that `up` left out are started first.
-    """
-    if service.spec.depends_on:
-        services = (await fetch(context, "service")).services
-        dependencies = [one.service for one in service.spec.depends_on]
-        needed = select_services({one.name: one.spec for one in services}, dependencies)
-        left_out = {one.name for one in services if one.run_state is RunState.LEFT_OUT}
-        await start_in_order(context, left_out.intersection(needed))
-    written = await _change_service(
-        context, service, lambda now: apply_start(now, spec if now.spec == service.spec else None)
-    )
-    if not (service.stopped and service.schedule):  # a stopped scheduled job only resumes its schedule
-        await wait_for_changed_services(context, [written])
-
-
-async def start_exited_replicas(context: Context, service: Service) -> bool:
-    """Start the replicas that have exited for good and wait until they run. Return False if there are none."""
-    tables = await fetch(context, "task", "node", service_id=service.id)
-    if service.is_job or not compute_convergence(service, tables.tasks, tables.nodes).ended:
-        return False
-    revived = await _change_service(context, service, lambda now: with_slots_revived(now, tables.tasks))
-    await wait_for_changed_services(context, [revived])
-    return True
-
-
 async def wait_until_replaced(context: Context, task: Task) -> None:
     """Wait until a stopping task has a running replacement. Start one if the restart policy does not.
 
     A job's task is replaced only if its restart policy says so.
     """
+    from swarmtui.client import power
+
     with trio.move_on_after(time_to_stop_s(task.spec.container_spec) + STOP_MARGIN_S) as waiting:
         async for _ in Poller():
             tables = await fetch(context, "service", "task", service_id=task.service_id)
@@ -104,8 +77,9 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
     if waiting.cancelled_caught:
         raise CommandFailed(f"timed out waiting for {task.name} to stop; see: swarmtui service ps {task.service_name}")
     for service in tables.services:
-        if service.id == task.service_id and not service.is_job and not await start_exited_replicas(context, service):
-            await wait_for_changed_services(context, [service])
+        if service.id == task.service_id and not service.is_job:
+            revived = await power.revive_exited_replicas(context.cluster, service)
+            await wait_for_changed_services(context, [revived or service])
 
 
 async def start_or_report_stopped(context: Context, names: Collection[str], by_name: bool) -> None:

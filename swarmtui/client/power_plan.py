@@ -1,0 +1,169 @@
+"""Decides what kill, stop, start, restart, pause and resume mean for a service or a task. Does no I/O.
+
+The commands and `cluster.host.power` both get their step here and carry it out with `client.power`. They differ only
+in what they wait for afterwards.
+"""
+
+from __future__ import annotations
+
+from typing import Literal, get_args
+
+import attrs
+
+from swarmtui.client.errors import Refused
+from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_tasks, has_process, live_task, live_tasks
+from swarmtui.health.convergence import compute_convergence, paused_update_advice
+from swarmtui.health.obstacles import Obstacle, Records, find_obstacle
+from swarmtui.objects.dependencies import dependency_graph, topological_groups
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.updates import Phase, phase_of
+from swarmtui.project.selection import select_services
+from swarmtui.wire.host_calls import PowerAction
+
+
+@attrs.frozen
+class Stop:
+    service: Service
+
+
+@attrs.frozen
+class Start:
+    """Start a service that is stopped or has no task left. `first` are its dependencies that `up` left out."""
+
+    service: Service
+    first: tuple[Service, ...] = ()
+
+
+@attrs.frozen
+class Restart:
+    """Replace a service's tasks, one at a time."""
+
+    service: Service
+
+
+@attrs.frozen
+class Revive:
+    """Start the replicas of a running service that have exited for good, if there are any."""
+
+    service: Service
+
+
+@attrs.frozen
+class RestartTask:
+    """Stop a task, and start a new one in its slot even if the restart policy would not."""
+
+    task: Task
+
+
+@attrs.frozen
+class Signal:
+    """Signal these tasks. There are none if they are already as the action would leave them."""
+
+    tasks: tuple[Task, ...]
+    action: Literal["kill", "stop", "pause", "resume"]
+
+
+Step = Stop | Start | Restart | Revive | RestartTask | Signal
+
+
+class KeptDown(Refused):
+    """A restart would stop working tasks whose replacements could not start."""
+
+    def __init__(self, service: Service, obstacle: Obstacle) -> None:
+        advice = f"{obstacle.trouble.see}, or restart both: swarmtui restart {obstacle.trouble.service} {service.name}"
+        super().__init__(
+            "dependency", f"cannot restart {service.name}: it would stay down, because {obstacle}; {advice}"
+        )
+
+
+def plan_power(names: Names, target: ServiceTarget | TaskTarget, action: PowerAction, now: float) -> Step:
+    """Return the step that carries out the action. `now` is in seconds since the epoch. Raises Refused."""
+    if action not in get_args(PowerAction):
+        raise Refused("invalid", f"unknown action {action!r}: expected one of {', '.join(get_args(PowerAction))}")
+    if isinstance(target, TaskTarget):
+        return _plan_for_task(names, target, action, now)
+    service = target.service
+    if action == "stop":
+        return Stop(service)
+    if action == "start":
+        is_down = service.stopped or not current_tasks(names, service)
+        return _plan_start(names, service) if is_down else Revive(service)
+    if action == "restart":
+        if service.stopped:
+            return _plan_start(names, service)
+        refuse_unsafe_restart(names, service, now)
+        return Restart(service)
+    tasks = tuple(live_tasks(names, target))
+    if not tasks and action != "resume":
+        raise Refused("task", f"{target.name} has no running task")
+    return Signal(tasks, action)
+
+
+def _plan_for_task(names: Names, target: TaskTarget, action: PowerAction, now: float) -> Step:
+    if action == "start":
+        if not has_process(target.task):
+            raise Refused("task", why_no_task_runs(names, target, now))
+        return Signal((), "resume")  # only the managers can start a task, and this one runs
+    task = live_task(names, target)
+    if action == "restart":
+        for service in names.services:
+            if service.id == task.service_id:
+                refuse_if_kept_down(names, service, now)
+                _refuse_if_being_updated(service)
+        return RestartTask(task)
+    has_ended = task.status.state.is_terminal
+    if has_ended and action in ("pause", "resume"):
+        raise Refused("task", f"{target.name} is not running")
+    return Signal(() if has_ended else (task,), action)
+
+
+def _plan_start(names: Names, service: Service) -> Start:
+    dependencies = [one.service for one in service.spec.depends_on]
+    needed = select_services({one.name: one.spec for one in names.services}, dependencies)
+    left_out = {one.name: one for one in names.services if one.name in needed and one.run_state is RunState.LEFT_OUT}
+    groups = topological_groups(left_out, dependency_graph(one.spec for one in left_out.values()))
+    return Start(service, tuple(left_out[name] for group in groups for name in group))
+
+
+def why_no_task_runs(names: Names, target: ServiceTarget | TaskTarget, now: float) -> str:
+    """Say why `start` cannot make the target run, and what to do instead."""
+    name = target.service.name if isinstance(target, ServiceTarget) else target.task.service_name
+    if isinstance(target, TaskTarget) and target.task.status.state.is_terminal:
+        return f"{target.name} is not running; start exited replicas with: swarmtui start {name}"
+    if obstacle := next((find_obstacle(one, names, now) for one in names.services if one.name == name), None):
+        return f"{target.name} is not running, because {obstacle}; {obstacle.trouble.see}"
+    return f"{target.name} is not running; to see why the managers have not started it: swarmtui service ps {name}"
+
+
+def refuse_unsafe_restart(names: Names, service: Service, now: float) -> None:
+    """Raise Refused if a restart would replace working tasks with ones that cannot work."""
+    _refuse_if_update_paused(names, service)
+    refuse_if_kept_down(names, service, now)
+
+
+def refuse_if_kept_down(names: Records, service: Service, now: float) -> None:
+    is_running = any(task.service_id == service.id and has_process(task) for task in names.tasks)
+    if is_running and (obstacle := find_obstacle(service, names, now)):
+        raise KeptDown(service, obstacle)
+
+
+def _refuse_if_update_paused(names: Names, service: Service) -> None:
+    """Refuse while an update is paused halfway, because a restart would give every task the spec that failed."""
+    if service.restarted or phase_of(service) not in (Phase.PAUSED, Phase.ROLLBACK_PAUSED):
+        return
+    tasks = [task for task in names.tasks if task.service_id == service.id]
+    standing = compute_convergence(service, tasks, names.nodes)
+    if standing.outdated or standing.kept:
+        raise Refused(
+            "update",
+            f"cannot restart {service.name}: its update is paused, and the tasks that still run the "
+            f"other version would get the one that failed; {paused_update_advice(service, tasks, standing)}",
+        )
+
+
+def _refuse_if_being_updated(service: Service) -> None:
+    """Refuse to restart one task during an update, which would count the exit as a failure."""
+    if phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK):
+        advice = f"wait for that, or restart all its tasks with: swarmtui restart {service.name}"
+        raise Refused("update", f"{service.name} is being updated; {advice}")

@@ -1,0 +1,55 @@
+"""Finds the failing dependency that keeps a service's new tasks from starting."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Protocol
+
+import attrs
+
+from swarmtui.health.convergence import compute_convergence
+from swarmtui.health.troubles import Trouble, diagnose_service
+from swarmtui.objects.dependencies import RecordLookup, describe_waiting, make_lookup, unmet_dependencies
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.specs import Dependency
+
+
+class Records(Protocol):
+    @property
+    def nodes(self) -> Sequence[Node]: ...
+    @property
+    def services(self) -> Sequence[Service]: ...
+    @property
+    def tasks(self) -> Sequence[Task]: ...
+
+
+@attrs.frozen
+class Obstacle:
+    """The dependencies that a service waits for, and the trouble that keeps one from being met."""
+
+    unmet: tuple[Dependency, ...]
+    trouble: Trouble
+
+    def __str__(self) -> str:
+        return f"it {describe_waiting(self.unmet)} ({self.trouble.text})"
+
+
+def find_obstacle(service: Service, view: Records, now: float) -> Obstacle | None:
+    """Return the dependency that keeps new tasks of the service from starting, unless it only needs more time."""
+    lookup = make_lookup(view.services, view.tasks, view.nodes, now)
+    for needed in unmet_services(service, lookup):
+        own = list(lookup.tasks(needed.id))
+        trouble = diagnose_service(needed, own, compute_convergence(needed, own, view.nodes), now)
+        if trouble is not None:
+            return Obstacle(unmet_dependencies(service.spec.depends_on, lookup), trouble)
+    return None
+
+
+def unmet_services(service: Service, lookup: RecordLookup) -> list[Service]:
+    """Return the services that a new task would wait for, directly or indirectly."""
+    found = [service]
+    for dependent in found:  # the list grows during the loop
+        for dependency in unmet_dependencies(dependent.spec.depends_on, lookup):
+            if (other := lookup.service(dependency.service)) is not None and other not in found:
+                found.append(other)
+    return found[1:]
