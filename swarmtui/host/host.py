@@ -152,7 +152,7 @@ class Host:
             for supervisor in self.power.supervisors.values():
                 await self._start_supervisor(supervisor)
             self._is_started = True
-            # Start these jobs outside the `working` nursery: a shutdown after a directory rename still needs them.
+            # Start these jobs outside the `working` nursery: a shutdown after the directory is gone still needs them.
             nursery.start_soon(retry_with_backoff, "following the managers", self._feed.run, self.events)
             nursery.start_soon(retry_with_backoff, "forwarding published ports", self.ports.run, self.events)
             nursery.start_soon(retry_with_backoff, "applying network faults to tasks", self._network.run, self.events)
@@ -162,8 +162,8 @@ class Host:
                 await self._run_upkeep()
                 working.cancel_scope.cancel()
             renamed = self._directory.renamed_to()
-            if renamed is not None:
-                await self._shut_down_after_rename(renamed)
+            if not self._directory.is_in_place() and not self._shutdown.done.is_set():
+                await self._shut_down_without_directory(renamed)
             nursery.cancel_scope.cancel()
         if renamed is not None or self._directory.is_in_place():
             Layout(renamed or self.layout.directory).host_info.unlink(missing_ok=True)
@@ -342,9 +342,10 @@ class Host:
         if self._directory.is_in_place():  # after a rename, another cluster may have this path
             self._try_write(partial(self._presence_files.publish_shutdown_limit, limit_s))
 
-    async def _shut_down_after_rename(self, renamed: Path) -> None:
-        """Shut down after the directory was renamed, because the paths that nodes and tasks use are no longer valid."""
-        self._emit(f"the directory was renamed to {renamed}; start the cluster there with swarmtui up")
+    async def _shut_down_without_directory(self, renamed: Path | None) -> None:
+        """Stop the tasks gracefully, because their data may be elsewhere, as in a container's volume."""
+        if renamed is not None:
+            self._emit(f"the directory was renamed to {renamed}; start the cluster there with swarmtui up")
         self.shut_down()
         await self._shutdown.stop_all()
 

@@ -81,6 +81,18 @@ def test_the_volumes_of_processes_follow_the_same_rules(cluster: RealCluster) ->
     assert [path.parent.name for path in cluster.data.glob("volumes/*/row")] == ["mail"]
 
 
+def test_a_plain_down_keeps_the_volumes_of_a_file_that_compose_would_not_read(cluster: RealCluster) -> None:
+    db = {"command": "sleep 300", "volumes": ["data:/data", "logs:/logs"]}
+    compose(cluster, {"db": db}, volumes={"data": {}, "logs": {}})
+    (cluster.directory / "prod.yaml").write_text("{services: {db: {volumes: [prod:/data]}}, volumes: {prod: {}}}")
+    with_prod = ("-f", "compose.yaml", "-f", "prod.yaml")
+    cluster.run(*with_prod, "up", "-d")
+    cluster.run("down", "-v")
+    assert [path.name for path in cluster.data.glob("volumes/*")] == ["prod"]
+    cluster.run(*with_prod, "down", "-v")
+    assert not cluster.data.exists()
+
+
 def test_another_projects_compose_file_does_not_decide_what_is_deleted(cluster: RealCluster) -> None:
     services = {"db": {"command": "sleep 300", "volumes": ["data:/data"]}}
     compose(cluster, services, volumes={"data": {}}, name="shop")
@@ -97,7 +109,8 @@ def test_another_projects_compose_file_does_not_decide_what_is_deleted(cluster: 
 @pytest.mark.parametrize("state", ["stopped", "running", "killed"])
 def test_a_project_takes_its_volumes_back_after_git_clean(project: RealCluster, engine: OwnEngine, state: str) -> None:
     enter(project, state)
-    compose(project, {"db": box(volumes=["data:/data", "/cache"])}, volumes={"data": {}})
+    db = box("trap 'touch /data/saved; exit' TERM; sleep 300 & wait", stop_signal="SIGTERM")
+    compose(project, {"db": db | {"volumes": ["data:/data", "/cache"]}}, volumes={"data": {}})
     project.run("up", "-d")
     project.run("exec", "db", "touch", "/data/named", "/cache/anonymous")
     id = cluster_id(project)
@@ -108,7 +121,8 @@ def test_a_project_takes_its_volumes_back_after_git_clean(project: RealCluster, 
     shutil.rmtree(project.data)
 
     assert f"this directory's earlier cluster: {state}_data" in project.run("up", "-d").stderr
-    assert files(project, "db", "/data", "/cache") == ["named", "anonymous"]
+    saved = [] if state == "killed" else ["saved"]
+    assert files(project, "db", "/data", "/cache") == ["named", *saved, "anonymous"]
     assert engine.names(f"label=swarmtui.cluster={id}") == [f"{state}-db-1"]
 
     project.kill_everything()

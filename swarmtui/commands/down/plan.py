@@ -124,7 +124,7 @@ def _refusal(facts: DownFacts, options: DownOptions) -> Refusal | None:
     if facts.identity is not None and (refusal := identity_refusal(facts.identity, intent)):
         return refusal
     if facts.target is Target.ENDING:
-        return Refusal(Reason.STOPPING, f"the deleted cluster {facts.name} still uses its volumes; try again later")
+        return Refusal(Reason.STOPPING, f"the deleted cluster {facts.name} has not stopped yet; try again later")
     if not options.volumes:
         return None
     if facts.file_problem:

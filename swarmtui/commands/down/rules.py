@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
 from pathlib import Path
+
+import attrs
 
 from swarmtui.agent.task.volumes import volume_variable, volume_variables
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
@@ -39,23 +40,39 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest, profil
         # The cluster must stay deletable, so -p and --cluster go on and keep whatever the files might protect.
         goes_on = is_full_reset or explicit_selector(context) or context.place.project.name
         return Rules(is_full_reset=is_full_reset, protected=None), "" if goes_on else str(error)
-    protected = file.protected_volumes
-    if selection.defaults not in ((), selection.files):
-        with suppress(CommandFailed):  # these files are not the command's, so their errors are not either
-            protected |= read(selection.defaults).protected_volumes
+    rules = _rules_of(file, selection.directory, is_full_reset=is_full_reset)
+    if selection.defaults in ((), selection.files):
+        return rules, ""
+    try:
+        usual = _rules_of(read(selection.defaults), selection.directory, is_full_reset=is_full_reset)
+    except CommandFailed:  # these files are not the command's, so their errors are not either
+        return rules, ""
+    rules = attrs.evolve(rules, protected=file.protected_volumes | (usual.protected or set()))
+    if selection.is_named or explicit_selector(context) or not is_yaml(selection.files[0].name):
+        return rules, ""
+    # The command names no files. The cluster means those that it keeps, but Compose would read the default ones.
+    return attrs.evolve(
+        rules,
+        services=rules.services & usual.services,
+        container_volumes=rules.container_volumes & usual.container_volumes,
+        process_volumes=rules.process_volumes & usual.process_volumes,
+    ), ""
+
+
+def _rules_of(file: ClusterFile, directory: Path, *, is_full_reset: bool) -> Rules:
     templates = [service.task_template for service in file.services.values()]
     mounts = [mount for one in templates if one.is_container for mount in one.container_spec.mounts]
     volumes = [mount for mount in mounts if mount.type is MountType.VOLUME and mount.source]
     variables = {name for one in templates if not one.is_container for name in volume_variables(one.container_spec)}
-    directories = (path.name for path in volume_directories(selection.directory))
+    directories = (path.name for path in volume_directories(directory))
     return Rules(
         is_full_reset=is_full_reset,
-        protected=protected,
+        protected=file.protected_volumes,
         services=frozenset(file.services),
         container_volumes=frozenset(mount.source for mount in volumes if not mount.external),
         process_volumes=frozenset(name for name in directories if volume_variable(name) in variables),
         mounted_by_name=frozenset(mount.source for mount in volumes if mount.external),
-    ), ""
+    )
 
 
 def _is_full_reset(selection: Selection, cluster: Manifest) -> bool:

@@ -24,6 +24,7 @@ from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
 from swarmtui.commands.up.hints import hosts_hint, inactive_venv_note
 from swarmtui.commands.up.plan import DataFacts, Source, State, UpFacts
 from swarmtui.commands.waiting.polling import POLL_S
+from swarmtui.datadir.cluster_records import former_clusters
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.engine.one_writer import warning_texts
@@ -82,12 +83,14 @@ async def read_state(context: Context, project: LoadedProject) -> State:
     """Return the directory's state, without asking its host whether it is stopping."""
     if project.copied is not None:
         return State.COPY
-    has_ended = project.former is None or await wait_until_ended(context, project.former, project.directory)
+    # A deleted cluster that is not taken back may still be stopping too, and holds the project's ports until then.
+    last = project.former or (None if project.cluster_exists else next(iter(former_clusters(project.base)), None))
+    has_ended = last is None or await wait_until_ended(context, last, project.directory)
     if project.cluster_exists:  # checked last, because another `up` may have created it meanwhile
         return State.RUNNING if context.machine.is_running(project.directory) else State.STOPPED
-    if project.former is None:
-        return State.NO_CLUSTER
-    return State.DELETED if has_ended else State.ENDING
+    if not has_ended:
+        return State.ENDING
+    return State.NO_CLUSTER if project.former is None else State.DELETED
 
 
 async def _ask_host(context: Context, project: LoadedProject) -> tuple[State, str | None]:

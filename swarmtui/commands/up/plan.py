@@ -112,7 +112,7 @@ def data_refusal(facts: DataFacts) -> Refusal | None:
     if facts.identity is not None and (refusal := identity_refusal(facts.identity, Intent.CHANGE)):
         return refusal
     if facts.state is State.ENDING:
-        return Refusal(Reason.STOPPING, f"the deleted cluster {facts.name} still uses its volumes; try again later")
+        return Refusal(Reason.STOPPING, f"the deleted cluster {facts.name} has not stopped yet; try again later")
     if text := refusal_text(facts.uses):
         return Refusal(Reason.IN_USE, text)
     return Refusal(Reason.MISSING, "\n".join(facts.missing)) if facts.missing else None
