@@ -40,6 +40,7 @@ if TYPE_CHECKING:
         cas = _call(Keys.cas)
         delete = _call(Keys.delete)
         list = _call(Keys.list)
+        names = _call(Keys.names)
         lock = _context(Keys.lock)
         watch = _stream(Keys.watch)
 

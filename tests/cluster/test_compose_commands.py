@@ -147,7 +147,7 @@ def test_options_before_the_command_select_the_cluster(cluster):
         cluster.run(*other.split(), "down", "-v", expect=None)
         assert run("ps --services") == "outer"
     cluster.environment["COMPOSE_PROJECT_NAME"] = "other"
-    assert "nothing was deleted" in run("down -v", 1)
+    assert "but this directory's cluster is named" in run("down -v", 1)
     del cluster.environment["COMPOSE_PROJECT_NAME"]
     assert "no cluster named other" in run("-p other ps", 4)
     try:
@@ -166,17 +166,19 @@ def test_another_project_in_the_directory_removes_no_services(cluster):
     (here / "test.yaml").write_text("name: test\nservices: {tests: {command: sleep 999}}")
     cluster.environment.pop("SWARMTUI_WARM", None)
     run("up -d")
-    assert "nothing was deleted" in run("-f test.yaml rm -sf", 1)
+    assert "but this directory's cluster is named" in run("-f test.yaml rm -sf", 1)
     cluster.environment["COMPOSE_PROJECT_NAME"] = "other"
-    assert "nothing was deleted" in run("rm -sf db", 1)
+    assert "but this directory's cluster is named" in run("rm -sf db", 1)
     del cluster.environment["COMPOSE_PROJECT_NAME"]
     cluster.environment["COMPOSE_FILE"] = "test.yaml"
-    assert "nothing was deleted" in run("down -v", 1)
+    assert "but this directory's cluster is named" in run("down -v", 1)
     del cluster.environment["COMPOSE_FILE"]
     for command in ("up -d", "run tests true"):
         assert "a second project needs its own directory" in run(f"-f test.yaml {command}", 1)
     assert run("ps --services") == "db"
     (here / "test.yaml").write_text("services: {tests: {command: sleep 999}}")
+    for command in ("rm -sf", "down -v"):
+        assert "nothing was deleted" in run(f"-f test.yaml {command}", 1)
     run("-f test.yaml up -d --remove-orphans")
     assert run("ps --services").split() == ["db", "tests"]
     assert "removed tests" in run("-f compose.yaml up -d --remove-orphans")
@@ -184,4 +186,6 @@ def test_another_project_in_the_directory_removes_no_services(cluster):
     assert "created db" not in run("up -d")
     assert run("-f compose.yaml rm -sf") == "removed db"
     (here / "compose.yaml").write_text("name: renamed\nservices: {db: {command: sleep 999}}")
-    assert "created db" in run("-f compose.yaml up -d")
+    assert "the name in compose.yaml is renamed" in run("-f compose.yaml up -d", 1)
+    assert "created db" in run(f"-p {here.name} -f compose.yaml up -d")
+    (here / "compose.yaml").write_text("services: {db: {command: sleep 999}}")

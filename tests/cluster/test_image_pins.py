@@ -116,7 +116,7 @@ def test_a_rebuild_leaves_the_images_that_a_restart_and_a_rollback_need(
     engine.docker("image", "prune", "--force")
     built.run("up", "-d")
     built.run("service", "rollback", "web")
-    assert built.word() == "one"
+    assert built.word() == built.run("run", "web", "sh", "-c", "echo -n $WORD").stdout == "one"
 
 
 @pytest.mark.parametrize("flags", [("--volumes",), ("--rmi", "local")], ids=["volumes", "rmi"])

@@ -31,6 +31,7 @@ from swarmtui.commands.options.one_off import COMMAND_OPTIONS, ENTRYPOINT, OVERR
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.objects.addresses import published_addresses
+from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.util.errors import ExpectedError
 
@@ -138,13 +139,22 @@ def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dic
         from swarmtui.commands.deploy.apply_file import plan_change
 
         change = plan_change(stands, wanted)
-        return change.wanted if change is not None else stands.spec
+        merged = change.wanted if change is not None else stands.spec
+        # After a rollback, the name of a built image stands for the version that was rejected.
+        return (
+            _with_image(merged, built_image(merged)) if built_image(merged) not in ("", built_image(wanted)) else merged
+        )
     found = stands.spec if stands is not None else wanted
     if found is None:
         from swarmtui.parsing.tables import typo_hint
 
         raise CommandFailed(f"no such service: {name}; {typo_hint(name, sorted({*file_specs, *deployed}))}")
     return found
+
+
+def _with_image(spec: ServiceSpec, image: str) -> ServiceSpec:
+    container = attrs.evolve(spec.task_template.container_spec, image=image)
+    return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, container_spec=container))
 
 
 COMMANDS: tuple[Command, ...] = (
