@@ -142,9 +142,9 @@ class Agent:
             await runner.apply_action(wanted)
         except TaskFailed as error:
             return str(error)
-        self._narrate(
-            "fault", f"{action} {self._display_name(runner.task)} on {self._node.name}, as requested", object=task_id
-        )
+        name = self._display_name(runner.task)
+        text = f"{action} {name} on {self._node.name}, as requested"
+        self._narrate("fault", text, object=task_id, data={"signal": wanted.value, "task": name})
         return ""
 
     async def enter_task(self, task_id: str, attach: bool) -> TaskSurroundings:

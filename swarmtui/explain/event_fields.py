@@ -1,4 +1,4 @@
-"""Reads the fields of events. Events from version 0.6.0 lack the fields, so their text is parsed instead.
+"""Reads the fields of events. Events from older versions lack some fields, so their text is parsed instead.
 
 This is the only module that matches such text.
 """
@@ -36,6 +36,14 @@ def partition_sides(partition: Event) -> list[set[str]]:
     if "sides" in partition.data:
         return [set(side) for side in partition.data["sides"]]
     return [set(side.split()) for side in partition.text.partition(",")[0].split("/")]
+
+
+def cut_directions(cut: Event) -> list[tuple[str, str]]:
+    """Return each (source, target) between which a cut of two nodes drops messages."""
+    if "blocks" in cut.data:
+        return [(source, target) for source, target in cut.data["blocks"]]
+    _, source, target, *options = cut.text.split()
+    return [(source, target)] if options else [(source, target), (target, source)]
 
 
 def reason_text(event: Event) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarmtui.explain.event_fields import partition_sides
+from swarmtui.explain.event_fields import cut_directions, partition_sides
 from swarmtui.objects.events import Event
 
 REPORT_DELAY_S = 0.3  # nodes may notice a fault this long before the host reports it
@@ -13,20 +13,34 @@ POWER_STATES = {"kill": "killed", "stop": "stopped", "pause": "paused"}
 
 def fault_between(node: str, peer: str, moment: float, events: Sequence[Event]) -> Event | None:
     """Return the fault that kept `node` from answering `peer` at `moment`. Process faults take precedence."""
+    own = [fault for fault in _faults_in_force(events, moment, REPORT_DELAY_S) if node in fault.data["nodes"]]
+    power = next((fault for fault in own if fault.data["kind"] in POWER_STATES), None)
+    return power or next((fault for fault in own if _fault_separates(fault, node, peer)), None)
+
+
+def is_dropped(source: str, target: str, moment: float, events: Sequence[Event]) -> bool:
+    """Whether a cut or a partition dropped the messages that `source` sent to `target` at `moment`."""
+    return any(
+        _fault_separates(fault, source, target)
+        and (fault.data["kind"] != "cut" or (source, target) in cut_directions(fault))
+        for fault in _faults_in_force(events, moment, 0.0)
+        if source in fault.data["nodes"]
+    )
+
+
+def _faults_in_force(events: Sequence[Event], moment: float, report_delay_s: float) -> list[Event]:
     in_force: dict[int, Event] = {}
     for event in events:
         if event.kind != "fault" or "id" not in event.data:
             continue
         action, fault_id = event.data["action"], event.data["id"]
-        if event.time > moment + (REPORT_DELAY_S if action == "begin" else 0.0):
+        if event.time > moment + (report_delay_s if action == "begin" else 0.0):
             continue
         if action == "end":
             in_force.pop(fault_id, None)
         else:
             in_force[fault_id] = event
-    own = [fault for fault in in_force.values() if node in fault.data["nodes"]]
-    power = next((fault for fault in own if fault.data["kind"] in POWER_STATES), None)
-    return power or next((fault for fault in own if _fault_separates(fault, node, peer)), None)
+    return list(in_force.values())
 
 
 def _fault_separates(fault: Event, node: str, peer: str) -> bool:

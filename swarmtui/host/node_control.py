@@ -16,6 +16,7 @@ from typing import Protocol
 import trio
 
 from swarmtui.host.events import HOST_NAME, YOU, EventRing
+from swarmtui.host.fault_events import fault_events
 from swarmtui.host.faults import Fault, FaultKind, FaultTable, InvalidFault
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.pacing import Pacing
@@ -313,29 +314,10 @@ class NodeControl:
         self._save(table)
         self._pacing.set_target(table.pace, stop=table.stops_timers)
         self._tasks.set_faults(table.faults)
-        ended = before.ended_faults(table)
-        for fault in before.begun_faults(table):
-            self._emit_fault_event("begin", fault.text, fault, why)
-        for fault in before.changed_faults(table):
-            self._emit_fault_event("change", fault.text, fault, why)
-        for fault in ended:
-            how = "replaced" if fault.kind is FaultKind.PACE and table.pace > 1 else "healed"
-            self._emit_fault_event("end", f"{how} {fault.text}" + (f": {why}" if why else ""), fault, why)
+        for text, data in fault_events(before, table, why):
+            self._events.emit("fault", text, by=HOST_NAME if why else YOU, data=data)
         self.wake_waiters()
-        return ended
-
-    def _emit_fault_event(self, action: str, text: str, fault: Fault, why: str) -> None:
-        data: dict[str, object] = {
-            "action": action,
-            "id": fault.id,
-            "kind": fault.kind.value,
-            "nodes": list(fault.nodes),
-            "until": fault.until,
-            **({"sides": [list(group) for group in fault.groups]} if fault.groups else {}),
-        }
-        if rule := fault.between_services:
-            data["services"] = [list(map(str, side)) for side in rule.sides]
-        self._events.emit("fault", text, by=HOST_NAME if why else YOU, data=data)
+        return before.ended_faults(table)
 
     async def _begin_fault(self, table: FaultTable) -> str:
         self._set_table(table)

@@ -13,6 +13,7 @@ from swarmtui.console.modals.election import election_lines
 from swarmtui.console.panes.election_rows import election_rows, elections_in, participants
 from swarmtui.console.replay_app import ReplayApp
 from swarmtui.console.terminal.screen_files import screen_text
+from swarmtui.objects.events import Event
 from swarmtui.raft.effects import Role
 from swarmtui.raft.reasons import Why
 from tests.explain.test_raft import VOTERS, became, election, narrated
@@ -49,6 +50,37 @@ def test_a_refusal_is_drawn_once_whichever_end_reports_it():
     voter, candidate = narrated("n4", "vote refused", BEHIND, to="n2"), narrated("n2", "vote refused", BEHIND, by="n4")
     for events in ([voter], [candidate], [voter, candidate]):
         assert arrows(events) == [("n2", "n4", "RequestVote"), ("n4", "n2", "vote refused:")]
+
+
+def answer_style(events) -> str:
+    (election,) = elections_in(events).values()
+    (answer,) = (row for _, row in election_rows(election) if (row.source, row.target) == ("n4", "n2"))
+    return "lost" if answer.lost else "unknown" if answer.in_flight else "arrived"
+
+
+@pytest.mark.parametrize(
+    ("text", "data", "style"),
+    [
+        ("cut n4 n2 --one-way", {"blocks": [["n4", "n2"]]}, "lost"),
+        ("cut n2 n4 --one-way", {"blocks": [["n2", "n4"]]}, "unknown"),
+        ("cut n4 n2 --one-way", {}, "lost"),  # as an older host reports it
+        ("cut n2 n4 --one-way", {}, "unknown"),
+        ("cut n2 n4", {}, "lost"),
+    ],
+)
+def test_an_answer_over_a_cut_link_is_drawn_as_lost(text, data, style):
+    cut = Event(
+        0, "you", 1, "fault", text, data={"action": "begin", "id": 1, "kind": "cut", "nodes": ["n2", "n4"], **data}
+    )
+    assert answer_style([cut, narrated("n4", "pre-vote refused", BEHIND, to="n2")]) == style
+
+
+def test_an_answer_arrives_only_if_the_candidate_reported_it():
+    refused, granted = narrated("n4", "vote refused", BEHIND, to="n2"), narrated("n4", "vote granted", to="n2")
+    assert answer_style([refused]) == "unknown"
+    assert answer_style([refused, narrated("n2", "vote refused", BEHIND, by="n4")]) == "arrived"
+    assert answer_style([granted, became("n2", Role.LEADER, votes=["n2", "n1", "n3"])]) == "unknown"
+    assert answer_style([granted, became("n2", Role.LEADER, votes=["n2", "n1", "n4"])]) == "arrived"
 
 
 def test_answers_belong_to_the_term_that_the_candidate_asked_for():

@@ -47,9 +47,14 @@ def marks(observed) -> dict[str, str]:
 def test_the_tasks_that_a_fault_names_are_marked_and_the_cluster_is_not(observed, rules, expected) -> None:
     inject(observed.cluster, *rules)
     assert marks(observed) == expected
-    assert (observed.picture().banner, len(observed.picture().sides)) == (None, 1)
+    (text, *_), picture = (fault.text for fault in observed.cluster.faults), observed.picture()
+    assert len(picture.sides) == 1
+    assert [row.steps for row in (*picture.earlier, picture.banner)] == [()] * len(rules)
+    observed.cluster.step(1)
     inject(observed.cluster)
-    assert (marks(observed), observed.picture().banner) == ({}, None)
+    picture = observed.picture()
+    assert marks(observed) == {}
+    assert {text, f"healed {text}"} <= {row.cause for row in (*picture.earlier, picture.banner)}
 
 
 def test_a_partition_of_nodes_marks_the_tasks_on_its_smaller_side(observed) -> None:

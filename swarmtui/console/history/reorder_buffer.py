@@ -7,10 +7,20 @@ live view but confusing when stepping through events.
 from __future__ import annotations
 
 import heapq
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from itertools import count
 
-from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, Observation, OpeningSeen
+from swarmtui.console.model.observations import (
+    EventSeen,
+    HostSeen,
+    MarkSeen,
+    NodeLinked,
+    NodeLost,
+    Observation,
+    OpeningSeen,
+)
+from swarmtui.objects.events import Event
+from swarmtui.wire.host_calls import HostReport
 
 LATE_MAX_S = 1.0  # an observation that arrives later than this is ordered by its arrival time
 
@@ -23,9 +33,10 @@ class ReorderBuffer:
     def __init__(self) -> None:
         self._waiting: list[tuple[float, int, Observation]] = []
         self._numbers = count()
-        self._fault_at = 0.0
         self._opened_at = 0.0
-        self._faults: object = ()
+        self._faults: dict[int, float] = {}  # the start of each fault in the host's last report, by ID
+        self._fault_events: dict[int, Event] = {}  # the latest event of each fault, while it is recent
+        self._floors: dict[Hashable, float] = {}  # per stream, the time before which nothing more may be placed
 
     def add(self, observation: Observation, now: float) -> None:
         happened = now
@@ -34,20 +45,50 @@ class ReorderBuffer:
                 happened = mark.time
             case EventSeen(event) if not event.data.get("derived"):  # Docker events keep their arrival order
                 happened = event.time
-                if event.kind == "fault":
-                    self._fault_at = event.time
-            case HostSeen(report) if report is not None and report.faults != self._faults:
-                happened, self._faults = self._fault_at, report.faults  # the fault event triggered this report
+                if event.kind == "fault" and "id" in event.data:
+                    self._fault_events[event.data["id"]] = event
+            case HostSeen(report) if report is not None:
+                happened = self._time_of_report(report, now)
             case OpeningSeen():
                 self._opened_at = now
         # If an observation was in flight when recording began, order it after the initial state so that it is not lost.
         was_on_its_way = happened <= self._opened_at <= now
         if was_on_its_way or not 0 <= now - happened <= LATE_MAX_S:
             happened = now
+        # Never move an observation before an older one of its stream, which would then undo it.
+        stream = _stream_of(observation)
+        happened = max(happened, min(now, self._floors.get(stream, 0.0)))
+        if happened == now or not isinstance(observation, EventSeen):
+            self._floors[stream] = happened
         heapq.heappush(self._waiting, (happened, next(self._numbers), observation))
+
+    def _time_of_report(self, report: HostReport, now: float) -> float:
+        """Return the time of the last change of faults that this report is the first to show, or else `now`."""
+        before, self._faults = self._faults, {fault.id: fault.since for fault in report.faults}
+        times = []
+        for fault_id in before.keys() ^ self._faults.keys():
+            event = self._fault_events.get(fault_id)
+            if fault_id in self._faults:
+                is_told = event is not None and event.data["action"] == "begin"
+                times.append(event.time if event and is_told else self._faults[fault_id])
+            else:
+                times.append(event.time if event and event.data["action"] == "end" else now)
+        self._fault_events = {id: one for id, one in self._fault_events.items() if now - one.time <= LATE_MAX_S}
+        return max(times, default=now)
 
     def pop_ready(self, now: float) -> Iterator[TimedObservation]:
         """Remove and yield the observations that are older than LATE_MAX_S, oldest first."""
         while self._waiting and self._waiting[0][0] < now - LATE_MAX_S:
             happened, _, observation = heapq.heappop(self._waiting)
             yield happened, observation
+
+
+def _stream_of(observation: Observation) -> Hashable:
+    """Return a key that is shared by the observations that arrive in the order in which they happened."""
+    match observation:
+        case MarkSeen(node) | NodeLinked(node) | NodeLost(node):
+            return MarkSeen, node
+        case EventSeen(event):
+            is_from_host = event.kind == "host" or (event.kind == "fault" and "id" in event.data)
+            return EventSeen, "" if is_from_host else event.node
+    return type(observation)

@@ -27,7 +27,10 @@ WIDTH_MIN, WIDTH_MAX = 60, 140
 TIME_WIDTH = 9
 TEXT_WIDTH_MIN = 20
 ROWS_MAX = 300  # a limit is needed because a node without a quorum repeats its pre-vote indefinitely
-NOTE = "Drawn from the nodes' events. Unanswered requests are not shown, and a reply may not have arrived."
+NOTE = (
+    "Drawn from the nodes' events, without unanswered requests. A solid arrow arrived, as its receiver reported. "
+    "A dashed one was sent, and may have arrived. ✗ marks one that a fault dropped."
+)
 
 
 class ElectionPage(TextPage):

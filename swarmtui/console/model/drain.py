@@ -6,12 +6,10 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.explain.explanation import join_names
-from swarmtui.objects.states import Availability
 from swarmtui.util.durations import format_duration
 
 TARGETS_NAMED = 4
@@ -28,12 +26,6 @@ class Drain:
     moved: dict[str, tuple[str, float]] = attrs.field(factory=dict)
     closed: bool = False
 
-    def record_response(self, node: str, moment: float) -> None:
-        """Do nothing: a drained node keeps responding."""
-
-    def record_leaders(self, leaderships: Sequence[LeadershipSpan]) -> None:
-        """Do nothing: a drain causes no election."""
-
     def record_tasks(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
         """Record the slots whose task has left the drained nodes and now runs elsewhere."""
         staying = {task.name for task in tasks if task.node in self.nodes and not task.past}
@@ -42,20 +34,10 @@ class Drain:
                 self.moved.setdefault(task.name, (task.node, task.since - self.began))
 
     def banner(self, situation: Situation) -> Banner:
-        names = " ".join(self.nodes)
-        drained = [
-            name for name in self.nodes if (one := situation.nodes.get(name)) and one.availability is Availability.DRAIN
-        ]
-        if not drained:
-            texts = (
-                f"{names} no longer drained → running tasks stay where they are",
-                "`service rebalance` spreads them out",
-            )
-            return Banner(texts, settled=True, ink="good", since=self.began)
-        parts = [f"{names} drained → {self._tasks_text()}"]
+        parts = [f"{' '.join(self.nodes)} drained → {self._tasks_text()}"]
         if self.bound:
             parts.append(f"{len(self.bound)} global {'task stops' if len(self.bound) == 1 else 'tasks stop'}")
-        if voters := [name for name in drained if name in situation.reachable_voters]:
+        if voters := [name for name in self.nodes if name in situation.reachable_voters]:
             parts.append(f"{join_names(voters)} still {'votes' if len(voters) == 1 else 'vote'}")
         settled = len(self.moved) == len(self.slots)
         return Banner(tuple(parts), settled=settled, ink="good" if settled else "warn", since=self.began)

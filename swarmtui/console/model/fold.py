@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from swarmtui.console.model import faults, observations, services
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
 from swarmtui.console.model.event_book import EventBook
+from swarmtui.console.model.incident import Incident
 from swarmtui.console.model.incidents import ClusterState, Incidents
 from swarmtui.console.model.leaderships import Leaderships
 from swarmtui.console.model.log_book import LogBook
@@ -87,6 +88,7 @@ class Model:
     # ------------------------------------------------------------------------------------------------------- fold
 
     def apply_observation(self, observation: observations.Observation, now: float) -> None:
+        self.incidents.opened_at = min(self.incidents.opened_at, now)
         self._dispatch_observation(observation, now)
         if abs(now - self._settled_at) >= SETTLE_S:
             self._record_state(now)
@@ -105,8 +107,9 @@ class Model:
             case observations.MarkSeen(node, mark):
                 if (known := self._node(node)) is not None:
                     before, quiet_for = known.mark, now - known.mark_at
+                    is_back = quiet_for > QUIET_S or known.link_since > known.mark_at - SETTLE_S
                     known.apply_mark(mark, now)
-                    self.incidents.record_response(known.name, mark.time)
+                    self.incidents.record_response(known.name, mark.time, is_back=is_back)
                     self.write_rate.apply_mark(mark, now)
                     if known.is_manager:
                         self.log.update_bounds(
@@ -125,7 +128,7 @@ class Model:
                         self._record_state(now)
             case observations.EventSeen(event):
                 self.events.add(event)
-                self._on_event(event)
+                self._on_event(event, now)
             case observations.RecordsSeen(_, change):
                 self._apply_records(change, now)
             case observations.NodeLinked(node, report):
@@ -146,7 +149,7 @@ class Model:
                     self._record_role_history(known, now)
                     if refused and not was_known_dead and self.host is None and known.heard_at is not None:
                         # No host process is reporting, so open the incident for this node's death here.
-                        self.incidents.open_incident(now, "ended", (known.name,), True, self.state(now))
+                        self.incidents.open_incident(Incident(now, "ended", (known.name,)), self.state(now))
             case observations.SwarmSeen():
                 self.swarm = observation
                 self._record_state(now)
@@ -166,7 +169,10 @@ class Model:
                     if (known := self._node(past.node)) is not None:
                         known.restore(past)
                 self._paths, self._is_table_current = dict(paths), False
-                self._recorded_banner, self.incidents.current = banner, None
+                self._recorded_banner = banner
+                self.incidents.forget_rows()
+                if banner is not None and banner.settled:
+                    self.incidents.book.write("recorded", _restore_banner(banner))
 
     def _set_nodes(self, nodes: Iterable[NodeEntry]) -> None:
         """Replace the set of nodes, keeping the state of known IDs. A reused name with a new ID is a new node."""
@@ -195,7 +201,7 @@ class Model:
     def _record_role_history(self, node: NodeKnowledge, now: float) -> None:
         node.lane.record(now, self.situation(now).conditions[node.name], node.term)
 
-    def _on_event(self, event: Event) -> None:
+    def _on_event(self, event: Event, now: float) -> None:
         self.reasons.add_event(event)
         if is_truncation(event):
             self.log.record_truncation(event.node, event.data.get("entries", ()))
@@ -210,6 +216,9 @@ class Model:
             )
         elif event.kind == "raft" and event.data.get("milestone") == "leading":
             self.leaderships.record_write(event.term, event.time)
+        self.incidents.apply_event(event, lambda: self.state(now))
+        if condition is NodeCondition.LEADER:
+            self.incidents.update(self.situation(now))
 
     def _apply_records(self, change: RecordsChanged, now: float) -> None:
         if self.swarm is None:
@@ -223,13 +232,17 @@ class Model:
         for record in change.records:
             if isinstance(record, Task):
                 self._record_task_state(record)
+            elif isinstance(record, Service) and self.swarm is None and (row := _rollback_banner(record, now)):
+                self.incidents.book.write((record.id, row.since), row)
         for node in self.records.records_of(Node):
             if (known := self.nodes.get(self.names.get(node.id, ""))) is not None:
                 known.availability, known.stored = node.spec.availability, node.status.state
         self.service_inks.assign_colours(self._services())  # assigns colours in the order in which services appear
         self._is_table_current, self._records_at = False, now
         if self.incidents.current is not None and not self.incidents.current.closed:
-            self.incidents.record_tasks(self.state(now))
+            state = self.state(now)
+            self.incidents.record_tasks(state)
+            self.incidents.update(state.situation)
 
     def _track_drains(self, change: RecordsChanged, now: float) -> None:
         """Start tracking the drains in this change. Nodes that were already drained at start-up are ignored.
@@ -239,10 +252,15 @@ class Model:
         if not 0 < self.records.index <= change.index:
             return
         for node in change.records:
-            if isinstance(node, Node) and node.spec.availability is Availability.DRAIN:
-                known = self._node(node.id)
-                if known is not None and known.availability is not Availability.DRAIN:
-                    self.incidents.open_drain(known.name, node.updated_at or now, self.state(now))
+            if not isinstance(node, Node) or (known := self._node(node.id)) is None:
+                continue
+            was_drained, is_drained = (
+                one is Availability.DRAIN for one in (known.availability, node.spec.availability)
+            )
+            if is_drained and not was_drained:
+                self.incidents.open_drain(known.name, node.updated_at or now, self.state(now))
+            elif was_drained and not is_drained:
+                self.incidents.end_drain(known.name, node.updated_at or now)
 
     def _record_task_state(self, task: Task) -> None:
         letter = services.state_letter(task.status.state)
@@ -253,21 +271,19 @@ class Model:
                 del self._paths[next(iter(self._paths))]
 
     def _apply_host_report(self, report: HostReport | None, reason: str, now: float) -> None:
-        before = self.host
         self.host, self.host_reason = report, reason
         if report is None:
             return
         for power in report.nodes:
             if (known := self._node(power.name)) is not None:
                 known.apply_process_state(power, now)
+        self.incidents.apply_host_report(report, self.state(now))
         self._record_state(now)
         for power in report.nodes:
             if (known := self._node(power.name)) is not None:
                 condition = known.condition(now)
                 if power.since and not condition.is_responding:
                     known.lane.backfill(power.since, condition, known.term)
-        self.incidents.apply_host_report(report, self.state(now), is_first=before is None)
-        self.incidents.record_tasks(self.state(now))  # tasks may have moved before the fault was reported
 
     # ------------------------------------------------------------------------------------------------------ judge
 
@@ -311,8 +327,8 @@ class Model:
         if isinstance(situation, SwarmSituation):
             banner = situation.banner
         else:
-            banner = self.incidents.banner(ClusterState(situation, table.tasks))
-            banner = self._prefer_recorded_banner(self.reasons.with_reasons(banner, self.incidents.current, facts), now)
+            banner, measured = self.incidents.banner(situation)
+            banner = self._prefer_recorded_banner(banner and self.reasons.with_reasons(banner, measured, facts), now)
         banner = prefer_rollback_banner(banner, self.records.records_of(Service), now)
         in_force = self.host.faults if self.host is not None else ()
         return Picture(
@@ -352,7 +368,11 @@ class Model:
         old = self._recorded_banner
         if old is None or now > old.until or self.incidents.current or (banner and banner.since > old.recorded_at):
             return banner
-        return Banner(old.parts, old.settled, old.ink, old.since, old.why)
+        return _restore_banner(old)
+
+
+def _restore_banner(old: observations.RecordedBanner) -> Banner:
+    return Banner(old.parts, old.settled, old.ink, old.since, old.why)
 
 
 def _condition_may_differ(before: Mark, after: Mark) -> bool:

@@ -7,12 +7,12 @@ when the console received them.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 import attrs
 
 from swarmtui.console.model.leaderships import LeadershipSpan
-from swarmtui.console.model.picture import Banner, Leadership
+from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.health.quorum import Quorum, QuorumHealth
@@ -20,28 +20,33 @@ from swarmtui.util.durations import format_duration
 
 SHOWN_FOR_S = 180.0
 SAME_STEP_S = 0.4  # faults closer together than this are one incident
+CUT_OFF, PAUSED = "cut off", "paused"
 
 
 @attrs.define
 class Incident:
     """One fault and its measured consequences. `nodes` and `verb` form the heading, such as `n1 killed`.
 
-    `slots` are the affected tasks that will be rescheduled, and `bound` the tasks of global services, which cannot
-    move. The `*_after_s` fields count from `began` and are None until known. `earlier` has the headings of previous
-    faults in the same outage.
+    A fault on one link has only a `subject`. `faults` has the host's IDs. `slots` are the affected tasks that will be
+    rescheduled, and `bound` the tasks of global services, which cannot move. The `*_after_s` fields count from `began`
+    and are None until known. `earlier` has the headings of previous faults in the same outage.
     """
 
     began: float
     verb: str
     nodes: tuple[str, ...]
-    leader_before: str
-    slots: dict[str, str]  # the ID of the lost task, by slot name
-    loses_tasks: bool
+    faults: tuple[int, ...] = ()
+    leader_before: str = ""
+    slots: dict[str, str] = attrs.field(factory=dict)  # the ID of the lost task, by slot name
     bound: tuple[str, ...] = ()
     subject: str = ""
     command_id: str = ""  # identifies the command, if it affected several nodes
     earlier: tuple[str, ...] = ()
+    shown_at: float = attrs.Factory(lambda self: self.began, takes_self=True)  # the time of its row
     last_fault_at: float = attrs.Factory(lambda self: self.began, takes_self=True)
+    has_taken_effect: bool = False
+    stopped_writes: bool = False
+    kept_leader: tuple[str, int] | None = None  # the leader and term, once they are known to have survived the fault
     leader_after_s: float | None = None
     leader_after: str = ""
     term_after: int = 0
@@ -49,35 +54,63 @@ class Incident:
     moved: dict[str, float] = attrs.field(factory=dict)
     closed: bool = False  # whether measuring has ended
 
+    @property
+    def loses_tasks(self) -> bool:
+        return bool(self.verb)
+
+    @property
+    def is_fatal(self) -> bool:
+        """Whether the nodes' processes end."""
+        return self.verb not in ("", CUT_OFF, PAUSED)
+
     def should_merge_with(self, later: Incident) -> bool:
         is_one_command = bool(self.command_id) and self.command_id == later.command_id
-        return self.verb == later.verb and (is_one_command or abs(later.began - self.last_fault_at) < SAME_STEP_S)
+        return self._is_like(later) and (is_one_command or abs(later.began - self.last_fault_at) < SAME_STEP_S)
+
+    def _is_like(self, other: Incident) -> bool:
+        return bool(self.verb) and self.verb == other.verb
 
     def merge_later(self, later: Incident) -> Incident:
         """Merge a later incident into this one. Durations are still measured from the start of this one."""
-        is_alike = later.verb == self.verb
+        is_alike = self._is_like(later)
         return attrs.evolve(
             later,
             began=self.began,
             leader_before=self.leader_before,
+            stopped_writes=self.stopped_writes,
             earlier=self.earlier if is_alike else (*self.earlier, self._fault_text()),
             nodes=tuple(dict.fromkeys((*self.nodes, *later.nodes))) if is_alike else later.nodes,
+            faults=self.faults + later.faults if is_alike else later.faults,
             slots=self.slots | later.slots,
             bound=tuple(dict.fromkeys((*self.bound, *later.bound))),
-            loses_tasks=self.loses_tasks or later.loses_tasks,
         )
 
-    def record_response(self, node: str, moment: float) -> None:
-        """Do nothing: only a recovery tracks which nodes respond."""
-
-    def record_leaders(self, leaderships: Sequence[LeadershipSpan]) -> None:
-        """Record the new leader: the first since the fault that committed an entry, or else the latest one."""
-        if self.closed or not leaderships:
+    def measure(self, situation: Situation, reported: frozenset[int], leaderships: Sequence[LeadershipSpan]) -> None:
+        """Record what the fault did to the leader, given the faults in the host's report and the leaders since."""
+        if self.kept_leader:
             return
-        span = next((span for span in leaderships if span.wrote_at is not None), leaderships[-1])
-        self.leader_after, self.term_after = span.name, span.term
-        self.leader_after_s = max(0.001, span.led_at - self.began)
-        self.writes_after_s = None if span.wrote_at is None else max(self.leader_after_s, span.wrote_at - self.began)
+        if self.verb in ("", CUT_OFF):
+            self.has_taken_effect |= self.faults[-1] in reported
+        else:
+            self.has_taken_effect |= self.nodes[-1] in situation.dead_or_paused_nodes
+        self.stopped_writes |= situation.quorum.health.stops_writes
+        if not leaderships:
+            if self.has_taken_effect and not self.stopped_writes and self._is_leader_confirmed(situation):
+                self.kept_leader = situation.leadership.name, situation.leadership.term
+        elif self.stopped_writes or self.leader_before in self.nodes:
+            # The new leader is the first since the fault that committed an entry, or else the latest one.
+            span = next((span for span in leaderships if span.wrote_at is not None), leaderships[-1])
+            self.leader_after, self.term_after = span.name, span.term
+            self.leader_after_s = max(0.001, span.led_at - self.began)
+            if span.wrote_at is not None:
+                self.writes_after_s = max(self.leader_after_s, span.wrote_at - self.began)
+
+    def _is_leader_confirmed(self, situation: Situation) -> bool:
+        """Whether the leader has reported since the fault, and every node that was hit is known to be."""
+        leader = situation.leader
+        if leader is None or leader.mark is None or leader.mark.time < self.last_fault_at:
+            return False
+        return self.verb in ("", CUT_OFF) or situation.dead_or_paused_nodes.issuperset(self.nodes)
 
     def record_tasks(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
         """Record the lost slots that now run on a live node."""
@@ -90,24 +123,23 @@ class Incident:
             self.moved.setdefault(task.name, max(0.001, task.since - self.began))
 
     def banner(self, situation: Situation) -> Banner:
-        now, quorum = situation.now, situation.quorum
-        parts = [f"{self._heading()} → {self._leader_text(now, quorum, situation.leadership)}"]
+        quorum, heading = situation.quorum, self._heading()
+        leader, *steps = self._leader_steps(situation) or [""]
+        if self.has_taken_effect and (self.slots or self.bound):
+            steps.append(self._tasks_text(quorum))
         ink = "good"
-        if (minority_leader := situation.minority_leader) is not None and not quorum.held:
-            parts = [f"{self._heading()} → {minority_leader.description}", minority_leader.election_forecast]
-        elif (writes := self._outage_text(now, quorum)) is not None:
-            parts.append(writes)
-        if quorum.health is QuorumHealth.NO_QUORUM:
-            missing = quorum.needed - quorum.up
-            parts += [f"{missing} manager{'s' * (missing > 1)} must come back", "tasks on live nodes keep running"]
-        if self.loses_tasks and (self.slots or self.bound):
-            parts.append(self._tasks_text(quorum))
         if quorum.health in (QuorumHealth.NO_QUORUM, QuorumHealth.UNKNOWN):
             ink = "bad"
         elif quorum.health in (QuorumHealth.NO_LEADER, QuorumHealth.ELECTING, QuorumHealth.AT_RISK):
             ink = "warn"
-        waits = self._is_still_recovering(quorum)
-        return Banner(tuple(parts), settled=not waits, ink=ink, since=self.last_fault_at)
+        return Banner(
+            (f"{heading} → {leader}" if leader else heading, *steps),
+            settled=self._is_settled(situation),
+            ink=ink,
+            since=self.shown_at,
+            term=self.term_after,
+            faults=self.faults,
+        )
 
     def _heading(self) -> str:
         between = ["…"] if len(self.earlier) > 1 else []
@@ -116,7 +148,22 @@ class Incident:
     def _fault_text(self) -> str:
         return f"{self.subject or ' '.join(self.nodes)} {self.verb}".strip()
 
-    def _leader_text(self, now: float, quorum: Quorum, leadership: Leadership) -> str:
+    def _leader_steps(self, situation: Situation) -> list[str]:
+        """Say what became of the leader and of writes, or nothing while that is not known."""
+        quorum = situation.quorum
+        if self.kept_leader:
+            return ["{} still leads term {}".format(*self.kept_leader), "writes continued"]
+        if not (self.has_taken_effect or self.leader_after):
+            return []
+        if (minority_leader := situation.minority_leader) is not None and not quorum.held:
+            return [minority_leader.description, minority_leader.election_forecast]
+        steps = [self._leader_text(quorum), self._outage_text(situation.now, quorum)]
+        if quorum.health is QuorumHealth.NO_QUORUM:
+            missing = quorum.needed - quorum.up
+            steps += [f"{missing} manager{'s' * (missing > 1)} must come back", "tasks on live nodes keep running"]
+        return list(filter(None, steps))
+
+    def _leader_text(self, quorum: Quorum) -> str:
         if quorum.health is QuorumHealth.NO_QUORUM:
             return "no quorum"
         if self.leader_after:
@@ -125,19 +172,15 @@ class Incident:
             )
         if quorum.health is QuorumHealth.ELECTING:
             return "electing"
-        if self.leader_before in self.nodes and not quorum.held:
-            return "no leader yet"
-        return f"{leadership.name} still leads term {leadership.term}" if leadership.name else "no leader"
+        if quorum.held:
+            return ""
+        return "no leader yet" if self.leader_before in self.nodes else "no leader"
 
-    def _outage_text(self, now: float, quorum: Quorum) -> str | None:
+    def _outage_text(self, now: float, quorum: Quorum) -> str:
         if quorum.health.stops_writes:
             since = self.began if self.writes_after_s is None else self.last_fault_at
             return f"no writes for {format_duration(now - since)}"
-        if self.writes_after_s is not None:
-            return f"writes stopped for {format_duration(self.writes_after_s)}"
-        if self.leader_after:
-            return None
-        return "writes continued"
+        return "" if self.writes_after_s is None else f"writes stopped for {format_duration(self.writes_after_s)}"
 
     def _tasks_text(self, quorum: Quorum) -> str:
         moved, left = len(self.moved), len(self.slots) - len(self.moved)
@@ -154,11 +197,9 @@ class Incident:
             parts.append(f"{bound} for {nodes}")
         return ", ".join(parts)
 
-    def _is_still_recovering(self, quorum: Quorum) -> bool:
-        if self.closed:
-            return False
-        awaits_writes = bool(self.leader_after and self.writes_after_s is None)
-        return not quorum.held or awaits_writes or len(self.moved) < len(self.slots)
+    def _is_settled(self, situation: Situation) -> bool:
+        has_outcome = bool(self.kept_leader) or self.writes_after_s is not None
+        return self.has_taken_effect and has_outcome and situation.quorum.held and len(self.moved) == len(self.slots)
 
 
 def _task_count_text(tasks: int) -> str:
@@ -170,15 +211,3 @@ def slots_and_global_tasks_on(tasks: Sequence[TaskRow], nodes: Sequence[str]) ->
     here = [task for task in tasks if task.node in nodes and (task.is_lost or not task.past)]
     slots = {task.name: task.id for task in here if not task.name.endswith(f".{task.node}")}
     return slots, tuple(task.name for task in here if task.name not in slots)
-
-
-VERBS: Mapping[str, tuple[str, bool]] = {
-    "kill": ("killed", True),
-    "stop": ("stopped", True),
-    "pause": ("paused", True),
-    "partition": ("cut off", True),
-    "cut": ("cut", False),
-    "link": ("slowed", False),
-    "exit": ("exited unexpectedly", True),
-}
-"""For each kind of fault: its verb in the banner, and whether the affected nodes' tasks get rescheduled."""

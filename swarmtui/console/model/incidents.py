@@ -1,29 +1,47 @@
-"""Tracks the latest fault, recovery or drain, which the banner reports.
+"""Writes the rows of "What happened", and measures the consequences of the latest fault, recovery or drain.
 
-A new fault in the host's report opens an incident, and a fault that disappears from it starts a recovery. A node that
-exits unexpectedly also opens an incident.
+Every row begins with an event, and has that event's time. Only the latest one is measured, until its numbers are final
+or the next one begins. From then on nothing changes it, so a later election or outage is never blamed on it.
 """
 
 from __future__ import annotations
 
 import copy
-from collections.abc import Sequence
+import math
+from collections import deque
+from collections.abc import Callable, Iterable, Sequence
 
 import attrs
 
 from swarmtui.console.model import incident
 from swarmtui.console.model.drain import Drain
-from swarmtui.console.model.incident import Incident
-from swarmtui.console.model.leaderships import Leaderships
+from swarmtui.console.model.host_changes import (
+    FaultBegan,
+    FaultChange,
+    FaultEnded,
+    HostChange,
+    HostChanges,
+    NodeFailed,
+    NodeReturned,
+)
+from swarmtui.console.model.incident import SAME_STEP_S, SHOWN_FOR_S, Incident
+from swarmtui.console.model.leaderships import LEADERSHIPS_MAX, Leaderships
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
+from swarmtui.console.model.story_book import StoryBook
+from swarmtui.explain.faults import POWER_STATES
 from swarmtui.health.quorum import QuorumHealth
-from swarmtui.wire.host_calls import FaultReport, HostReport, Power
+from swarmtui.objects.events import Event
+from swarmtui.wire.host_calls import HostReport
 
-REMEMBERED_MAX = 12  # how many past banners and past outages are kept
+OUTAGES_MAX = 12
 SETTLES_AFTER_S = 30.0  # an incident is closed once writes have worked for this long
+HEARD_LATE_S = 1.0  # nodes may react to a fault or its healing this long before the host reports it
+STARTUP_RULES = (None, "genesis", "only-voter")  # an election for one of these reasons is no news
+
+Measured = Incident | Recovery | Drain
 
 
 @attrs.frozen
@@ -37,20 +55,30 @@ class ClusterState:
 
 
 class Incidents:
-    """Tracks one incident, recovery or drain at a time. Each new one replaces the last."""
+    """Measures one incident, recovery or drain at a time. Each new one ends the measuring of the last."""
 
     def __init__(self, leaderships: Leaderships) -> None:
-        self.current: Incident | Recovery | Drain | None = None
+        self.current: Measured | None = None
+        self.book = StoryBook()
+        self.outages: dict[float, float | None] = {}  # end time by start time; None while it lasts
+        self.opened_at = math.inf  # faults from before the console opened get no row, as they were not measured
         self._leaderships = leaderships
-        self._known_faults: dict[int, FaultReport] = {}
-        self._ended: set[str] = set()
+        self._host = HostChanges()
+        self._row = 0  # the key of the current row in the book
+        self._reported_faults: frozenset[int] = frozenset()
+        self._returned_at: dict[str, float] = {}  # when each node last began to respond again
         self._without_writes = 0.0  # when the cluster last lacked a quorum
         self._outage: Incident | None = None  # the incident that stopped writes, until they resume
-        self.outages: dict[float, float | None] = {}  # end time by start time; None while it lasts
-        self._banners: dict[float, Banner] = {}  # the last banner of each recent incident, by start time
+        self._wins: list[Event] = []  # the elections that have no row yet
+        self._told_terms: deque[int] = deque(maxlen=LEADERSHIPS_MAX)  # the terms whose election a row reports
 
-    def record_response(self, node: str, moment: float) -> None:
-        if self.current is not None:
+    def forget_rows(self) -> None:
+        self.current, self._outage, self.book = None, None, StoryBook()
+
+    def record_response(self, node: str, moment: float, *, is_back: bool) -> None:
+        if is_back:
+            self._returned_at[node] = moment
+        if isinstance(self.current, Recovery):
             self.current.record_response(node, moment)
 
     def record_tasks(self, state: ClusterState) -> None:
@@ -58,140 +86,164 @@ class Incidents:
         if self.current is not None:
             self.current.record_tasks(state.tasks, state.situation.dead_nodes)
 
-    def apply_host_report(self, report: HostReport, state: ClusterState, *, is_first: bool) -> None:
-        """Open an incident or a recovery for each change in the host's report.
+    # ------------------------------------------------------------------------------------------------------- causes
 
-        `is_first` means that there is no previous report to compare with, so old faults are ignored.
+    def apply_event(self, event: Event, state: Callable[[], ClusterState]) -> None:
+        """Begin a row if the event deserves one. Few do, so `state` is computed only then."""
+        if event.kind == "election" and event.data.get("role") == "leader":
+            if event.data.get("rule") not in STARTUP_RULES:
+                self._wins = [*self._wins[-LEADERSHIPS_MAX:], event]
+        elif event.kind == "fault" and event.object and "id" not in event.data:  # a signal to one task
+            if self._is_news(event.time):
+                self.write_note(event.time, _task_fault_text(event), "warn")
+        elif changes := self._host.from_event(event):
+            self._apply_changes(changes, state())
+
+    def apply_host_report(self, report: HostReport, state: ClusterState) -> None:
+        self._reported_faults = frozenset(fault.id for fault in report.faults)
+        self._apply_changes(self._host.from_report(report, state.now), state)
+
+    def _is_news(self, moment: float) -> bool:
+        return moment > self.opened_at - HEARD_LATE_S
+
+    def _apply_changes(self, changes: Iterable[HostChange], state: ClusterState) -> None:
+        for change in changes:
+            if self._is_news(change.time):
+                self._apply_change(change, state)
+
+    def _apply_change(self, change: HostChange, state: ClusterState) -> None:
+        match change:
+            case NodeFailed(time, node, is_refused=True):
+                self.write_note(time, f"{node} could not be started", "bad")
+            case NodeFailed(time, node):
+                self.open_incident(Incident(time, "exited unexpectedly", (node,)), state)
+            case NodeReturned(time, node, was_paused):
+                self._open_recovery(Recovery(time, returned={node: "resumed" if was_paused else "started"}), state)
+            case FaultChange(kind="pace"):
+                pass  # slow motion breaks nothing, and the header shows it
+            case FaultBegan() if change.nodes:
+                self.open_incident(_incident_of(change, state.situation), state)
+            case FaultChange() if change.kind in POWER_STATES and change.nodes:
+                pass  # such a fault also ends without a start: by another fault, a removal or a shutdown
+            case FaultEnded() if change.nodes:
+                remains = any(fault.is_between_nodes for fault in self._host.in_force.values())
+                healed = change.text if remains else Recovery.NETWORK
+                self._open_recovery(Recovery(change.time, healed=(healed,), faults=(change.id,)), state)
+            case FaultEnded():
+                self.write_note(change.time, change.text, "good")
+            case FaultChange():
+                self.write_note(change.time, change.text, "warn", faults=(change.id,))
+
+    def write_note(self, moment: float, text: str, ink: str, *more: str, faults: tuple[int, ...] = ()) -> None:
+        """Write a row that has nothing to measure."""
+        self.book.write((moment, text), Banner((text, *more), settled=True, ink=ink, since=moment, faults=faults))
+
+    def open_incident(self, opened: Incident, state: ClusterState) -> None:
+        """Start measuring a fault.
+
+        Faults of one command or in quick succession share a row. Those of one outage are measured from its start.
         """
-        self._track_faults(report, state, is_first)
-        self._track_exits(report, state, is_first)
+        current, situation = self.current, state.situation
+        if opened.loses_tasks:
+            opened.slots, opened.bound = incident.slots_and_global_tasks_on(state.tasks, opened.nodes)
+        if (
+            opened.is_fatal
+            and len(situation.nodes) > 1
+            and situation.dead_nodes.union(opened.nodes) >= {*situation.nodes}
+        ):
+            opened.subject = "all nodes"  # naming only the last node to die would mislead
+        if (leading := self._leaderships.last_before(opened.began)) is not None:
+            opened.leader_before = leading.name
+        is_same_row = isinstance(current, Incident) and current.should_merge_with(opened)
+        if isinstance(current, Incident) and is_same_row:
+            opened = attrs.evolve(current.merge_later(opened), shown_at=current.shown_at)
+        elif (outage := self._outage_at(opened.began)) is not None:
+            opened = outage.merge_later(opened)
+        self._outage = None if situation.quorum.held else opened
+        self._measure(opened, state, is_same_row=is_same_row)
 
-    def _track_faults(self, report: HostReport, state: ClusterState, is_first: bool) -> None:
-        current = {fault.id: fault for fault in report.faults if fault.nodes}  # skip faults that affect no node
-        new = [fault for fault_id, fault in current.items() if fault_id not in self._known_faults]
-        ended = [fault for fault_id, fault in self._known_faults.items() if fault_id not in current]
-        self._known_faults = current
-        if ended and not new and not is_first:
-            self._open_recovery(ended, report, state)
-        for fault in sorted(new, key=lambda fault: fault.id):
-            if not is_first or state.now - fault.since < 1.0:
-                verb, loses_tasks = incident.VERBS.get(fault.kind, (fault.kind, False))
-                hit = state.situation.smaller_side if fault.kind == "partition" else fault.nodes
-                subject = f"link {' '.join(fault.nodes)}" if fault.kind in ("cut", "link") else ""
-                self.open_incident(fault.since, verb, hit or fault.nodes, loses_tasks, state, subject, fault.order)
-
-    def _open_recovery(self, ended: list[FaultReport], report: HostReport, state: ClusterState) -> None:
-        powered = [fault for fault in ended if fault.kind in ("kill", "pause", "stop")]
-        nodes = tuple(dict.fromkeys(name for fault in powered for name in fault.nodes))
-        began = min((power.since for power in report.nodes if power.name in nodes and power.since), default=state.now)
-        if len(powered) < len(ended):
-            subject = "everything healed" if nodes else "network healed"
+    def _open_recovery(self, opened: Recovery, state: ClusterState) -> None:
+        current = self.current
+        is_same_row = isinstance(current, Recovery) and opened.began - current.last_change_at < SAME_STEP_S
+        if isinstance(current, Recovery) and is_same_row:
+            opened = current.merge_later(opened)
         else:
-            verbs = {"resumed" if fault.kind == "pause" else "started" for fault in powered}
-            subject = f"{' '.join(nodes)} {verbs.pop() if len(verbs) == 1 else 'healed'}"
-        began = max(began, state.now - 1.0)
-        outage = self._outage_at(began)
-        self.current = Recovery(
-            began=began,
-            subject=subject,
-            nodes=nodes,
-            had_leader=state.situation.leader is not None,
-            outage_began=outage.began if outage else None,
-        )
+            outage = self._outage_at(opened.began)
+            opened.had_leader = state.situation.leader is not None
+            opened.outage_began = outage.began if outage else None
+        for node, moment in self._returned_at.items():  # a node can be heard before the host tells of its start
+            opened.record_response(node, moment)
+        self._measure(opened, state, is_same_row=is_same_row)
+
+    def open_drain(self, node: str, began: float, state: ClusterState) -> None:
+        """Start tracking a drain, given the `state` before it. Nodes that are drained together share a row."""
+        slots, bound = incident.slots_and_global_tasks_on([task for task in state.tasks if not task.past], (node,))
+        last, opened = self.current, Drain(began, (node,), slots, bound)
+        is_same_row = isinstance(last, Drain) and node not in last.nodes and 0 <= began - last.began < SAME_STEP_S
+        if isinstance(last, Drain) and is_same_row:
+            opened = Drain(last.began, (*last.nodes, node), slots | last.slots, last.bound + bound)
+        self._measure(opened, state, is_same_row=is_same_row)
+
+    def end_drain(self, node: str, moment: float) -> None:
+        if isinstance(self.current, Drain) and node in self.current.nodes:
+            self.current.closed = True
+        text = f"{node} no longer drained → running tasks stay where they are"
+        self.write_note(moment, text, "good", "`service rebalance` spreads them out")
+
+    def _measure(self, opened: Measured, state: ClusterState, *, is_same_row: bool) -> None:
+        if is_same_row:
+            self.book.reopen(self._row)
+        else:
+            self._row += 1
+        self.current = opened
+        self.record_tasks(state)  # tasks may have moved before the fault was reported
+        self.update(state.situation)
 
     def _outage_at(self, moment: float) -> Incident | None:
-        """Return the incident that stopped writes, or None if they had resumed by `moment`."""
-        if self._outage is None:
+        """Return the incident that stopped writes, or None if they had resumed by `moment` or not yet stopped."""
+        if self._outage is None or moment < self._outage.began:
             return None
         spans = self._leaderships.started_since(self._outage.began)
         return None if any(span.wrote_at is not None and span.wrote_at <= moment for span in spans) else self._outage
 
-    def _track_exits(self, report: HostReport, state: ClusterState, is_first: bool) -> None:
-        ended = {power.name for power in report.nodes if power.power is Power.EXITED}
-        fresh = ended - self._ended
-        self._ended = ended
-        if not is_first:
-            for power in report.nodes:
-                if power.name in fresh:
-                    self.open_incident(power.since or state.now, "exited unexpectedly", (power.name,), True, state)
-
-    def open_incident(
-        self,
-        began: float,
-        verb: str,
-        nodes: tuple[str, ...],
-        loses_tasks: bool,
-        state: ClusterState,
-        subject: str = "",
-        command_id: str = "",
-    ) -> None:
-        """Start measuring a fault that occurred at `began`.
-
-        Faults are merged into one incident if they come from one command, in quick succession or during one outage.
-        """
-        current, situation = self.current, state.situation
-        slots, bound = incident.slots_and_global_tasks_on(state.tasks, nodes) if loses_tasks else ({}, ())
-        if len(situation.dead_nodes) == len(situation.nodes):
-            subject = "all nodes"  # naming only the last node to die would mislead
-        leading = self._leaderships.last_before(began)
-        opened = Incident(
-            began=began,
-            verb=verb,
-            nodes=nodes,
-            leader_before=leading.name if leading else "",
-            slots=slots,
-            bound=bound,
-            loses_tasks=loses_tasks,
-            subject=subject,
-            command_id=command_id,
-        )
-        if isinstance(current, Incident) and current.should_merge_with(opened):
-            opened = current.merge_later(opened)
-        elif (outage := self._outage_at(began)) is not None:
-            opened = outage.merge_later(opened)
-        self.current = opened
-        self._outage = None if situation.quorum.held else opened
-
-    def open_drain(self, node: str, began: float, state: ClusterState) -> None:
-        """Start tracking a drain, given the `state` before it. Nodes that are drained together share a banner."""
-        slots, bound = incident.slots_and_global_tasks_on([task for task in state.tasks if not task.past], (node,))
-        last = self.current
-        if isinstance(last, Drain) and node not in last.nodes and began - last.began < incident.SAME_STEP_S:
-            self.current = Drain(last.began, (*last.nodes, node), slots | last.slots, last.bound + bound)
-        else:
-            self.current = Drain(began, (node,), slots, bound)
+    # ------------------------------------------------------------------------------------------------- consequences
 
     def update(self, situation: Situation) -> None:
-        """Update the outages and the current incident's measurements, and close the incident once it is over."""
+        """Update the outages and the current row, and close that once its numbers are final."""
+        self._update_outages(situation)
+        if self.current is not None and not self.current.closed:
+            self._update_row(self.current, situation)
+        if self._wins:
+            self._wins = [win for win in self._wins if not self._tell_of_election(win, situation)]
+
+    def _update_outages(self, situation: Situation) -> None:
         current, now = self.current, situation.now
         if situation.quorum.held:
             self._outage = None
             self.outages = {began: ended or now for began, ended in self.outages.items()}
-        elif situation.quorum.health.stops_writes and None not in self.outages.values():
+            return
+        self._without_writes = now
+        if isinstance(current, Incident) and not current.closed and not current.kept_leader:
+            self._outage = current
+        if situation.quorum.health.stops_writes and None not in self.outages.values():
             if self._outage is not None:
                 has_written = self._outage_at(now) is None  # a leader may have committed briefly between two faults
                 self.outages[now if has_written else self._outage.began] = None
             elif situation.quorum.health is QuorumHealth.NO_QUORUM:
                 self.outages[now] = None
-        for kept in (self._banners, self.outages):
-            if len(kept) > REMEMBERED_MAX:
-                del kept[min(kept)]
-        if current is None or current.closed:
-            return
-        banner = self._update_and_build_banner(current, situation)
-        self._record_banner(current, banner)
-        if isinstance(current, Drain):  # a drain stays open longer, as new tasks may be slow to become healthy
-            current.closed = banner.settled or now - current.began > incident.SHOWN_FOR_S
-        elif not situation.quorum.held:
-            self._without_writes = now
-        elif now - max(current.began, self._without_writes) > SETTLES_AFTER_S:
-            current.closed = True
+        while len(self.outages) > OUTAGES_MAX:
+            del self.outages[min(self.outages)]
 
-    def _record_banner(self, current: Incident | Recovery | Drain, banner: Banner) -> None:
-        previous = self._banners.get(current.began)
-        # Never replace a final banner with an unfinished one, which may show effects of the next fault.
-        if previous is None or not previous.settled or banner.settled:
-            self._banners[current.began] = banner
+    def _update_row(self, current: Measured, situation: Situation) -> None:
+        if isinstance(current, Drain):  # a drain stays open longer, as new tasks may be slow to become healthy
+            is_overdue = situation.now - current.began > SHOWN_FOR_S
+        else:
+            is_overdue = situation.now - max(current.began, self._without_writes) > SETTLES_AFTER_S
+        row = self._measure_row(current, situation)
+        current.closed = row.settled or is_overdue
+        self.book.write(self._row, attrs.evolve(row, settled=current.closed))
+        if row.term and row.term not in self._told_terms:
+            self._told_terms.append(row.term)
         if isinstance(current, Recovery) and current.outage_began is not None and current.outage_s is not None:
             self.outages[current.outage_began] = current.outage_began + current.outage_s
         elif (
@@ -201,17 +253,66 @@ class Incidents:
         ):
             self.outages[current.began] = current.began + current.writes_after_s
 
-    def earlier_banners(self, shown: Banner | None) -> tuple[Banner, ...]:
-        """Return the banners that preceded `shown`, oldest first."""
-        return tuple(banner for banner in self._banners.values() if shown is None or banner.since < shown.since)
-
-    def banner(self, state: ClusterState) -> Banner | None:
-        """Return the current banner, or None if nothing happened recently. This does not change any state."""
-        if self.current is None:
-            return None
-        banner = self._update_and_build_banner(copy.copy(self.current), state.situation)
-        return banner if state.now - banner.since <= incident.SHOWN_FOR_S else None
-
-    def _update_and_build_banner(self, current: Incident | Recovery | Drain, situation: Situation) -> Banner:
-        current.record_leaders(self._leaderships.started_since(current.began))
+    def _measure_row(self, current: Measured, situation: Situation) -> Banner:
+        if not isinstance(current, Drain):
+            current.measure(situation, self._reported_faults, self._leaderships.started_since(current.began))
         return current.banner(situation)
+
+    def _tell_of_election(self, win: Event, situation: Situation) -> bool:
+        """Write a row for an election that no fault's row reports, such as a transfer. Return False to wait."""
+        age_s = situation.now - win.time
+        if win.term in self._told_terms or age_s > SHOWN_FOR_S:
+            return True
+        if win.data["rule"] == "dial-refused" and age_s < HEARD_LATE_S:
+            return False  # the host is about to report the old leader's death
+        if not self._is_news(win.time) and (win.node, win.term) != (
+            situation.leadership.name,
+            situation.leadership.term,
+        ):
+            return win.term < situation.leadership.term  # of the earlier elections, only the last is of interest
+        self._told_terms.append(win.term)
+        parts = (f"election → {win.node} leads term {win.term}",)
+        self.book.write(("election", win.term), Banner(parts, settled=True, ink="good", since=win.time, term=win.term))
+        return True
+
+    # --------------------------------------------------------------------------------------------------------- rows
+
+    def banner(self, situation: Situation) -> tuple[Banner | None, Measured | None]:
+        """Return the row to show in full, and what it measures. This does not change any state.
+
+        That is the row being measured, or else the newest, or None if nothing happened recently.
+        """
+        current = self.current
+        if current is not None and not current.closed:
+            # Only `update` settles a row, so that a row shown as settled is the one that stays in the book.
+            row = attrs.evolve(self._measure_row(copy.copy(current), situation), settled=False)
+        elif rows := self.book.rows:
+            row, own = rows[-1], self.book.row(self._row)
+            if own is not None and own.term and own.term == row.term:
+                row = own  # the fault was reported after its election, and says more
+            current = current if row is own else None
+        else:
+            return None, None
+        return (row, current) if situation.now - row.since <= SHOWN_FOR_S else (None, None)
+
+    def earlier_banners(self, shown: Banner | None) -> tuple[Banner, ...]:
+        """Return the rows other than `shown`, oldest first."""
+        rows = self.book.rows
+        return tuple(row for row in rows if shown is None or (row.since, row.cause) != (shown.since, shown.cause))
+
+
+def _incident_of(fault: FaultChange, situation: Situation) -> Incident:
+    opened = Incident(fault.time, POWER_STATES.get(fault.kind, ""), fault.nodes, (fault.id,), command_id=fault.order)
+    if fault.kind == "partition":
+        smaller = frozenset[str]().union(*sorted(fault.sides, key=len)[:-1])
+        opened.verb = incident.CUT_OFF
+        opened.nodes = tuple(name for name in fault.nodes if name in smaller) or situation.smaller_side or fault.nodes
+    elif not opened.verb:
+        opened.subject = fault.text  # as typed, which gives the direction and the amounts
+    return opened
+
+
+def _task_fault_text(event: Event) -> str:
+    """Describe a signal to a task as a node's fault is described: `web.1 paused`."""
+    done = {**POWER_STATES, "resume": "resumed"}.get(event.data.get("signal", ""))
+    return f"{event.data['task']} {done}" if done else event.text

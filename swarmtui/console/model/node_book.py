@@ -160,15 +160,16 @@ class NodeKnowledge:
         if condition is None:
             return None
         heard_later = self.link is LinkState.LINKED and self.heard_at is not None and self.heard_at > self.power_at
-        return None if heard_later else condition
+        was_in_flight = self.mark is not None and self.mark.time < self.power.since
+        return None if heard_later and not was_in_flight else condition
 
     def outage_began_at(self, condition: NodeCondition) -> float | None:
         """Return when a death, pause or silence began, or None if that is unknown."""
         if condition in (NodeCondition.SILENT, NodeCondition.DOWN):
             return self.link_since if self.link is not LinkState.LINKED else self.heard_at
-        if self.power is not None and (condition.is_dead or condition is NodeCondition.PAUSED):
+        if self.power is not None and CONDITION_OF_POWER.get(self.power.power) is condition:
             return self.power.since or None
-        return None
+        return self.link_since if condition.is_dead else None  # the host's report still has the time of the start
 
     def condition_began_at(self, condition: NodeCondition, now: float) -> float:
         """Return when a condition that was detected at `now` began. That is `now`, except for a silent node."""

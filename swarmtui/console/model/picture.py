@@ -92,13 +92,18 @@ class Connection(enum.Enum):
 
 @attrs.frozen
 class Banner:
-    """A fault and its consequences. `settled` means that its numbers are final. `ink` names its style."""
+    """A fault and its consequences. `settled` means that its numbers are final. `ink` names its style.
+
+    `term` is that of the election which it reports, and `faults` has the IDs of the faults that it reports.
+    """
 
     parts: tuple[str, ...]
     settled: bool
     ink: str
     since: float
     why: tuple[str, ...] = ()  # explanations, the most important first
+    term: int = attrs.field(default=0, eq=False)
+    faults: tuple[int, ...] = attrs.field(default=(), eq=False)
 
     @property
     def cause(self) -> str:
@@ -131,7 +136,7 @@ class Picture:
     host_reason: str
     gone: str  # why the cluster is permanently gone, or ""
     banner: Banner | None
-    earlier: tuple[Banner, ...]  # the banners before `banner`, oldest first
+    earlier: tuple[Banner, ...]  # the other rows of "What happened", oldest first
     sides: tuple[frozenset[str], ...]  # the sides of a partition, or one set of all nodes
     writes: Mapping[int, int]  # entries committed, by second
     outages: tuple[tuple[float, float | None], ...]  # (start, end) of each period without writes

@@ -7,7 +7,8 @@ from collections import deque
 import attrs
 
 from swarmtui.console.model.drain import Drain
-from swarmtui.console.model.incident import SHOWN_FOR_S, Incident
+from swarmtui.console.model.incident import Incident
+from swarmtui.console.model.incidents import HEARD_LATE_S, SETTLES_AFTER_S, Measured
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.console.model.situation import Situation
@@ -20,7 +21,6 @@ from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Record
 
 EVENTS_KEPT = 300
-HEARD_LATE_S = 1.0  # nodes may react to a fault or its healing this long before the host reports it
 
 
 def collect_facts(situation: Situation, records: tuple[Record, ...], pace: float) -> Facts:
@@ -44,36 +44,16 @@ class Reasons:
         if (event.kind in ("election", "fault") and not is_answer_to_pre_vote) or is_truncation(event):
             self._events.append(event)
 
-    def with_reasons(
-        self, banner: Banner | None, incident: Incident | Recovery | Drain | None, facts: Facts
-    ) -> Banner | None:
+    def with_reasons(self, banner: Banner, measured: Measured | None, facts: Facts) -> Banner:
         facts = attrs.evolve(facts, events=self._events)
-        win = find_win(self._events, facts.standings[facts.leader].term) if facts.leader else None
-        if banner is None or incident is None:
-            return self._election_banner(win, facts)
-        if win is not None and win.time < incident.began:
-            win = None
-        if win is not None and (
-            isinstance(incident, Drain)
-            or (incident.term_after != win.term and (incident.closed or incident.term_after))
-        ):
-            return self._election_banner(win, facts) or banner
+        win = find_win(self._events, banner.term) if banner.term else None
         reasons = _election_reasons(win, facts) if win is not None else []
-        if isinstance(incident, Recovery):
-            recent = (event for event in self._events if event.time > incident.began - HEARD_LATE_S)
-            reasons.insert(0, describe_truncations(recent))
-        elif facts.leader and (isinstance(incident, Incident) or not banner.settled):
-            reasons.append(_why_not_replaced(incident, facts))
-        return attrs.evolve(banner, why=tuple(filter(None, reasons)))
-
-    def _election_banner(self, win: Event | None, facts: Facts) -> Banner | None:
-        """Return a banner for an election that no fault caused, such as a leadership transfer."""
-        if win is None or facts.now - win.time > SHOWN_FOR_S or win.data.get("rule") in (None, "genesis", "only-voter"):
-            return None
-        if win.data["rule"] == "dial-refused" and facts.now - win.time < HEARD_LATE_S:
-            return None  # the host is about to report the old leader's death
-        parts = (f"election → {win.node} leads term {win.term}",)
-        return Banner(parts, settled=True, ink="good", since=win.time, why=tuple(_election_reasons(win, facts)))
+        if isinstance(measured, Recovery):
+            first, last = measured.began - HEARD_LATE_S, measured.began + SETTLES_AFTER_S
+            reasons.insert(0, describe_truncations(event for event in self._events if first < event.time < last))
+        elif measured is not None and facts.leader and not banner.settled:
+            reasons.append(_why_not_replaced(measured, facts))
+        return attrs.evolve(banner, why=tuple(filter(None, reasons)) or banner.why)
 
 
 def _election_reasons(win: Event, facts: Facts) -> list[str]:

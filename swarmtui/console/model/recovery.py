@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import ClassVar
 
 import attrs
 
@@ -16,16 +17,21 @@ from swarmtui.util.durations import format_duration
 
 @attrs.define
 class Recovery:
-    """The recovery from faults that were healed at `began`. `subject` is its heading.
+    """The recovery from faults that were healed at `began`.
 
-    `nodes` were killed, stopped or paused, and `back` has the seconds until each one responded again. `outage_began` is
-    when writes stopped, if they did.
+    `returned` says of each node whether it was `started` or `resumed`, and `back` has the seconds until it responded
+    again. `healed` describes the network `faults` that ended. `outage_began` is when writes stopped, if they did.
     """
 
+    NETWORK: ClassVar[str] = "network healed"  # the description when no fault between nodes is left
+
     began: float
-    subject: str
-    nodes: tuple[str, ...]
-    had_leader: bool
+    returned: dict[str, str] = attrs.field(factory=dict)
+    healed: tuple[str, ...] = ()
+    faults: tuple[int, ...] = ()
+    last_change_at: float = attrs.Factory(lambda self: self.began, takes_self=True)
+    had_leader: bool = False
+    has_taken_effect: bool = False
     outage_began: float | None = None
     outage_s: float | None = None
     back: dict[str, float] = attrs.field(factory=dict)
@@ -35,14 +41,34 @@ class Recovery:
     whole_after_s: float | None = None
     closed: bool = False  # whether measuring has ended
 
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        return tuple(sorted(self.returned, key=lambda name: (len(name), name)))
+
+    def merge_later(self, later: Recovery) -> Recovery:
+        return attrs.evolve(
+            self,
+            returned=self.returned | later.returned,
+            healed=later.healed if later.healed == (self.NETWORK,) else self.healed + later.healed,
+            faults=self.faults + later.faults,
+            last_change_at=later.began,
+            has_taken_effect=False,
+            whole_after_s=None,
+            closed=False,
+        )
+
     def record_response(self, node: str, moment: float) -> None:
         """Record that a node responded at `moment`, by its own clock."""
-        if node in self.nodes and moment >= self.began and not self.closed:
+        if node in self.returned and moment >= self.began and not self.closed:
             self.back.setdefault(node, max(0.001, moment - self.began))
 
-    def record_leaders(self, leaderships: Sequence[LeadershipSpan]) -> None:
-        """Record the first leader since the healing, if the cluster had none before."""
-        if not self.closed and not self.had_leader and leaderships:
+    def measure(self, situation: Situation, reported: frozenset[int], leaderships: Sequence[LeadershipSpan]) -> None:
+        """Record when the managers were in contact again, and the first leader if the cluster had none before."""
+        self.has_taken_effect |= reported.isdisjoint(self.faults)
+        living = set(situation.voters) - situation.dead_or_paused_nodes
+        if self.has_taken_effect and self.whole_after_s is None and situation.quorum.up >= len(living):
+            self.whole_after_s = max(0.001, situation.now - self.began)
+        if not self.had_leader and leaderships:
             span = leaderships[0]
             self.leader_after, self.term_after, self.leader_after_s = span.name, span.term, span.led_at - self.began
             # A node that voted is back, even though the console may reconnect to it much later.
@@ -57,12 +83,9 @@ class Recovery:
         """Do nothing: tasks do not move when a node comes back."""
 
     def banner(self, situation: Situation) -> Banner:
-        now, quorum = situation.now, situation.quorum
-        whole = quorum.up == quorum.voters
-        if whole and self.whole_after_s is None and not self.closed:
-            self.whole_after_s = max(0.001, now - self.began)
-        cut_off = self._cut_off_text(situation)
-        parts = [f"{self.subject} → {cut_off or self._describe_returned_nodes()}"]
+        quorum = situation.quorum
+        cut_off = self._cut_off_text(situation) if self.has_taken_effect else ""
+        parts = [f"{self._heading()} → {cut_off or self._describe_returned_nodes()}"]
         if self.leader_after:
             parts.append(
                 f"{self.leader_after} leads term {self.term_after} after {format_duration(self.leader_after_s or 0.0)}"
@@ -73,8 +96,16 @@ class Recovery:
         if health.stops_writes:
             parts.append("no writes yet")
         ink = "good" if health in (QuorumHealth.HEALTHY, QuorumHealth.MAY_FAIL) and not cut_off else "warn"
-        settled = self.closed or (len(self.back) == len(self.nodes) and quorum.held)
-        return Banner(tuple(parts), settled=settled, ink=ink, since=self.began)
+        is_back = len(self.back) == len(self.returned) if self.returned else self.whole_after_s is not None or cut_off
+        awaits_writes = self.leader_after and self.outage_began is not None and self.outage_s is None
+        settled = bool(self.has_taken_effect and is_back and quorum.held and not awaits_writes)
+        return Banner(tuple(parts), settled=settled, ink=ink, since=self.began, term=self.term_after)
+
+    def _heading(self) -> str:
+        by_verb = {
+            verb: [node for node in self.nodes if self.returned[node] == verb] for verb in ("started", "resumed")
+        }
+        return ", ".join([*self.healed, *(f"{' '.join(nodes)} {verb}" for verb, nodes in by_verb.items() if nodes)])
 
     def _cut_off_text(self, situation: Situation) -> str:
         """Describe the nodes that link faults still isolate, such as `n1 is still cut off`, or return ""."""

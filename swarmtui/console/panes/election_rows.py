@@ -1,13 +1,14 @@
 """Turns the events of real elections into rows of a sequence diagram.
 
 Nodes report decisions, not messages. A request is drawn only if its answer was reported, so lost requests do not
-appear.
+appear. An answer is drawn as arrived only if the candidate reported it: as a refusal, or among the votes that
+elected it.
 """
 
 from __future__ import annotations
 
 import math
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
 import attrs
@@ -15,6 +16,7 @@ import attrs
 from swarmtui.console.panes.sequence_diagram import Row
 from swarmtui.explain.elections import describe_reason, new_role
 from swarmtui.explain.explanation import join_names, natural_order
+from swarmtui.explain.faults import is_dropped
 from swarmtui.objects.events import Event
 
 PRE_VOTE_STARTS = ("pre-candidate", "pre-vote asked again")
@@ -23,10 +25,15 @@ LEADER_LOSSES = ("dial-refused", "contact-lost")
 
 
 def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
-    """Group election events, oldest first, by the term being contested. Pre-votes take place in the term before."""
+    """Group election events, oldest first, by the term being contested. Pre-votes take place in the term before.
+
+    An answer that a fault dropped gets the field `dropped`.
+    """
+    by_time = sorted((one for one in events if one.kind in ("election", "fault")), key=lambda one: one.time)
+    faults = [one for one in by_time if one.kind == "fault"]
     terms: defaultdict[int, list[Event]] = defaultdict(list)
     wanted: dict[str, int] = {}  # the term of each node's latest pre-vote
-    for event in sorted((one for one in events if one.kind == "election"), key=lambda one: one.time):
+    for event in (one for one in by_time if one.kind == "election"):
         step, data = _election_step(event), event.data
         asked = data.get("asked") or data.get("operands", {}).get("asked")
         if step in PRE_VOTE_STARTS:
@@ -39,7 +46,8 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
             term = max(event.term, wanted.get(data.get("to", ""), 0))
         else:
             term = event.term + (step == "follower" and data.get("rule") in LEADER_LOSSES)
-        terms[term].append(event)
+        is_lost = step in ANSWERS and "to" in data and is_dropped(event.node, data["to"], event.time, faults)
+        terms[term].append(attrs.evolve(event, data={**data, "dropped": True}) if is_lost else event)
     contested = (*PRE_VOTE_STARTS, *ANSWERS, "candidate", "leader")
     return {term: terms[term] for term in sorted(terms) if any(_election_step(one) in contested for one in terms[term])}
 
@@ -52,23 +60,42 @@ def participants(events: Sequence[Event]) -> list[str]:
 
 def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, Row]]:
     """Yield the rows of one election, each with the time of the event that it is drawn from."""
-    # Both voter and candidate report a refusal. Draw the candidate's report only if the voter's is missing.
-    by_voters = Counter((one.node, one.data.get("to"), _election_step(one)) for one in events)
+    events = _leader_first(events)
+    arrived, repeated = _match_answers(events)
     # Draw the request before the voter's change of term, because the request caused that change.
     answers = {(one.node, one.seq, one.data.get("to")) for one in events if _election_step(one) in ANSWERS}
     in_new_term: set[tuple[str, int]] = set()
-    for event in _leader_first(events):
+    for position, event in enumerate(events):
         sender = event.data.get("operands", {}).get("of", "")
-        refusal = (event.data.get("by", ""), event.node, _election_step(event))
-        if by_voters[refusal]:
-            by_voters[refusal] -= 1
-        elif event.data.get("rule") == "newer-term" and (event.node, event.seq + 1, sender) in answers:
+        if position in repeated:
+            continue
+        if event.data.get("rule") == "newer-term" and (event.node, event.seq + 1, sender) in answers:
             in_new_term.add((event.node, event.seq + 1))
         else:
-            rows = _event_to_rows(event)
+            rows = _event_to_rows(event, has_arrived=position in arrived)
             if (event.node, event.seq) in in_new_term:
                 rows.insert(1, Row(event.node, "", f"{event.node} moves to term {event.term}", ink="follower"))
             yield from ((event.time, row) for row in rows)
+
+
+def _match_answers(events: Sequence[Event]) -> tuple[set[int], set[int]]:
+    """Return the positions of the answers that the candidate reported, and of its reports that repeat a voter's."""
+    counted = {(voter, one.node) for one in events if new_role(one) == "leader" for voter in one.data.get("votes", ())}
+    unconfirmed: defaultdict[tuple[str, str, str], list[int]] = defaultdict(list)
+    arrived, repeated = set(), set()
+    for position, event in enumerate(events):
+        step, data = _election_step(event), event.data
+        if step not in ANSWERS:
+            continue
+        if "by" in data:
+            if sent := unconfirmed[data["by"], event.node, step]:
+                repeated.add(position)
+            arrived.add(sent.pop() if sent else position)
+        elif step == "vote granted" and (event.node, data.get("to")) in counted:
+            arrived.add(position)
+        else:
+            unconfirmed[event.node, data.get("to", ""), step].append(position)
+    return arrived, repeated
 
 
 def _leader_first(events: Sequence[Event]) -> list[Event]:
@@ -82,14 +109,16 @@ def _election_step(event: Event) -> str:
     return new_role(event) or str(event.data.get("what", ""))
 
 
-def _event_to_rows(event: Event) -> list[Row]:
+def _event_to_rows(event: Event, *, has_arrived: bool) -> list[Row]:
     node, step, data = event.node, _election_step(event), event.data
     if step in ANSWERS:
         voter, candidate = data.get("by", node), data.get("to", node)
         request = Row(candidate, voter, "PreVote" if step.startswith("pre-") else "RequestVote")
-        if step.endswith("granted"):
-            return [request, Row(voter, candidate, step, ink="good")]
-        return [request, Row(voter, candidate, f"{step}:", describe_reason(event, candidate), "bad")]
+        answer = Row(voter, candidate, step, ink="good")
+        if not step.endswith("granted"):
+            answer = Row(voter, candidate, f"{step}:", describe_reason(event, candidate), "bad")
+        is_lost = not has_arrived and bool(data.get("dropped"))
+        return [request, attrs.evolve(answer, lost=is_lost, in_flight=not (has_arrived or is_lost))]
     if step in PRE_VOTE_STARTS:
         return [Row(node, "", f"{node} starts a pre-vote:", describe_reason(event), "candidate", glyph="△")]
     if step == "candidate":

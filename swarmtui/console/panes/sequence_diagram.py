@@ -21,7 +21,7 @@ class Row:
     detail: str = ""  # secondary text, drawn after the row's main text
     ink: str = PLAIN
     lost: bool = False  # the message never arrived
-    in_flight: bool = False  # the message has not arrived yet
+    in_flight: bool = False  # the message is not known to have arrived
     glyph: str = "●"  # marks an event on its lifeline
 
 

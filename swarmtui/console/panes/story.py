@@ -35,6 +35,7 @@ class Story(FramedPane):
         room = height - FRAME_CELLS - bool(self.hint)
         rows = self.rows(view, width - FRAME_CELLS, room)
         earlier = [banner for banner in reversed(view.picture.earlier) if self._is_shown(banner, view)]
+        earlier = [banner for banner in earlier if not _has_fault_row(banner, view.picture)]
         rows += [()] * (bool(rows and earlier) and len(rows) + 1 < room)
         for position, banner in enumerate(earlier[: max(0, room - len(rows))], 1):
             own = max(1, room - len(rows) - len(earlier) + position)
@@ -50,6 +51,8 @@ class Story(FramedPane):
             return _draw_paragraph(glyph, list(map(one_line, parts)), ink, width, room)
         banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
         faults = _active_faults(picture, banner)
+        if banner is not None and _has_fault_row(banner, picture):
+            banner = None
         is_news = banner is None or any(fault.since > banner.since for fault in faults)
         least = 0 if is_news else 1  # rows reserved for the banner
         trouble = self._trouble_rows(picture, width, room - least - bool(faults))
@@ -109,12 +112,24 @@ def _connection_notice(view: View) -> tuple[str, str, list[str]]:
 
 def _active_faults(picture: Picture, banner: Banner | None) -> list[FaultRow]:
     """Return the active faults that the cards and the banner do not fully describe."""
-    faults = (fault for fault in picture.faults if fault.kind != "pace")
+    told = () if banner is None else banner.faults
     return [
         fault
-        for fault in faults
-        if banner is None or fault.until or fault.warnings or not fault.nodes or fault.kind in ("cut", "link")
+        for fault in picture.faults
+        if fault.kind != "pace"
+        and (
+            banner is None
+            or fault.until
+            or fault.warnings
+            or not fault.nodes
+            or (fault.kind in ("cut", "link") and (fault.held or fault.id not in told))
+        )
     ]
+
+
+def _has_fault_row(banner: Banner, picture: Picture) -> bool:
+    """Whether the banner only names a fault between services that is still active, and so has a row of its own."""
+    return any(fault.id in banner.faults and not fault.nodes for fault in picture.faults)
 
 
 def _fault_rows(faults: Sequence[FaultRow], view: View, width: int, room: int) -> list[Line]:

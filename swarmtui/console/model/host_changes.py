@@ -1,0 +1,157 @@
+"""Turns what the host says into a sequence of changes, each reported once and with the time at which it happened.
+
+The changes come from the host's events. Its reports are only snapshots: they miss a short fault, and do not say when or
+why one ended. They are compared only until the first event arrives, because a recording may begin without one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import attrs
+
+from swarmtui.explain.event_fields import partition_sides
+from swarmtui.explain.faults import POWER_STATES
+from swarmtui.objects.events import Event
+from swarmtui.wire.host_calls import FaultReport, HostReport, Power
+
+POWER_BY_NAME = {power.value: power for power in Power}
+
+
+@attrs.frozen
+class FaultChange:
+    """A fault began, changed or ended. `nodes` is empty for a fault between services, and `sides` may be unknown."""
+
+    time: float
+    id: int
+    kind: str
+    text: str
+    nodes: tuple[str, ...]
+    sides: tuple[frozenset[str], ...] = ()
+    order: str = ""  # shared by the faults of one command
+
+    @property
+    def is_between_nodes(self) -> bool:
+        return bool(self.nodes) and self.kind not in POWER_STATES
+
+
+class FaultBegan(FaultChange):
+    pass
+
+
+class FaultChanged(FaultChange):
+    pass
+
+
+class FaultEnded(FaultChange):
+    pass
+
+
+@attrs.frozen
+class NodeReturned:
+    time: float
+    node: str
+    was_paused: bool
+
+
+@attrs.frozen
+class NodeFailed:
+    """A node exited by itself or, if `is_refused`, could not be started."""
+
+    time: float
+    node: str
+    is_refused: bool
+
+
+HostChange = FaultChange | NodeReturned | NodeFailed
+
+
+class HostChanges:
+    """Remembers what the host has said, so that no change is reported twice. `in_force` has the faults by ID."""
+
+    def __init__(self) -> None:
+        self.in_force: dict[int, FaultChange] = {}
+        self._last_event: tuple[int, float] | None = None  # its number and time
+        self._from_reports: set[tuple[type, int]] = set()
+        self._powers: dict[str, Power] = {}
+        self._reported_since: dict[str, float] = {}  # when each power that was taken from a report began
+
+    def from_event(self, event: Event) -> list[HostChange]:
+        is_fault, power = event.kind == "fault" and "id" in event.data, None
+        if event.kind == "host":
+            power = POWER_BY_NAME.get(event.data.get("power", ""))
+        if not (is_fault or power) or self._is_repeated(event):
+            return []
+        self._last_event = event.seq, event.time
+        if power is not None:
+            node = event.data["node"]
+            if event.time < self._reported_since.get(node, 0.0):
+                return []  # a report has already told of this change, or of a later one
+            self._reported_since.pop(node, None)
+            return list(self._change_power(node, power, event.time))
+        change = _fault_of_event(event)
+        if (type(change), change.id) in self._from_reports:
+            self._from_reports.remove((type(change), change.id))
+            return []
+        return [self._change_fault(change)]
+
+    def _is_repeated(self, event: Event) -> bool:
+        """Whether the host sent this event again on a new connection. A new host has new times but old numbers."""
+        return self._last_event is not None and event.seq <= self._last_event[0] and event.time <= self._last_event[1]
+
+    def from_report(self, report: HostReport, now: float) -> list[HostChange]:
+        faulted = {name for fault in report.faults if fault.kind in POWER_STATES for name in fault.nodes}
+        for node in report.nodes:
+            awaits_first_start = node.power is Power.STOPPED and node.name not in faulted
+            if node.name not in self._powers and not awaits_first_start:
+                self._powers[node.name], self._reported_since[node.name] = node.power, node.since
+        if self._last_event is not None:
+            return []
+        listed = {fault.id for fault in report.faults}
+        ended = [_ended_fault(fault, now) for fault in self.in_force.values() if fault.id not in listed]
+        begun = [_fault_of_report(fault) for fault in report.faults if fault.id not in self.in_force]
+        self._from_reports.update((type(change), change.id) for change in (*ended, *begun))
+        changes: list[HostChange] = [self._change_fault(change) for change in (*ended, *begun)]
+        for node in report.nodes:
+            if node.name in self._powers:
+                self._reported_since[node.name] = node.since
+                changes += self._change_power(node.name, node.power, node.since or now)
+        return sorted(changes, key=lambda change: change.time)
+
+    def _change_fault(self, change: FaultChange) -> FaultChange:
+        if isinstance(change, FaultEnded):
+            self.in_force.pop(change.id, None)
+        else:
+            self.in_force[change.id] = change
+        return change
+
+    def _change_power(self, node: str, power: Power, time: float) -> Iterator[HostChange]:
+        before = self._powers.get(node)
+        if power is before:
+            return
+        self._powers[node] = power
+        if power in (Power.EXITED, Power.REFUSED):
+            yield NodeFailed(time, node, is_refused=power is Power.REFUSED)
+        elif power is Power.RUNNING and before is not None and not self._wakes_only_to_stop(node, before):
+            yield NodeReturned(time, node, was_paused=before is Power.PAUSED)
+
+    def _wakes_only_to_stop(self, node: str, before: Power) -> bool:
+        stops = (fault for fault in self.in_force.values() if fault.kind == "stop")
+        return before is Power.PAUSED and any(node in fault.nodes for fault in stops)
+
+
+def _fault_of_event(event: Event) -> FaultChange:
+    data = event.data
+    nodes = tuple(data["nodes"])
+    sides = partition_sides(event) if nodes and data["kind"] == "partition" else []
+    kind = {"begin": FaultBegan, "end": FaultEnded}.get(data["action"], FaultChanged)
+    named_sides = tuple(frozenset(side.intersection(nodes)) for side in sides)
+    return kind(event.time, data["id"], data["kind"], event.text, nodes, named_sides, data.get("order", ""))
+
+
+def _fault_of_report(fault: FaultReport) -> FaultChange:
+    return FaultBegan(fault.since, fault.id, fault.kind, fault.text, fault.nodes, order=fault.order)
+
+
+def _ended_fault(fault: FaultChange, now: float) -> FaultChange:
+    return FaultEnded(now, fault.id, fault.kind, f"healed {fault.text}", fault.nodes)

@@ -1,0 +1,34 @@
+"""Keeps the rows of "What happened". A row keeps its time, and once it is settled it is never written again."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+
+from swarmtui.console.model.picture import Banner
+
+ROWS_MAX = 12
+
+
+class StoryBook:
+    def __init__(self) -> None:
+        self._rows: dict[Hashable, Banner] = {}
+
+    def write(self, key: Hashable, row: Banner) -> None:
+        """Add a row, or update the measurements of an unsettled one. `key` identifies what the row is about."""
+        if (written := self._rows.get(key)) is not None and written.settled:
+            return
+        self._rows[key] = row
+        if len(self._rows) > ROWS_MAX:
+            del self._rows[min(self._rows, key=lambda key: self._rows[key].since)]
+
+    def reopen(self, key: Hashable) -> None:
+        """Let a row be written again, because the command that it reports has reached another node."""
+        self._rows.pop(key, None)
+
+    def row(self, key: Hashable) -> Banner | None:
+        return self._rows.get(key)
+
+    @property
+    def rows(self) -> list[Banner]:
+        """The rows, oldest first."""
+        return sorted(self._rows.values(), key=lambda row: row.since)

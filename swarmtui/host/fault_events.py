@@ -1,0 +1,38 @@
+"""Describes a change of the fault table as events. The console's history is written from their fields."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from swarmtui.host.faults import Fault, FaultKind, FaultTable
+
+
+def fault_events(before: FaultTable, after: FaultTable, why: str = "") -> Iterator[tuple[str, dict[str, object]]]:
+    """Yield the text and data of an event for each fault that began, changed or ended."""
+    for fault in before.begun_faults(after):
+        yield fault.text, _event_data("begin", fault)
+    for fault in before.changed_faults(after):
+        yield fault.text, _event_data("change", fault)
+    for fault in before.ended_faults(after):
+        is_replaced = fault.kind is FaultKind.PACE and after.pace > 1
+        text = f"{fault.text} ended, because another pace was set" if is_replaced else f"healed {fault.text}"
+        yield text + (f": {why}" if why else ""), _event_data("end", fault)
+
+
+def _event_data(action: str, fault: Fault) -> dict[str, object]:
+    data: dict[str, object] = {
+        "action": action,
+        "id": fault.id,
+        "kind": fault.kind.value,
+        "nodes": list(fault.nodes),
+        "until": fault.until,
+    }
+    if fault.order:
+        data["order"] = fault.order
+    if fault.groups:
+        data["sides"] = [list(group) for group in fault.groups]
+    if fault.kind is FaultKind.CUT and fault.wires:
+        data["blocks"] = [[wire.source, wire.target] for wire in fault.wires if wire.cut_out]
+    if rule := fault.between_services:
+        data["services"] = [list(map(str, side)) for side in rule.sides]
+    return data

@@ -1,0 +1,99 @@
+"""A row of "What happened" has its own time, and no later state rewords it."""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.observations import EventSeen, HostSeen, NodeLost
+from swarmtui.console.panes.story import Story
+from swarmtui.console.view import View
+from swarmtui.host.fault_events import fault_events
+from swarmtui.host.faults import FaultKind, FaultTable
+from swarmtui.objects.events import Event
+from tests.console.test_service_faults import CUT
+from tests.console.test_timeline import stream_of, timeline_of
+
+
+def headings(picture) -> list[str]:
+    return [row.parts[0] for row in sorted([*picture.earlier, picture.banner], key=lambda row: row.since)]
+
+
+def change_faults(observed, before: FaultTable, after: FaultTable) -> None:
+    for text, data in fault_events(before, after):
+        observed.cluster.event("you", "fault", text, **data)
+    observed.cluster.faults = list(after.reports())
+    observed.cluster.emit_host_report()
+    observed.cluster.step(1)
+
+
+def story(observed) -> str:
+    view = View(observed.picture(), observed.model.log, (), observed.model.output, observed.now)
+    return "\n".join("".join(text for text, _ in row) for row in Story().draw(view, 100, 12))
+
+
+def test_a_report_that_was_in_flight_during_a_kill_is_no_restart_in_the_past() -> None:
+    stream = stream_of([])
+    now, before = stream[-1][0] + 5, next(seen.report for _, seen in stream if isinstance(seen, HostSeen))
+    killed = FaultTable(("n1",)).add_power_fault(FaultKind.KILL, "n1", now).reports()
+    stream += [
+        (now + 0.01, EventSeen(Event(now, "you", 1, "fault", "kill n1"))),
+        (now + 0.02, HostSeen(before)),
+        (now + 0.03, HostSeen(attrs.evolve(before, faults=killed))),
+    ]
+    picture = timeline_of(stream).state_at(now + 1)[0].picture(now + 1)
+    assert [row.cause for row in (*picture.earlier, picture.banner)] == ["n1 killed"]
+    assert len(picture.faults) == 1
+
+
+def test_a_later_election_is_not_blamed_on_a_dead_follower(observed) -> None:
+    cluster = observed.cluster
+    cluster.apply_command("pause", "n4")
+    cluster.step(5)
+    cluster.nodes["n1"].raft_role = "follower"
+    cluster.elect([node for node in cluster.managers if node.lives])
+    cluster.step(200)
+    rows = observed.picture().earlier
+    assert [row.parts[0] for row in rows] == ["n4 paused → n1 still leads term 7", "election → n2 leads term 8"]
+
+
+def test_the_end_of_a_drain_has_its_own_row_and_time(observed) -> None:
+    began = observed.now
+    observed.cluster.apply_command("drain", "n2")
+    observed.cluster.step(9)
+    observed.cluster.apply_command("activate", "n2")
+    picture = observed.picture()
+    rows = [(row.cause, row.since - began) for row in (*picture.earlier, picture.banner)]
+    assert rows == [("n2 drained", 0), ("n2 no longer drained", 9)]
+
+
+def test_a_cut_between_services_is_listed_once_and_stays_after_healing(observed) -> None:
+    whole = FaultTable(tuple(observed.cluster.nodes))
+    cut = whole.add_traffic_fault(CUT, observed.now)
+    change_faults(observed, whole, cut)
+    assert story(observed).count("ticker") == 1
+    change_faults(observed, cut, cut.heal())
+    assert headings(observed.picture()) == ["cut web ticker", "healed cut web ticker"]
+    assert story(observed).count("cut web ticker") == 2
+
+
+def test_a_one_way_cut_is_listed_once_with_its_direction(observed) -> None:
+    whole = FaultTable(tuple(observed.cluster.nodes))
+    change_faults(observed, whole, whole.cut("n4", "n2", observed.now, one_way=True))
+    assert "cut n4 n2 --one-way → n1 still leads" in story(observed)
+    assert story(observed).count("n4") == 1
+
+
+def test_a_paused_task_leaves_rows_after_it_resumes(observed) -> None:
+    for seq, signal in enumerate(("pause", "resume")):
+        data = {"signal": signal, "task": "web.1"}
+        observed.cluster.emit(EventSeen(Event(observed.now, "n1", seq, "fault", "", object="task0008", data=data)))
+        observed.cluster.step(1)
+    assert headings(observed.picture()) == ["web.1 paused", "web.1 resumed"]
+
+
+def test_a_node_that_down_has_stopped_has_the_time_of_the_stop(observed) -> None:
+    observed.cluster.event("host", "host", "shutting down", what="shutdown")
+    observed.cluster.emit(NodeLost("n2", "connection refused", refused=True))
+    node = observed.picture().node("n2")
+    assert (node.condition, node.since) == (NodeCondition.STOPPED, observed.now)
