@@ -21,7 +21,7 @@ def headings(picture) -> list[str]:
 
 def change_faults(observed, before: FaultTable, after: FaultTable) -> None:
     for text, data in fault_events(before, after):
-        observed.cluster.event("you", "fault", text, **data)
+        observed.cluster.emit(EventSeen(Event(observed.now, "you", 1, "fault", text, data=data)))
     observed.cluster.faults = list(after.reports())
     observed.cluster.emit_host_report()
     observed.cluster.step(1)

@@ -65,7 +65,8 @@ class Incident:
 
     def should_merge_with(self, later: Incident) -> bool:
         is_one_command = bool(self.command_id) and self.command_id == later.command_id
-        return self._is_like(later) and (is_one_command or abs(later.began - self.last_fault_at) < SAME_STEP_S)
+        is_one_step = is_one_command or abs(later.began - self.last_fault_at) < SAME_STEP_S
+        return self._is_like(later) and is_one_step and self.verb != CUT_OFF  # each partition is a command of its own
 
     def _is_like(self, other: Incident) -> bool:
         return bool(self.verb) and self.verb == other.verb
