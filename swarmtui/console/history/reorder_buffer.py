@@ -91,4 +91,4 @@ def _stream_of(observation: Observation) -> Hashable:
         case EventSeen(event):
             is_from_host = event.kind == "host" or (event.kind == "fault" and "id" in event.data)
             return EventSeen, "" if is_from_host else event.node
-    return type(observation)
+    return type(observation).__name__
