@@ -39,7 +39,7 @@ from swarmtui.objects.events import Narrate
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NodeDescription, Task, TaskStatus
 from swarmtui.objects.specs import Resources
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.util.threads import run_in_thread
 from swarmtui.version import __version__
 from swarmtui.wire.task_calls import OutputLines, TaskSurroundings
@@ -406,7 +406,13 @@ def _new_status(state: TaskState, error: str) -> TaskStatus:
 def _mark_failed_by_restart(before: TaskStatus) -> TaskStatus:
     now = max(time.time(), before.timestamp)
     return attrs.evolve(
-        before, state=TaskState.FAILED, timestamp=now, message=MESSAGES[TaskState.FAILED], error=NODE_WAS_RESTARTED
+        before,
+        state=TaskState.FAILED,
+        timestamp=now,
+        message=MESSAGES[TaskState.FAILED],
+        error=NODE_WAS_RESTARTED,
+        cause=TaskCause.NODE_RESTARTED,
+        detail="",
     )
 
 

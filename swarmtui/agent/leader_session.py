@@ -85,10 +85,7 @@ class LeaderSession:
         self._received_at = NODE_CLOCK.now()
 
     async def leave(self, reason: str) -> None:
-        """Wait until all reports are acknowledged, then end the session for good.
-
-        A `reason` that starts with "stopping" tells the leader that the node was stopped gracefully.
-        """
+        """Wait until all reports are acknowledged, then tell the leader that the node stops, and end the session."""
         while not self._reports.is_all_acknowledged:
             self._settled = trio.Event()
             await self._settled.wait()
@@ -205,7 +202,7 @@ class LeaderSession:
     async def _send_reports(self, session: AgentSession, session_id: str, _: Registered) -> str:
         while True:
             if self._leaving and self._reports.is_all_acknowledged:
-                await session.send(SessionEnded(session_id, self._leaving))
+                await session.send(SessionEnded(session_id, self._leaving, is_stopping=True))
                 return self._leaving
             report = self._reports.next_report(NODE_CLOCK.now())
             if report is not None:

@@ -35,7 +35,7 @@ from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, HealthTiming, health_timing
 from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
 from swarmtui.objects.specs import HealthConfig, PortConfig
-from swarmtui.objects.states import RestartCondition, TaskState
+from swarmtui.objects.states import RestartCondition, TaskCause, TaskState
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.util.threads import run_in_thread
 
@@ -123,7 +123,7 @@ class TaskRunner:
         except TaskRejected as error:
             await self._finish(TaskState.REJECTED, error=str(error))
         except TaskFailed as error:
-            await self._finish(TaskState.FAILED, NOT_STARTED, error=str(error))
+            await self._finish(TaskState.FAILED, NOT_STARTED, error=str(error), cause=TaskCause.NOT_STARTED)
         except Exception as error:  # A bug must fail only this task, not crash each node that it is assigned to.
             LOG.exception("task %s", self.task.id)
             await self._kill_workload()
@@ -169,7 +169,7 @@ class TaskRunner:
             self._set_state(TaskState.RUNNING, pid=pid)
             self._healthy_from = trio.current_time() + HEALTHY_AFTER_S
         else:
-            self._set_state(TaskState.STARTING, "not healthy yet", pid=pid)
+            self._set_state(TaskState.STARTING, "not healthy yet", pid=pid, cause=TaskCause.AWAITS_HEALTH)
         await self._finish_with_exit(await self._wait_for_exit(self._workload, check))
 
     async def _claim_volumes(self, volumes: tuple[WritableVolume, ...]) -> None:
@@ -273,19 +273,24 @@ class TaskRunner:
                 self._set_state(TaskState.RUNNING, "is healthy", pid=pid)
         elif health.state is HealthState.UNHEALTHY:
             if not self.status.error:
-                self._set_state(state, CHECK_FAILED, pid=pid, error=f"{UNHEALTHY}{health.failure}")
-        elif (
-            time.time() - self.status.timestamp >= HEALTH_REPORT_INTERVAL_S
-            and self._mask_secrets(health.failure) not in self.status.message
-        ):
-            self._set_state(state, f"not healthy yet: {health.failure}", pid=pid)
+                error = f"{UNHEALTHY}{health.failure}"
+                self._set_state(state, CHECK_FAILED, pid=pid, error=error, cause=TaskCause.CHECK_FAILED)
+        elif time.time() - self.status.timestamp >= HEALTH_REPORT_INTERVAL_S and self._mask_secrets(
+            health.failure
+        ) not in ("", self.status.detail):
+            message = f"not healthy yet: {health.failure}"
+            self._set_state(state, message, pid=pid, cause=TaskCause.AWAITS_HEALTH, detail=health.failure)
 
-    def _on_progress(self, text: str, trouble: str = "") -> None:
+    def _on_progress(self, text: str, trouble: str = "", pull: str = "") -> None:
         """Report an executor's progress. Health checks pause while `trouble`, such as an engine outage, is set."""
         if self.status.state.is_terminal:
             return
         self._set_paused(bool(trouble))
-        self._set_state(self.status.state, text, pid=self.status.pid, error=f"{UNHEALTHY}{trouble}" if trouble else "")
+        state, pid = self.status.state, self.status.pid
+        if trouble:
+            self._set_state(state, text, pid=pid, error=f"{UNHEALTHY}{trouble}", cause=TaskCause.OUTAGE)
+        else:
+            self._set_state(state, text, pid=pid, cause=TaskCause.PULLING if pull else TaskCause.NONE, detail=pull)
 
     def _set_paused(self, paused: bool) -> None:
         self._paused = paused
@@ -330,19 +335,32 @@ class TaskRunner:
     async def _finish_with_exit(self, ended: Exit) -> None:
         if ended.lost:
             await self._finish(TaskState.FAILED, error=ended.error)
+        elif self._should_stop() and (ended.reason or ended.exceeded_limit):
+            await self._finish_as_reported(TaskState.SHUTDOWN, ended)
+        elif self._should_stop() and self.status.cause == TaskCause.CHECK_FAILED:
+            error = self.status.error
+            await self._finish(TaskState.SHUTDOWN, exit_code=ended.code, error=error, cause=TaskCause.CHECK_FAILED)
         elif self._should_stop():
-            failed_check = self.status.error if self.status.message == CHECK_FAILED else ""
-            failure = ended.error if ended.reason else failed_check
-            await self._finish(TaskState.SHUTDOWN, exit_code=ended.code, error=failure)
+            await self._finish(TaskState.SHUTDOWN, exit_code=ended.code)
         elif self._unhealthy:
-            await self._finish(TaskState.FAILED, exit_code=ended.code, error=f"{UNHEALTHY}{self._unhealthy}")
-        elif ended.code == 0:
-            await self._finish(TaskState.COMPLETE, exit_code=0, error=ended.error)
+            error = f"{UNHEALTHY}{self._unhealthy}"
+            await self._finish(TaskState.FAILED, exit_code=ended.code, error=error, cause=TaskCause.CHECK_FAILED)
         else:
-            await self._finish(TaskState.FAILED, exit_code=ended.code, error=ended.error)
+            await self._finish_as_reported(TaskState.COMPLETE if ended.code == 0 else TaskState.FAILED, ended)
+
+    async def _finish_as_reported(self, state: TaskState, ended: Exit) -> None:
+        cause, detail = (TaskCause.EXITED, ended.detail) if ended.is_non_zero else (TaskCause.NONE, "")
+        await self._finish(state, exit_code=ended.code, error=ended.error, cause=cause, detail=detail)
 
     async def _finish(
-        self, state: TaskState, message: str = "", *, error: str = "", exit_code: int | None = None
+        self,
+        state: TaskState,
+        message: str = "",
+        *,
+        error: str = "",
+        exit_code: int | None = None,
+        cause: TaskCause = TaskCause.NONE,
+        detail: str = "",
     ) -> None:
         """Enter a terminal state. It is saved before it is reported, so that a restarted node cannot contradict it."""
         healthy_to = self._last_passed_at if self._unhealthy else trio.current_time()
@@ -352,6 +370,8 @@ class TaskRunner:
             timestamp=time.time(),
             message=message or MESSAGES[state],
             error=self._mask_secrets(error),
+            cause=cause.value,
+            detail=self._mask_secrets(detail),
             exit_code=exit_code,
             health="",
             healthy_s=max(0.0, healthy_to - self._healthy_from),
@@ -375,6 +395,8 @@ class TaskRunner:
         port: int | None = None,
         ports: tuple[PortConfig, ...] | None = None,
         error: str = "",
+        cause: TaskCause = TaskCause.NONE,
+        detail: str = "",
     ) -> None:
         port = self.status.port if port is None else port
         ports = self.status.ports if ports is None else ports
@@ -385,6 +407,8 @@ class TaskRunner:
             timestamp=time.time(),
             message=message or MESSAGES[state],
             error=error,
+            cause=cause.value,
+            detail=self._mask_secrets(detail),
             pid=pid,
             port=port,
             ports=ports,

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
-PULLING = "pulling"  # the first word of a task's message during a pull
-
 
 class PullProgress:
     """The progress of one pull. Pass each of the engine's reports to `add`, and read the summary from `text`."""
@@ -26,7 +24,11 @@ class PullProgress:
 
     @property
     def text(self) -> str:
+        return f"pulling {self.detail}"
+
+    @property
+    def detail(self) -> str:
         downloaded, total = (
             (sum(sizes) for sizes in zip(*self._layers.values(), strict=True)) if self._layers else (0, 0)
         )
-        return f"{PULLING} {self._image}" + (f": {downloaded / 1e6:.0f} of {total / 1e6:.0f} MB" if total else "")
+        return self._image + (f": {downloaded / 1e6:.0f} of {total / 1e6:.0f} MB" if total else "")

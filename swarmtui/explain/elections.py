@@ -7,12 +7,12 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 
 from swarmtui.explain import rules
-from swarmtui.explain.event_fields import reason_text
 from swarmtui.explain.explanation import Explanation, join_names, natural_order
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import why_unreachable
 from swarmtui.objects.events import Event
 from swarmtui.objects.membership import majority
+from swarmtui.objects.older_wording import event_reason
 from swarmtui.util.durations import format_duration
 
 REASON_TEXTS: Mapping[str, str] = {
@@ -58,7 +58,7 @@ def describe_reason(event: Event, requester: str = "") -> str:
         spans = {key[:-3]: format_duration(_event_duration_s(event, key)) for key in operands if key.endswith("_ms")}
         return REASON_TEXTS[name].format_map({**operands, **spans, "other": requester})
     except (KeyError, TypeError):  # an event from another swarmtui version may lack the fields that the text needs
-        return reason_text(event)
+        return event_reason(event.text)
 
 
 def _event_duration_s(event: Event, operand: str) -> float:

@@ -8,10 +8,10 @@ import attrs
 
 from swarmtui.explain import rules
 from swarmtui.explain.elections import find_win
-from swarmtui.explain.event_fields import changed_nothing
 from swarmtui.explain.explanation import Explanation, join_names, natural_order
 from swarmtui.explain.facts import Facts, Standing
 from swarmtui.objects.events import Event
+from swarmtui.objects.older_wording import changed_nothing
 
 CHANGES_SHOWN = 5
 
@@ -132,7 +132,7 @@ def _describe_changes(index: int, entry: Copy, facts: Facts) -> str:
     if changed_nothing(entry.text):
         return "It changed nothing: when it was applied, it was a duplicate or its condition no longer held."
     at_index = (event for event in facts.events if event.index == index)
-    texts = [event.text for event in at_index if event.data.keys() - {"availability"} == {"name"}]
+    texts = [event.text for event in at_index if event.data.keys() - {"availability", "brief"} == {"name"}]
     more = f"; and {len(texts) - CHANGES_SHOWN} more" if len(texts) > CHANGES_SHOWN else ""
     return f"What it changed: {'; '.join(texts[:CHANGES_SHOWN])}{more}." if texts else ""
 

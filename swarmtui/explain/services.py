@@ -11,7 +11,7 @@ from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
 from swarmtui.objects.constraints import meets_placement, node_attribute, parse_constraint
 from swarmtui.objects.counting import down_nodes, replica_counts
-from swarmtui.objects.crashing import crash_loop, list_exits, shorten_error
+from swarmtui.objects.crashing import crash_loop, list_exits
 from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.spec_merging import differing_keys
@@ -86,7 +86,7 @@ def _describe_outcome_and_failures(service: Service, tasks: Sequence[Task], lack
     if loop := crash_loop(ends, now):
         sentences.append(f"It {'is ' if loop.failed else ''}{loop.text(now)}.")
     elif lacks_tasks and not sentences and (failed := [end for end in ends if end.failed]):
-        sentences.append(f"Its last failure: {shorten_error(max(failed, key=lambda end: end.at).why)}.")
+        sentences.append(f"Its last failure: {max(failed, key=lambda end: end.at).why}.")
     return sentences
 
 

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 import attrs
 
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
+from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.counting import down_nodes, may_stay_unreplaced, without_removed_slots
 from swarmtui.objects.crashing import failure_hint
@@ -45,6 +46,7 @@ class Convergence:
     queued: int = 0  # slots of a running job that are waiting for their turn
     kept: int = 0  # unplaceable slots whose old task is still running
     is_restart: bool = False  # the update is a rolling restart, which stops at the first failed slot
+    lost_in_restart: bool = False  # whether a restart of its node ended one of the tasks that failed
 
     @property
     def serving_count(self) -> int:
@@ -82,7 +84,7 @@ class Convergence:
 def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> Convergence:
     """Compute a service's convergence from its tasks. Tasks on down nodes count as gone."""
     if service.is_job and not service.stopped:
-        return _job_convergence(service, tasks)
+        return _job_convergence(service, list(tasks))
     nodes = list(nodes)
     down = down_nodes(nodes)
     by_id = {node.id: node for node in nodes}
@@ -140,6 +142,7 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
         outdated > 0 or (service.update_status is not None and service.update_status.state.is_under_way),
         kept=kept,
         is_restart=is_plain_restart(service),
+        lost_in_restart=any(was_lost_in_restart(task.status) for task in ended),
     )
 
 
@@ -154,10 +157,15 @@ def _mark_ended_if_node_lost(task: Task, node: Node | None) -> Task:
         why = f"{node.name} is drained"
     else:
         return task
-    return attrs.evolve(task, status=attrs.evolve(task.status, state=TaskState.SHUTDOWN, error=why))
+    return attrs.evolve(task, status=attrs.evolve(task.status, state=TaskState.SHUTDOWN, error=why, cause=""))
 
 
-def _job_convergence(service: Service, tasks: Iterable[Task]) -> Convergence:
+def _is_lost_attempt(task: Task, job: Service) -> bool:
+    is_latest_run = job.job_status is not None and task.job_iteration == job.job_status.iteration
+    return task.service_id == job.id and is_latest_run and was_lost_in_restart(task.status)
+
+
+def _job_convergence(service: Service, tasks: Sequence[Task]) -> Convergence:
     """Compute the convergence of a job, which counts as settled as soon as it has started."""
     run = run_progress(service, tasks)
     wanted = run.total if run.is_over else max(1, run.total)  # a global job has no slots at first
@@ -173,6 +181,7 @@ def _job_convergence(service: Service, tasks: Iterable[Task]) -> Convergence:
         stuck=tuple(dict.fromkeys(run.scheduling_errors)),
         ended=ended,
         failures=(run.error,) * run.failed,
+        lost_in_restart=bool(run.failed) and any(_is_lost_attempt(task, service) for task in tasks),
         queued=wanted - accounted if accounted else 0,
     )
 

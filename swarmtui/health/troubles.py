@@ -22,7 +22,7 @@ from collections.abc import Iterable, Sequence
 import attrs
 
 from swarmtui.health.convergence import Convergence, compute_convergence, paused_update_advice
-from swarmtui.objects.crashing import CrashLoop, crash_loop, failure_hint, list_exits, shorten_error
+from swarmtui.objects.crashing import CrashLoop, crash_loop, failure_hint, list_exits
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
@@ -115,7 +115,7 @@ def explain_delay(service: Service, tasks: Iterable[Task], convergence: Converge
     update = current_update(service)
     since = update.started_at if update is not None else 0.0  # ignore failures from before this update
     ends = [end for end in list_exits(service, tasks) if end.failed and end.at >= since]
-    last = shorten_error(max(ends, key=lambda end: end.at).why) if ends else ""
+    last = max(ends, key=lambda end: end.at).why if ends else ""
     return "; ".join(filter(None, [*convergence.stuck, last]))
 
 

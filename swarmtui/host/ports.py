@@ -64,6 +64,7 @@ class _Published:
     scope: trio.CancelScope
     listening: bool = False
     problem: str = ""
+    bind_errno: int = 0
     full: str = ""
     unresponsive_task: str = ""
     full_reported_at: float = float("-inf")  # on trio's clock
@@ -103,7 +104,9 @@ class PublishedPorts:
         trouble = trouble or next(
             (_not_listening_message(target) for target in targets if target.task.id == published.unresponsive_task), ""
         )
-        return PublishedPort(published.port, published.service.name, len(targets), published.listening, trouble)
+        return PublishedPort(
+            published.port, published.service.name, len(targets), published.listening, trouble, published.bind_errno
+        )
 
     def _usable_targets(self, published: _Published) -> list[Target]:
         own = (task for task in self._view().tasks.values() if task.service_id == published.service.id)
@@ -224,10 +227,10 @@ class PublishedPorts:
                 if not published.problem:
                     text = f"{name}: cannot listen on port {port}: {problem}"
                     self._events.emit("host", text, about=published.service.id, data={"port": port})
-                published.problem = problem
+                published.problem, published.bind_errno = problem, error.errno or 0
                 await trio.sleep(LISTEN_RETRY_S)
                 continue
-            published.listening = True
+            published.listening, published.bind_errno = True, 0
             self._events.emit(
                 "host", f"{name}: port {port} is published", about=published.service.id, data={"port": port}
             )

@@ -63,6 +63,7 @@ class SessionBroken:
     """The agent has ended the session, or its connection has closed. `reason` is human-readable."""
 
     reason: str = ""
+    is_stopping: bool = False  # the node is stopped gracefully
 
 
 class SessionPort(Protocol):

@@ -16,9 +16,10 @@ import attrs
 
 from swarmtui.manager.reconciler import BATCH_SIZE, ControlLoop, Decision, Moment, Narration, get_cluster
 from swarmtui.manager.tasks import preferred_node
+from swarmtui.objects.causes import detail_of
 from swarmtui.objects.operations import OPERATIONS_MAX, Advance, Operation, Require, Verdict
 from swarmtui.objects.records import Cluster, Node, Task, TaskStatus
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.placement.choice import choose_nodes
 from swarmtui.placement.filters import Filter, explain, first_failed_filter
 from swarmtui.placement.node_usage import (
@@ -197,13 +198,13 @@ class Scheduler(ControlLoop):
 
     def _mark_unplaced(self, tasks: list[Task], reasons: Iterable[Filter], moment: Moment) -> list[Decision]:
         """Mark tasks that fit no node as unplaced, and write the reason into their statuses if it is new."""
-        error = explain(reasons)
+        why = explain(reasons)
         self._unplaced.update(task.id for task in tasks)
-        unexplained = [task for task in tasks if task.status.error != error]
+        unexplained = [task for task in tasks if detail_of(task.status) != why]
         decisions = []
         for first in range(0, len(unexplained), TASKS_PER_DECISION):
             batch = unexplained[first : first + TASKS_PER_DECISION]
-            operations = tuple(Advance(task.id, status=_pending_status(task, error, moment)) for task in batch)
+            operations = tuple(Advance(task.id, status=_pending_status(task, why, moment)) for task in batch)
             decisions.append(Decision(tuple(task.id for task in batch), operations))
         return decisions
 
@@ -212,10 +213,17 @@ def _is_pending(task: Task) -> bool:
     return task.status.state is TaskState.PENDING and task.desired_state <= TaskState.COMPLETE
 
 
-def _pending_status(task: Task, error: str, moment: Moment) -> TaskStatus:
+def _pending_status(task: Task, why: str, moment: Moment) -> TaskStatus:
     """Return a PENDING status with a new error. Its timestamp must increase, or the store would ignore it."""
     later = max(moment.wall, task.status.timestamp + 1e-6)
-    return TaskStatus(TaskState.PENDING, timestamp=later, message="pending task scheduling", error=error)
+    return TaskStatus(
+        TaskState.PENDING,
+        timestamp=later,
+        message="pending task scheduling",
+        error=f"no suitable node ({why})",
+        cause=TaskCause.NO_NODE,
+        detail=why,
+    )
 
 
 def _as_assigned(task: Task, node_id: str) -> Task:

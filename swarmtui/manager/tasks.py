@@ -8,11 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from swarmtui.manager.allocator import pending_status
+from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import Advance
-from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, Service, Task
+from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.secret_references import without_values
 from swarmtui.objects.specs import Placement
 from swarmtui.objects.states import TaskState
@@ -38,7 +39,7 @@ def has_ended(task: Task) -> bool:
 
 def died_with_its_node(task: Task) -> bool:
     """Whether the task was lost in a restart of its node that was too quick for the node to be marked Down."""
-    return task.status.state is TaskState.FAILED and task.status.error == NODE_WAS_RESTARTED
+    return task.status.state is TaskState.FAILED and was_lost_in_restart(task.status)
 
 
 def ended_by_itself(task: Task) -> bool:

@@ -15,6 +15,7 @@ import attrs
 import trio
 
 from swarmtui.manager.leadership import SessionBroken, SessionKey
+from swarmtui.objects import older_wording
 from swarmtui.objects.dispatch import (
     AgentMessage,
     Assignment,
@@ -59,7 +60,8 @@ class LeaderPort:
 
     def receive(self, key: SessionKey, message: DispatchMessage) -> None:
         if isinstance(message, SessionEnded):
-            self.on_session_broken(key, message.reason)
+            is_stopping = message.is_stopping or older_wording.is_node_stopping(message.reason)
+            self.on_session_broken(key, message.reason, is_stopping)
             return
         if isinstance(message, ValueWanted):
             if key in self.sessions and (given := self._provide_value(key.node_id, message)) is not None:
@@ -74,12 +76,12 @@ class LeaderPort:
         except trio.BrokenResourceError:
             self.send(key, SessionEnded(key.session, "this manager is no longer the leader"))
 
-    def on_session_broken(self, key: SessionKey, reason: str) -> None:
+    def on_session_broken(self, key: SessionKey, reason: str, is_stopping: bool = False) -> None:
         if key not in self.sessions:
             return
         self.sessions.discard(key)
         try:
-            self._deliver.send_nowait((key, SessionBroken(reason)))
+            self._deliver.send_nowait((key, SessionBroken(reason, is_stopping)))
         except (trio.WouldBlock, trio.BrokenResourceError):
             return  # the dispatcher will notice the missing heartbeats instead
 

@@ -7,27 +7,25 @@ that keep exiting with 0, and tasks that never start, also form loops, with diff
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable
 
 import attrs
 
+from swarmtui.objects.causes import cause_of, last_words, was_lost_in_restart
 from swarmtui.objects.counting import without_removed_slots
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec, predates_start
-from swarmtui.objects.records import NODE_WAS_RESTARTED, NOT_STARTED, Service, Task, TaskStatus
-from swarmtui.objects.states import RestartCondition, TaskState
+from swarmtui.objects.records import Service, Task, TaskStatus
+from swarmtui.objects.states import RestartCondition, TaskCause, TaskState
 
 WINDOW_S = 30.0
 QUIET_S = 60.0  # a crash loop ends after this long without an exit; must exceed any restart delay
 EXITS_MIN = 3
 
-_EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)(?:: )?")  # the format of the agent's `Exit.error`
-
 
 @attrs.frozen
 class TaskExit:
-    """An exit that nobody requested. `at` is its time in epoch seconds, and `why` is the task's error.
+    """An exit that nobody requested. `at` is its time in epoch seconds, and `why` is the task's `last_words`.
 
     `restarted` is whether the task gets replaced, and `ran` whether its program was started at all.
     """
@@ -68,13 +66,13 @@ def unrequested_exit(task: Task) -> TaskExit | None:
         return None
     if status.state is TaskState.COMPLETE and task.spec.restart_policy.condition is RestartCondition.ANY:
         return TaskExit(task.id, status.timestamp, status.error, failed=False, healthy_s=status.healthy_s)
-    if status.state not in (TaskState.FAILED, TaskState.REJECTED) or status.error == NODE_WAS_RESTARTED:
+    if status.state not in (TaskState.FAILED, TaskState.REJECTED) or was_lost_in_restart(status):
         return None
     restarted = task.spec.restart_policy.condition is not RestartCondition.NONE
     return TaskExit(
         task.id,
         status.timestamp,
-        status.error,
+        last_words(status),
         restarted=restarted,
         healthy_s=status.healthy_s,
         ran=_was_started(status),
@@ -83,7 +81,7 @@ def unrequested_exit(task: Task) -> TaskExit | None:
 
 def _was_started(status: TaskStatus) -> bool:
     """Whether the task's program was started. A container can fail to start even after it was prepared."""
-    return status.state is not TaskState.REJECTED and status.message != NOT_STARTED
+    return status.state is not TaskState.REJECTED and cause_of(status) != TaskCause.NOT_STARTED
 
 
 def failure_hint(service: Service, tasks: Iterable[Task]) -> str:
@@ -127,10 +125,4 @@ def crash_loop(exits: Iterable[TaskExit], now: float) -> CrashLoop | None:
         return None
     begin = first - EXITS_MIN + 1
     last = recent[-1]
-    return CrashLoop(len(recent) - begin, recent[begin].at, shorten_error(last.why), last.failed, last.ran)
-
-
-def shorten_error(why: str) -> str:
-    """Shorten a task's error to the program's last output, or else to its exit code."""
-    output = _EXIT.sub("", why, count=1)
-    return output or _EXIT.sub(r"exit \1", why)
+    return CrashLoop(len(recent) - begin, recent[begin].at, last.why, last.failed, last.ran)

@@ -15,10 +15,11 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 
 import attrs
 
+from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec, predates_start
-from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, Service, Task
+from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import Dependency, ReplicatedMode, ServiceSpec
 from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
 
@@ -117,7 +118,7 @@ def waits_for_volume(task: Task) -> bool:
 
 
 def _has_failed(task: Task) -> bool:
-    return task.status.state in (TaskState.FAILED, TaskState.REJECTED) and task.status.error != NODE_WAS_RESTARTED
+    return task.status.state in (TaskState.FAILED, TaskState.REJECTED) and not was_lost_in_restart(task.status)
 
 
 def _is_alive(task: Task, lookup: RecordLookup) -> bool:

@@ -97,6 +97,7 @@ class SessionEnded:
     term: int = 0
     index: int = 0
     managers: Mapping[str, str] = {}
+    is_stopping: bool = False  # from an agent whose node is stopped gracefully
 
 
 @attrs.frozen

@@ -7,9 +7,11 @@ from collections.abc import Sequence
 
 import attrs
 
+from swarmtui.objects.causes import cause_of
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig
+from swarmtui.objects.states import TaskCause
 
 HEALTHY_AFTER_S = 1.0
 """A task without a health check counts as healthy once it has run for this long."""
@@ -70,12 +72,12 @@ def merge_health_checks(of_service: HealthConfig | None, of_image: HealthConfig 
 
 def is_unhealthy(task: Task) -> bool:
     """Whether the task is unhealthy but still running."""
-    return not task.status.state.is_terminal and task.status.error.startswith(UNHEALTHY)
+    return not task.status.state.is_terminal and cause_of(task.status) in (TaskCause.CHECK_FAILED, TaskCause.OUTAGE)
 
 
 def fails_health_check(task: Task) -> bool:
     """Whether the task is unhealthy because of its own check, and not because the engine is unreachable."""
-    return is_unhealthy(task) and task.status.message == CHECK_FAILED
+    return is_unhealthy(task) and cause_of(task.status) == TaskCause.CHECK_FAILED
 
 
 def checks_task_port(health: HealthConfig | None) -> bool:

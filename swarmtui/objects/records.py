@@ -110,6 +110,9 @@ class UpdateStatus:
     `tasks` is the `updates.tasks_digest` of the target spec. The following describe the start of the update: `since` is
     the service's version, `placed` the number of slots that had a node, and `slots` the number of outdated slots (0
     until counted). The failure ratio is relative to `slots`.
+
+    `failure` names the task that paused the update or caused the rollback, and how it failed. It is "" for a manual
+    rollback, and None if only `message` can tell.
     """
 
     state: UpdateState
@@ -120,6 +123,7 @@ class UpdateStatus:
     since: int = 0
     slots: int = 0
     placed: int | None = None
+    failure: str | None = None
 
 
 @attrs.frozen(kw_only=True)
@@ -226,11 +230,13 @@ class TaskStatus:
     image_id: str = ""  # the image that its container was created from
     container_id: str = ""  # set once its container has started
     health: str = ""  # with a health check, while running: "starting", "healthy" or "unhealthy"
+    # A `TaskCause` and its detail; read them with `objects.causes`. It is text, so that a later release can add causes.
+    cause: str = ""
+    detail: str = ""
 
 
 NOT_STARTED = "could not be started"  # the message of a task that failed before its program ran
-NODE_WAS_RESTARTED = "node was restarted"
-"""The `error` of a task whose node died and came back before the leader noticed. It counts as lost, not failed."""
+NODE_WAS_RESTARTED = "node was restarted"  # the error of a task that was lost in that way
 
 
 @attrs.frozen(kw_only=True)

@@ -150,3 +150,17 @@ class PublishMode(enum.StrEnum):
     UNSET = ""
     INGRESS = "ingress"
     HOST = "host"
+
+
+class TaskCause(enum.StrEnum):
+    """What a task's message or error is about. The comments say what the status's `detail` then holds."""
+
+    NONE = ""
+    NO_NODE = "no-node"  # why each node was refused
+    PULLING = "pulling"  # the image, and how much of it has arrived
+    AWAITS_HEALTH = "awaits-health"  # the last failure of its health check
+    CHECK_FAILED = "check-failed"
+    OUTAGE = "outage"  # it is unhealthy for an outside reason, such as an unreachable engine
+    NOT_STARTED = "not-started"  # it failed before its program ran
+    EXITED = "exited"  # with a code other than 0: the signal, the exceeded limit or the last line of stderr
+    NODE_RESTARTED = "node-restarted"

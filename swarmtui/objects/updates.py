@@ -25,6 +25,7 @@ import json
 
 import attrs
 
+from swarmtui.objects import older_wording
 from swarmtui.objects.fixed_ports import why_tasks_cannot_overlap
 from swarmtui.objects.image_pins import uses_same_image
 from swarmtui.objects.records import Service, UpdateStatus
@@ -40,6 +41,12 @@ MANUAL_ROLLBACK = "rollback requested"
 """The status message of a manual rollback."""
 ROLLBACK_COMPLETED = "rollback completed"
 """The status message of a finished manual rollback. An automatic rollback appends the failure to it."""
+AFTER_FAILURE = {
+    UpdateState.PAUSED: "update paused",
+    UpdateState.ROLLBACK_STARTED: "update rolled back",
+    UpdateState.ROLLBACK_PAUSED: "rollback paused",
+}
+"""The start of the message of each state that a failed task leads to."""
 
 
 class Phase(enum.Enum):
@@ -112,7 +119,35 @@ def is_rolling_back(service: Service) -> bool:
 
 
 def is_automatic_rollback(status: UpdateStatus) -> bool:
-    return status.state.is_rollback and status.message not in (MANUAL_ROLLBACK, ROLLBACK_COMPLETED)
+    """Whether a failure caused the rollback, or has paused it."""
+    is_manual = older_wording.is_manual_rollback(status.message) if status.failure is None else not status.failure
+    return status.state.is_rollback and not is_manual
+
+
+def failure_message(state: UpdateState, failure: str) -> str:
+    """Return Docker's message for an update that a failure has brought into this state."""
+    return f"{AFTER_FAILURE[state]} due to failure or early termination of task {failure}"
+
+
+def brief_update_message(status: UpdateStatus) -> str:
+    """Return the message for a narrow column, as in `update paused: web.2: exit status 1`."""
+    if status.failure is None:
+        return older_wording.abbreviate(status.message)
+    if not status.failure:
+        return status.message
+    return f"{AFTER_FAILURE.get(status.state, AFTER_FAILURE[UpdateState.ROLLBACK_STARTED])}: {status.failure}"
+
+
+def with_brief_message(text: str, status: UpdateStatus | None) -> str:
+    """Return a text that quotes the update's message, with that message in its brief form."""
+    return text.replace(status.message, brief_update_message(status)) if status and status.message else text
+
+
+def rollback_reason(status: UpdateStatus) -> str:
+    """Return briefly why a rollback began. A manual one that has completed needs no reason."""
+    if status.failure is None:
+        return older_wording.rollback_reason(status.message)
+    return brief_update_message(status) if status.failure or status.state.is_under_way else ""
 
 
 def is_plain_restart(service: Service) -> bool:
@@ -153,7 +188,7 @@ def apply_resume(service: Service, since: int = 0) -> Service:
     if status is None or not status.state.is_paused:
         return service
     was_rolling_back = phase_of(service) is Phase.ROLLBACK_PAUSED
-    again = _with_rollback_status(service, MANUAL_ROLLBACK) if was_rolling_back else _with_update_status(service)
+    again = _with_rollback_status(service) if was_rolling_back else _with_update_status(service)
     assert again.update_status is not None
     return attrs.evolve(again, update_status=attrs.evolve(again.update_status, since=max(since, service.version)))
 
@@ -162,7 +197,7 @@ def apply_rollback(service: Service, wall: float, why: str = "") -> Service:
     """Apply `rollback`. Raises ValueError if there is no previous spec.
 
     A manual rollback (no `why`) swaps the two specs, so that a second one undoes it. An automatic one discards the
-    failed spec.
+    failed spec, and `why` is its `UpdateStatus.failure`.
     """
     before = service.previous_spec
     if before is None:
@@ -184,7 +219,7 @@ def apply_rollback(service: Service, wall: float, why: str = "") -> Service:
     if why and service.file_spec is not None:
         # Revert `file_spec` too. Otherwise the next `up` would take the rollback for a manual change and not retry.
         back = attrs.evolve(back, file_spec=merge_specs(service.spec, service.file_spec, before)[0])
-    return _with_rollback_status(back, why or MANUAL_ROLLBACK, wall)
+    return _with_rollback_status(back, why, wall)
 
 
 def apply_force(service: Service, spec: ServiceSpec) -> Service:
@@ -259,11 +294,12 @@ def _with_update_status(service: Service) -> Service:
     return attrs.evolve(service, update_status=status)
 
 
-def _with_rollback_status(service: Service, message: str, wall: float = 0.0) -> Service:
+def _with_rollback_status(service: Service, failure: str = "", wall: float = 0.0) -> Service:
     status = UpdateStatus(
         UpdateState.ROLLBACK_STARTED,
         wall or service.updated_at,
-        message=message,
+        message=failure_message(UpdateState.ROLLBACK_STARTED, failure) if failure else MANUAL_ROLLBACK,
+        failure=failure,
         tasks=tasks_digest(service.spec),
         since=service.version,
     )

@@ -79,13 +79,13 @@ def first_failed_filter(usage: NodeUsage, task: Task) -> Filter | None:
 
 
 def explain(refusals: Iterable[Filter]) -> str:
-    """Summarise why no node fits, such as `no suitable node (2 nodes not available for new tasks)`.
+    """Summarise why no node fits, such as `2 nodes not available for new tasks`.
 
     The most frequent reason comes first; ties follow the order of `FILTERS`.
     """
     counts = Counter(refusal.name for refusal in refusals)
     if not counts:
-        return "no suitable node (there are no nodes)"
+        return "there are no nodes"
     ordered = sorted((found for found in FILTERS if counts[found.name]), key=lambda found: -counts[found.name])
     parts = [found.one if counts[found.name] == 1 else found.many.format(counts[found.name]) for found in ordered]
-    return f"no suitable node ({'; '.join(parts)})"
+    return "; ".join(parts)

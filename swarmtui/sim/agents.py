@@ -25,7 +25,7 @@ from swarmtui.objects.dispatch import (
 from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY, enabled_health_check
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NodeDescription, Task, TaskStatus
 from swarmtui.objects.specs import Resources
-from swarmtui.objects.states import RestartCondition, TaskState
+from swarmtui.objects.states import RestartCondition, TaskCause, TaskState
 from swarmtui.raft.errors import require
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.programs import Execution, Program, task_program
@@ -128,7 +128,7 @@ class SimulatedAgent:
         for process in self.processes.values():
             if not process.status.state.is_terminal:
                 process.status = attrs.evolve(process.status, passed_monitor=False)  # lost on a restart
-                self._set_state(process, TaskState.FAILED, error=NODE_WAS_RESTARTED)
+                self._set_state(process, TaskState.FAILED, NODE_WAS_RESTARTED, TaskCause.NODE_RESTARTED)
 
     def _advance_tasks_and_report(self) -> None:
         now, session = self.cluster.now, self.session
@@ -207,9 +207,9 @@ class SimulatedAgent:
             self.processes.pop(id, None)
             self.unreported.pop(id, None)
 
-    def _set_state(self, process: Process, state: TaskState, error: str = "") -> None:
+    def _set_state(self, process: Process, state: TaskState, error: str = "", cause: str = "") -> None:
         wall = max(self.scheduling.wall_time, process.status.timestamp + 1e-6)
-        process.status = attrs.evolve(process.status, state=state, timestamp=wall, error=error)
+        process.status = attrs.evolve(process.status, state=state, timestamp=wall, error=error, cause=cause)
         process.state_since = self.cluster.now
         self.unreported[process.task.id] = None
 
@@ -266,7 +266,7 @@ class SimulatedAgent:
             self._set_state(process, TaskState.FAILED, error=program.value)
         elif not process.status.error:
             process.status = attrs.evolve(process.status, message=CHECK_FAILED)
-            self._set_state(process, process.status.state, error=f"{UNHEALTHY}{program}")
+            self._set_state(process, process.status.state, f"{UNHEALTHY}{program}", TaskCause.CHECK_FAILED)
 
 
 def send_frame(

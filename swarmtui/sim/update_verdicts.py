@@ -16,7 +16,7 @@ from swarmtui.manager.tasks import SlotKey, slot_key
 from swarmtui.objects.records import Node, Service, UpdateStatus
 from swarmtui.objects.specs import GlobalMode, TaskSpec
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState, UpdateState
-from swarmtui.objects.updates import MANUAL_ROLLBACK
+from swarmtui.objects.updates import is_automatic_rollback
 from swarmtui.raft.errors import require
 from swarmtui.sim.programs import Program, task_program
 from swarmtui.sim.scheduling_state import SchedulingState
@@ -51,7 +51,7 @@ class UpdateVerdicts:
                 self._deployments[service.id] = _build_deployment(store, service, has_completed=True)
                 continue
             is_news = status is not None and status.state is not self._states.get(service.id)
-            is_by_hand = is_news and status is not None and status.message == MANUAL_ROLLBACK
+            is_by_hand = is_news and status is not None and _is_manual_rollback(status)
             if is_news and status is not None:
                 self.scheduling.cluster.counts[f"updates {status.state}"] += 1
                 deployment = self._check_update(store, service, status, deployment)
@@ -70,7 +70,7 @@ class UpdateVerdicts:
             was_settled = deployment.has_completed and _has_deployed_spec(service, deployment)
             is_resumed = self._states.get(service.id) is UpdateState.PAUSED
             require(is_forced or is_resumed or not was_settled, "a restart is no update", status=status)
-        elif status.message != MANUAL_ROLLBACK:
+        elif not _is_manual_rollback(status):
             may_be_lost = deployment.spec.restart_policy.condition is RestartCondition.NONE
             is_bad = task_program(deployment.spec) is not Program.GOOD
             require(is_bad or may_be_lost, "an interruption fails no good update", status=status)
@@ -110,6 +110,10 @@ class UpdateVerdicts:
 
 def _has_deployed_spec(service: Service, deployment: Deployment) -> bool:
     return service.spec.task_template.container_spec == deployment.spec.container_spec
+
+
+def _is_manual_rollback(status: UpdateStatus) -> bool:
+    return status.state is UpdateState.ROLLBACK_STARTED and not is_automatic_rollback(status)
 
 
 def _build_deployment(store: Store, service: Service, *, has_completed: bool) -> Deployment:

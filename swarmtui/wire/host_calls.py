@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import enum
+import errno
 from collections.abc import Mapping
 from typing import ClassVar, Literal
 
 import attrs
 
+from swarmtui.objects import older_wording
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.traffic import End, TrafficRule
 from swarmtui.wire.node_calls import LinkFault, RecordsChanged
@@ -107,6 +109,14 @@ class PublishedPort:
     tasks: int = 0
     listening: bool = False
     trouble: str = ""
+    bind_errno: int = 0  # the system's error number, if the host cannot listen
+
+    @property
+    def is_taken(self) -> bool:
+        """Whether another program holds the port."""
+        if self.listening:
+            return False
+        return self.bind_errno == errno.EADDRINUSE if self.bind_errno else older_wording.is_port_taken(self.trouble)
 
 
 @attrs.frozen

@@ -16,6 +16,7 @@ from swarmtui.agent.agent import Agent
 from swarmtui.agent.assignment_fence import AssignmentFence, DamagedState
 from swarmtui.agent.reports import REPORTS_IN_FLIGHT_MAX, RESEND_S
 from swarmtui.agent.task.executor import Exit, TaskFailed, TaskRejected
+from swarmtui.objects import older_wording
 from swarmtui.objects.dispatch import Assignment, Beat, ReportReceived, SessionEnded, StatusReport
 from swarmtui.objects.records import NODE_WAS_RESTARTED
 from swarmtui.objects.states import TaskState
@@ -157,6 +158,7 @@ async def test_an_exit_is_reported_with_its_state_code_and_error(
         w.executor.workloads["t1"].end(ended)
         status = await w.session.until_state("t1", state)
         assert status.error == error
+        assert (status.cause, status.detail) == older_wording.task_cause(status.message, error), "for older clients"
         assert status.exit_code == (None if ended.lost else ended.code)
         assert w.agent.pids() == {}
 
@@ -411,7 +413,7 @@ async def test_shutting_down_stops_all_tasks_and_tells_the_leader(tmp_path: Path
             await w.session.until_state("t2", TaskState.SHUTDOWN)
             while not isinstance(message := await w.session.receive(), SessionEnded):
                 continue
-        assert message.reason == "stopping: n1 was stopped gracefully"
+        assert (message.reason, message.is_stopping) == ("stopping: n1 was stopped gracefully", True)
         assert w.connector.attempts == 1
     async with running_agent(tmp_path) as w:  # The status is the same after the next start.
         await w.session.until_state("t1", TaskState.SHUTDOWN)

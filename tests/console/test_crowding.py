@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.console.drawing.bars import key_row
-from swarmtui.console.model.services import shorten_error
+from swarmtui.objects.older_wording import abbreviate
 from swarmtui.objects.specs import ReplicatedJobMode
 from tests.console.driver import on_cluster, press
 from tests.manager.job_cluster import Jobs
@@ -61,7 +61,7 @@ def test_a_notification_does_not_cover_the_header_when_a_dialog_opens(ui):
 @pytest.mark.parametrize("what", ["update paused", "rollback paused", "update rolled back"])
 def test_a_failed_updates_message_is_shortened_to_its_reason(what):
     message = f"{what} due to failure or early termination of task web.1: task: non-zero exit (1): KeyError"
-    assert shorten_error(message) == f"{what}: web.1: exit 1: KeyError"
+    assert abbreviate(message) == f"{what}: web.1: exit 1: KeyError"
 
 
 def test_the_last_keys_are_whole_at_every_width():

@@ -15,8 +15,8 @@ from swarmtui.console.model.faults import largest_side_size
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost
 from swarmtui.console.model.picture import Connection
-from swarmtui.console.model.services import shorten_error
 from swarmtui.health.quorum import Quorum, QuorumHealth
+from swarmtui.objects.older_wording import abbreviate
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
 from swarmtui.util.durations import format_age, format_duration
@@ -262,7 +262,7 @@ def test_a_task_shut_down_before_assignment_does_not_count_as_stopping(observed)
     ],
 )
 def test_errors_are_shortened_to_their_reason(error: str, short: str) -> None:
-    assert shorten_error(error) == short
+    assert abbreviate(error) == short
 
 
 def test_the_banner_says_all_nodes_when_the_last_one_dies(observed) -> None:

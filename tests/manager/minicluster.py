@@ -325,10 +325,10 @@ class MiniCluster:
                 )
         self.break_session(name)
 
-    def break_session(self, name: str, reason: str = "the connection ended") -> None:
+    def break_session(self, name: str, reason: str = "the connection ended", is_stopping: bool = False) -> None:
         agent = self.agents[name]
         if agent.session:
-            self.mailbox.append((agent.key, SessionBroken(reason)))
+            self.mailbox.append((agent.key, SessionBroken(reason, is_stopping)))
             agent.lose_session()
 
     def start(self, name: str) -> None:

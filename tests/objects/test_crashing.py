@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from swarmtui.objects.causes import last_words
 from swarmtui.objects.crashing import CrashLoop, TaskExit, crash_loop, list_exits, unrequested_exit
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, RestartPolicy, ServiceSpec, TaskSpec
@@ -17,10 +18,14 @@ from swarmtui.objects.states import RestartCondition, TaskState
 WHY = "task: non-zero exit (1): KeyError: 'database'"
 
 
+def why_of(error: str) -> str:
+    return last_words(TaskStatus(TaskState.FAILED, error=error))
+
+
 def ends(*times: float) -> list[TaskExit]:
     """Return exits at these times, for a service that was healthy from each exit to the next."""
     return [
-        TaskExit(f"task{position}", at, WHY, healthy_s=max(0, at - before))
+        TaskExit(f"task{position}", at, why_of(WHY), healthy_s=max(0, at - before))
         for position, (before, at) in enumerate(pairwise((0.0, *times)))
     ]
 
@@ -59,7 +64,7 @@ def test_a_crash_loops_text_has_the_count_and_the_error() -> None:
     assert loop.text(40) == "crashing: 9 restarts in 40 s: KeyError: 'database'"
     assert CrashLoop(3, 0, "").text(5) == "crashing: 3 restarts in 5 s"
     assert CrashLoop(3, 0, "", failed=False).text(300) == "exiting repeatedly: 3 restarts in 5 min"
-    silent = crash_loop([attrs.evolve(end, why="task: non-zero exit (3)") for end in ends(1, 2, 3)], 4)
+    silent = crash_loop([attrs.evolve(end, why=why_of("task: non-zero exit (3)")) for end in ends(1, 2, 3)], 4)
     assert silent is not None
     assert silent.why == "exit 3"
 

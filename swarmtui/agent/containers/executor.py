@@ -178,13 +178,13 @@ async def _ensure_image(
     login = await run_in_thread(read_registry_login, name, environment)
     try:
         progress = PullProgress(name)
-        on_progress(progress.text)
+        on_progress(progress.text, pull=progress.detail)
         reported_at = trio.current_time()
         async for message in engine.pull(name, login.header, spec.platform):
             progress.add(message)
             if trio.current_time() - reported_at >= PullProgress.REPORT_INTERVAL_S:
                 reported_at = trio.current_time()
-                on_progress(progress.text)
+                on_progress(progress.text, pull=progress.detail)
         image = await engine.image(name, spec.platform)
     except EngineRefused as error:
         cause = f"{login.problem}; {error}" if login.problem else error

@@ -62,6 +62,7 @@ class ProcessExit:
     last_line: str = ""
     lost: bool = False
     reason: str = ""
+    exceeded_limit: str = ""
 
 
 @attrs.frozen
@@ -221,7 +222,10 @@ class LauncherLink:
         if isinstance(task, str):
             child = self._children.pop(task, None)
             if child is not None:
-                child.set_exit(ProcessExit(int(frame["status"]), str(frame["last"]), reason=str(frame["reason"])))
+                reason, limit = str(frame["reason"]), str(frame.get("limit", ""))
+                child.set_exit(
+                    ProcessExit(int(frame["status"]), str(frame["last"]), reason=reason, exceeded_limit=limit)
+                )
             return
         pending = self._pending.pop(frame.get("n") or 0, None)
         if pending is not None:

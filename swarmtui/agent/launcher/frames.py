@@ -17,7 +17,8 @@ A request has its name in `do` and a number `n` that the response repeats. A fai
 
 The launcher also sends two notifications:
 
-    exit     task, status (exit code, or minus the signal), last (line of stderr), left (surviving processes), reason
+    exit     task, status (exit code, or minus the signal), last (line of stderr), left (surviving processes), reason,
+             limit (the one that it exceeded)
              All processes of the task have exited, or both recorded pipes have closed.
     lost     task, reason
              The task's output could not be stored. Sent at most once per task.

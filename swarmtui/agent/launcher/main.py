@@ -105,7 +105,7 @@ class Launcher:
                 with contextlib.suppress(OSError):
                     self._send({"lost": running.task, "reason": running.recorder.failure})
             if isinstance(running, Recording) and not running.recorder.streams:
-                self._send_exit(running.task, running.recorder, 0, 0, "")
+                self._send_exit(running.task, running.recorder, 0, 0)
         for descriptor, running in self._pipes.items():
             # Skip a throttled pipe: the rest of the line may be waiting in it.
             if running.recorder.flush_at and descriptor in self._polled:
@@ -282,14 +282,18 @@ class Launcher:
     def _on_task_exit(self, running: RunningTask, survivor_count: int) -> None:
         for descriptor in list(running.recorder.streams):
             self._forget_pipe(descriptor)
-        self._send_exit(running.task, running.recorder, running.status, survivor_count, running.reason)
+        self._send_exit(
+            running.task, running.recorder, running.status, survivor_count, running.reason, running.exceeded_limit
+        )
         self._attachments.send_exit(running)
 
-    def _send_exit(self, task: str, recorder: Recorder, status: int | None, survivor_count: int, reason: str) -> None:
+    def _send_exit(
+        self, task: str, recorder: Recorder, status: int | None, survivor_count: int, reason: str = "", limit: str = ""
+    ) -> None:
         recorder.finish()
         how = {"status": status, "last": recorder.last_error_line, "left": survivor_count}
         with contextlib.suppress(OSError):  # The node has just died, which the next iteration detects.
-            self._send({"exit": task, **how, "reason": reason})
+            self._send({"exit": task, **how, "reason": reason, "limit": limit})
 
 
 def _require_field(frame: Frame, key: str, kind: type[T]) -> T:

@@ -65,7 +65,7 @@ class RunningTask:
         """Remove the task's cgroup. Fail the task if it exceeded a limit, whatever its exit code."""
         if self.limiter is not None:
             if exceeded_limit := self.exceeded_limit or self.limiter.oom_kill_reason():
-                self.status, self.reason = -signal.SIGKILL, f"non-zero exit (137): {exceeded_limit}"
+                self.status, self.reason, self.exceeded_limit = -signal.SIGKILL, "", exceeded_limit
             self.limiter.close()
 
     def died_of_stop_signal(self, status: int | None, now: float) -> bool:

@@ -188,7 +188,7 @@ class ProcessWorkload:
             raise TaskFailed("the task was not started")
         ended = await self._child.wait()
         code = ended.status if ended.status >= 0 else 128 - ended.status
-        return Exit(code, ended.last_line, ended.lost, ended.reason)
+        return Exit(code, ended.last_line, ended.lost, ended.reason, exceeded_limit=ended.exceeded_limit)
 
     async def stop(self) -> None:
         await self._try_action(TaskAction.STOP)

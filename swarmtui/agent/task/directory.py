@@ -107,6 +107,8 @@ class TaskDirectory:
                 exit_code=None if fields["exit_code"] is None else int(fields["exit_code"]),
                 port=int(fields["port"]),
                 healthy_s=float(fields.get("healthy_s", 0.0)),
+                cause=str(fields.get("cause", "")),
+                detail=str(fields.get("detail", "")),
             )
         except (OSError, ValueError, KeyError, TypeError):
             return None

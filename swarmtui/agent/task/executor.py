@@ -43,7 +43,8 @@ class Exit:
     """How a workload exited. `code` is 128 + n if signal n killed it, as in a shell.
 
     `reason` says why swarmtui decided to kill it, or which processes could not be killed. `lost` means that the
-    launcher was killed. `cause` is the engine's explanation of the code, such as a memory limit.
+    launcher was killed. `cause` is the engine's explanation of the code, such as a memory limit. `exceeded_limit`
+    is the limit for which the launcher killed it.
     """
 
     code: int
@@ -51,6 +52,17 @@ class Exit:
     lost: bool = False
     reason: str = ""
     cause: str = ""
+    exceeded_limit: str = ""
+
+    @property
+    def is_non_zero(self) -> bool:
+        """Whether the exit code is the error."""
+        return self.code != 0 and not (self.lost or self.reason)
+
+    @property
+    def detail(self) -> str:
+        """What explains the exit code."""
+        return self.exceeded_limit or self.cause or self._explanation()
 
     @property
     def error(self) -> str:
@@ -61,8 +73,7 @@ class Exit:
             return f"task: {self.reason}"
         if self.code == 0:
             return ""
-        reason = self.cause or self._explanation()
-        return f"task: non-zero exit ({self.code})" + (f": {reason}" if reason else "")
+        return f"task: non-zero exit ({self.code})" + (f": {self.detail}" if self.detail else "")
 
     def _explanation(self) -> str:
         try:
@@ -81,12 +92,13 @@ class OnProgress(Protocol):
     """A callback that updates a task's status message, for example during an image pull.
 
     `trouble` names an outside problem, such as an unreachable engine. The next call without `trouble` clears it.
+    `pull` is the progress of an image pull, which `text` then describes.
     """
 
-    def __call__(self, text: str, trouble: str = "") -> None: ...
+    def __call__(self, text: str, trouble: str = "", pull: str = "") -> None: ...
 
 
-def ignore_progress(text: str, trouble: str = "") -> None:
+def ignore_progress(text: str, trouble: str = "", pull: str = "") -> None:
     """Discard a progress message."""
 
 

@@ -28,7 +28,7 @@ CONCURRENT_REQUESTS_MAX = 32
 
 async def run_container(context: Context, service: ServiceSpec, request: Request, project: Project) -> int:
 
-    def show_note(text: str, trouble: str = "") -> None:
+    def show_note(text: str, trouble: str = "", pull: str = "") -> None:
         context.out.show(Note(text))
 
     shell = context.place.environment

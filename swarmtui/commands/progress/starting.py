@@ -7,14 +7,14 @@ from collections.abc import Iterable, Sequence
 import attrs
 
 from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProgress
-from swarmtui.engine.image_pull import PULLING
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.troubles import Trouble
+from swarmtui.objects.causes import cause_of, detail_of
 from swarmtui.objects.dependencies import waits_for_volume
 from swarmtui.objects.health import enabled_health_check
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import TaskCause, TaskState
 
 
 class UpProgress:
@@ -81,8 +81,9 @@ def service_line(
         return ProgressLine(name, SlotMark.RUNNING, "healthy" if is_checked else "running", count)
     wanted = [task for task in tasks if task.desired_state <= TaskState.RUNNING]
     if not quiet_pull and (pull := next(filter(_is_pulling, wanted), None)):
-        return ProgressLine(name, SlotMark.MOVING, PULLING, pull.status.message.removeprefix(PULLING).strip())
-    wait_reason = "" if wait_reason.startswith(PULLING) or wait_reason in ("preparing", "starting") else wait_reason
+        return ProgressLine(name, SlotMark.MOVING, "pulling", detail_of(pull.status))
+    if any(wait_reason == task.status.message for task in tasks if _is_pulling(task) or _has_plain_message(task)):
+        wait_reason = ""
     if wait_reason and all(task.desired_state is TaskState.READY or waits_for_volume(task) for task in wanted):
         return ProgressLine(name, SlotMark.WAITING, "waiting", wait_reason.removeprefix("waits "))
     state = "updating" if convergence.outdated else "starting"
@@ -90,4 +91,9 @@ def service_line(
 
 
 def _is_pulling(task: Task) -> bool:
-    return task.status.state is TaskState.PREPARING and task.status.message.startswith(PULLING)
+    return task.status.state is TaskState.PREPARING and cause_of(task.status) == TaskCause.PULLING
+
+
+def _has_plain_message(task: Task) -> bool:
+    """Whether the task's message only names its state."""
+    return task.status.message == task.status.state.word.lower()

@@ -14,7 +14,6 @@ from swarmtui.commands.deploy.apply_file import apply_services
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.views import fetch
-from swarmtui.commands.waiting.cluster import IN_USE
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec
 
@@ -62,5 +61,5 @@ async def _is_port_taken(context: Context, port: int) -> bool:
         async for _ in Poller():
             for one in (await context.cluster.host.report()).published:
                 if one.port == port and (one.listening or one.trouble):
-                    return not one.listening and IN_USE in one.trouble.lower()
+                    return one.is_taken
     return False

@@ -10,7 +10,9 @@ from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.commands.query.troubles import find_service_troubles
 from swarmtui.commands.query.views import Tables, tables_from_records
+from swarmtui.objects.causes import cause_of
 from swarmtui.objects.dependencies import make_lookup, why_not_running
+from swarmtui.objects.states import TaskCause
 from swarmtui.version import FIRST_RELEASE, __version__, rank
 
 if TYPE_CHECKING:
@@ -37,8 +39,12 @@ def _upgrade_note(host: HostReport | None) -> str:
 def _describe_waiting_services(tables: Tables, now: float) -> tuple[str, ...]:
     """Describe what each service's tasks are waiting for, as in `api waits for db to be healthy`."""
     known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
-    found = ((task.service_name, why_not_running(task, known)) for task in tables.tasks)
-    return tuple(sorted({f"{name} {'is ' if why.startswith('not') else ''}{why}" for name, why in found if why}))
+    waits = set()
+    for task in tables.tasks:
+        if why := why_not_running(task, known):
+            verb = "is " if cause_of(task.status) == TaskCause.AWAITS_HEALTH else ""
+            waits.add(f"{task.service_name} {verb}{why}")
+    return tuple(sorted(waits))
 
 
 async def run_docker_status(context: Context, arguments: Arguments) -> None:

@@ -10,7 +10,7 @@ cluster file count; problems of other services are shown as notes.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 
 import attrs
@@ -60,7 +60,7 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, NodePower
 
 PORT_TAKEN_TIMEOUT_S = 1.5  # the port's holder may be exiting, and the host retries every second
-IN_USE = "already in use"  # part of the error message for a port that is taken
+PROGRAM_FINDS_PORT_TAKEN = "already in use"  # how the system, and so a program's last output, words EADDRINUSE
 RECOVERED_AFTER_S = 10.0  # time without an exit before an earlier crash counts as over
 
 
@@ -135,6 +135,7 @@ class HealthWait:
     _silent_ports: Mapping[str, int] = attrs.field(factory=dict, init=False)
     _taken_since: dict[str, float] = attrs.field(factory=dict, init=False)
     _ports: Sequence[tuple[str, int]] = attrs.field(default=(), init=False)  # (service name, published port)
+    _with_taken_port: frozenset[str] = attrs.field(default=frozenset(), init=False)  # service names
     _exits: _Exits = attrs.field(factory=dict, init=False)
     _earlier_exits: _Exits | None = attrs.field(default=None, init=False)  # the exits from before this wait
 
@@ -154,9 +155,12 @@ class HealthWait:
                 self._report_port_holders(outcome.troubles)
                 return outcome
 
-    def _report_port_holders(self, troubles: Iterable[Trouble]) -> None:
-        """Report which process holds the port of each service that failed with "already in use"."""
-        lacking = {one.service for one in troubles if IN_USE in one.text.lower()}
+    def _report_port_holders(self, troubles: Sequence[Trouble]) -> None:
+        """Report which process holds the port of each service for which the host or the program found it taken."""
+        troubled = {one.service for one in troubles}
+        crashed = (one for one in troubles if one.kind is not Kind.UNREACHABLE)
+        lacking = {one.service for one in crashed if PROGRAM_FINDS_PORT_TAKEN in one.text.lower()}
+        lacking |= troubled & self._with_taken_port
         for name, port in self._ports:
             if name in lacking and (holder := self._context.machine.describe_port_holder(port)):
                 self._context.out.show(Note(f"port {port} is taken by {holder}"))
@@ -175,6 +179,7 @@ class HealthWait:
         self._ports = [
             (one.name, port.published_port) for one in tables.services for port in one.spec.endpoint_spec.ports
         ]
+        self._with_taken_port = frozenset(port.service for port in report.published if port.is_taken)
         by_service = tables.tasks_by_service()
         now, unready = context.wall(), {node.name for node in status.nodes if not _is_ready(node)}
         known = make_lookup(tables.services, tables.tasks, tables.nodes, now)

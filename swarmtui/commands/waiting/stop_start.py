@@ -20,7 +20,7 @@ from swarmtui.commands.waiting.services import wait_for_changed_services
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
-from swarmtui.objects.records import NODE_WAS_RESTARTED, Service, Task
+from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.stopping import time_to_stop_s
@@ -132,7 +132,7 @@ async def start_lost_services(context: Context, names: Collection[str]) -> set[s
         for one in tables.services
         if one.name in names
         and not (one.stopped or one.schedule)
-        and NODE_WAS_RESTARTED in compute_convergence(one, tasks[one.id], tables.nodes).failures
+        and compute_convergence(one, tasks[one.id], tables.nodes).lost_in_restart
     }
     for group in topological_groups(lost, dependency_graph(one.spec for one in lost.values())):
         for name in group:

@@ -10,7 +10,8 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.listings import task_display_name
 from swarmtui.commands.query.views import Tables, fetch
-from swarmtui.objects.records import NODE_WAS_RESTARTED, Task
+from swarmtui.objects.causes import was_lost_in_restart
+from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 
@@ -66,7 +67,7 @@ class ExitWatcher:
 
     def _has_ended(self, task: Task) -> bool:
         status = task.status
-        return status.state in _EXITED_STATES and status.timestamp >= self._since and status.error != NODE_WAS_RESTARTED
+        return status.state in _EXITED_STATES and status.timestamp >= self._since and not was_lost_in_restart(status)
 
     def _is_awaited_service_running(self, tables: Tables) -> bool:
         running = (task for task in tables.tasks if task.status.state is TaskState.RUNNING)

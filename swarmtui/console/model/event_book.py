@@ -9,7 +9,7 @@ from operator import attrgetter
 from typing import TypeVar
 
 from swarmtui.console.model.row_filter import row_filter
-from swarmtui.console.model.services import shorten_error
+from swarmtui.explain.event_fields import brief_text
 from swarmtui.objects.events import Event
 from swarmtui.util.screen_text import one_line
 
@@ -46,8 +46,7 @@ def event_text(event: Event) -> str:
     """Return an event's text without the leading node and kind, which have their own columns."""
     if event.data.get("derived"):  # a Docker swarm event: do not shorten its error text
         return one_line(event.text.removeprefix(f"{event.kind} "))
-    text = event.text.removeprefix(f"{event.node} ").removeprefix(f"{event.kind} ")
-    return one_line(shorten_error(text))
+    return one_line(brief_text(event).removeprefix(f"{event.node} ").removeprefix(f"{event.kind} "))
 
 
 def event_columns(event: Event) -> tuple[str, ...]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 
 from swarmtui.console.model.picture import FaultRow
-from swarmtui.explain.event_fields import parse_slow_motion_factor
+from swarmtui.objects import older_wording
 from swarmtui.wire.host_calls import FaultReport, HostReport
 from swarmtui.wire.node_calls import LinkFault
 
@@ -43,7 +43,9 @@ _DONE = {"kill": "killed", "pause": "paused", "stop": "stopped"}
 
 def slow_motion_factor(host: HostReport | None) -> float:
     faults = () if host is None else host.faults
-    return next((fault.pace or parse_slow_motion_factor(fault.text) for fault in faults if fault.kind == "pace"), 1.0)
+    return next(
+        (fault.pace or older_wording.slow_motion_factor(fault.text) for fault in faults if fault.kind == "pace"), 1.0
+    )
 
 
 def cut_pairs(links: Mapping[str, tuple[LinkFault, ...]], now: float) -> set[frozenset[str]]:

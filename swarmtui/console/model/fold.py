@@ -25,7 +25,6 @@ from swarmtui.console.model.reasons import Reasons, collect_facts
 from swarmtui.console.model.record_book import RecordBook
 from swarmtui.console.model.service_book import ServiceBook
 from swarmtui.console.model.service_table import NodeContext, ServiceTable
-from swarmtui.console.model.services import shorten_error
 from swarmtui.console.model.situation import Situation
 from swarmtui.console.model.swarm_situation import SWARM_PROFILE, SwarmSituation
 from swarmtui.console.model.traffic_marks import traffic_marks
@@ -36,6 +35,7 @@ from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.states import Availability, UpdateState
+from swarmtui.objects.updates import rollback_reason
 from swarmtui.objects.versions import version_label
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Mark, RecordsChanged
@@ -398,5 +398,5 @@ def _rollback_banner(service: Service, now: float) -> Banner | None:
         return None
     what = "rollback completed, back on" if is_done else "rolling back to"
     text = f"{service.name}: {what} version {version_label(service.spec.task_template)}"
-    why = shorten_error(status.message.removeprefix("rollback completed").removeprefix(": "))
+    why = rollback_reason(status)
     return Banner((text,), is_done, "warn", status.started_at, (why,) if why else ())

@@ -17,7 +17,6 @@ from swarmtui.console.model.services import (
     ServiceState,
     TaskRow,
     service_row,
-    shorten_error,
     task_rows,
 )
 from swarmtui.health.headline import Replicas
@@ -29,11 +28,13 @@ from swarmtui.health.troubles import (
     diagnose_services,
     find_crash_loop,
 )
+from swarmtui.objects.causes import with_brief_exit
 from swarmtui.objects.counting import completed_slot_count, down_nodes, replica_counts
 from swarmtui.objects.crashing import TaskExit, crash_loop, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.jobs import Run, describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.updates import with_brief_message
 from swarmtui.wire.host_calls import HostReport
 
 
@@ -149,6 +150,14 @@ class ServiceTable:
         return tuple(entry.row(host, now) for entry in self._entries.values() if entry.service is not None)
 
 
+def _with_brief_errors(text: str, service: Service, tasks: Sequence[Task]) -> str:
+    """Replace the update's message and the tasks' errors that `text` quotes with their brief forms."""
+    text = with_brief_message(text, service.update_status)
+    for status in {task.status.error: task.status for task in tasks if task.status.error}.values():
+        text = with_brief_exit(text, status)
+    return text
+
+
 def _add_trouble_to_row(
     row: ServiceRow, service: Service, tasks: Sequence[Task], trouble: Trouble | None, now: float
 ) -> ServiceRow:
@@ -157,7 +166,9 @@ def _add_trouble_to_row(
         if service.is_job and trouble.kind is Kind.FAILED:
             run = run_progress(service, tasks)
             text = f"{run.error} ({describe_job(service, run)})"
-        return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=shorten_error(text), trouble=trouble)
+        return attrs.evolve(
+            row, state=ServiceState.IN_TROUBLE, text=_with_brief_errors(text, service, tasks), trouble=trouble
+        )
     if row.wanted and (loop := find_crash_loop(service, tasks, now)):  # the tasks keep exiting with code 0
         return attrs.evolve(row, state=ServiceState.RESTARTING, text=loop.text(now))
     return row

@@ -7,22 +7,21 @@ A task on a node known to be dead or paused does not count as running, even thou
 from __future__ import annotations
 
 import enum
-import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
-from functools import lru_cache
 
 import attrs
 
 from swarmtui.health.headline import Replicas
 from swarmtui.health.troubles import Trouble
 from swarmtui.objects.addresses import LOOPBACK, slot_port, slot_ports
+from swarmtui.objects.causes import brief_error
 from swarmtui.objects.dependencies import waits_for_volume
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import current_update
+from swarmtui.objects.updates import brief_update_message, current_update
 from swarmtui.objects.versions import version_label
 
 HISTORY_SHOWN_MAX = 3  # past attempts shown per slot
@@ -115,6 +114,7 @@ class TaskRow:
     restarts: int = 0
     version: str = ""
     exit_code: int | None = None
+    brief_error: str = ""
 
     @property
     def address(self) -> str:
@@ -123,6 +123,10 @@ class TaskRow:
     @property
     def state_reason(self) -> str:
         return self.error or self.waits or self.message
+
+    @property
+    def brief_reason(self) -> str:
+        return self.brief_error or self.state_reason
 
     @property
     def is_lost(self) -> bool:
@@ -142,18 +146,6 @@ class TaskRow:
     def is_stopping(self) -> bool:
         is_gone = self.override in (Override.LOST, Override.STOPPED)
         return self.past and not is_gone and TaskState.ASSIGNED <= self.state <= TaskState.RUNNING
-
-
-@lru_cache(maxsize=8192)  # cached, because a filter calls this for every event in every frame
-def shorten_error(error: str) -> str:
-    """Shorten an error for a narrow column: `task: non-zero exit (1): why` becomes `exit 1: why`."""
-    error = _UPDATE_FAILED.sub(": ", error)
-    return _NO_NODE.sub(r"no node fits: \1", _EXIT.sub(r"exit \1", error))
-
-
-_EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)")  # the agent's wording
-_UPDATE_FAILED = re.compile(r" due to failure or early termination of task (\w{25}: )?")  # the ID is Docker's
-_NO_NODE = re.compile(r"^no suitable node \((.*)\)$")  # the scheduler's wording
 
 
 def state_letter(state: TaskState) -> str:
@@ -255,6 +247,7 @@ def task_rows(
                     restarts=task.restarts,
                     version=versions[made_of],
                     exit_code=task.status.exit_code,
+                    brief_error=brief_error(task.status),
                     waits=waits.get(task.id, ""),
                     waits_for_volume=waits_for_volume(task),
                 )
@@ -304,7 +297,7 @@ def _state_and_text(service: Service, replicas: Replicas, tasks: list[TaskRow]) 
     update = current_update(service)
     if update is not None and not service.wants_none:
         word = "rolling back" if update.state.is_rollback else "updating"
-        return ServiceState.UPDATING, f"{word}: {shorten_error(update.message)}" if update.message else word
+        return ServiceState.UPDATING, f"{word}: {brief_update_message(update)}" if update.message else word
     if running < wanted:
         return _why_below_desired(tasks, wanted_tasks)
     if leaving := [task for task in tasks if task.is_stopping]:
@@ -334,5 +327,5 @@ def _why_below_desired(tasks: list[TaskRow], wanted_tasks: list[TaskRow]) -> tup
     ended = [task for task in replaced.values() if task.state in (TaskState.FAILED, TaskState.REJECTED)]
     if ended:
         latest = max(ended, key=lambda task: task.since)
-        return ServiceState.RESTARTING, f"restarting: {shorten_error(latest.error)}" if latest.error else "restarting"
+        return ServiceState.RESTARTING, f"restarting: {latest.brief_error}" if latest.error else "restarting"
     return ServiceState.STARTING, next((task.waits for task in wanted_tasks if task.waits), "starting")

@@ -19,7 +19,7 @@ from swarmtui.console.model.log_book import Cell, LogBook, LogRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.view import View
-from swarmtui.explain.event_fields import without_condition
+from swarmtui.objects.older_wording import without_condition
 
 NAME_WIDTH_MAX = 10
 NOTE_WIDTH = 16

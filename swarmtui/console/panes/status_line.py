@@ -7,7 +7,7 @@ from collections import Counter
 from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten, term_ink
 from swarmtui.console.model.picture import Connection, Picture
-from swarmtui.console.model.services import ServiceState, shorten_error
+from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.time_bar import history_label
@@ -46,9 +46,9 @@ def trouble_badge(view: View, width: int) -> Span | None:
         return None
     (service,) = troubled
     text = f"{service.name}: {service.text}"
-    errors = (task.error for task in view.picture.tasks_by_service[service.name] if task.past and task.error)
+    errors = (task.brief_error for task in view.picture.tasks_by_service[service.name] if task.past and task.error)
     if service.trouble is not None and service.trouble.kind is Kind.FAILED and (error := next(errors, "")):
-        text = f"{service.name} failed: {shorten_error(error)}"
+        text = f"{service.name} failed: {error}"
     span = one_line(f" ✗ {text} "), "bad-fill"
     return (
         span

@@ -8,7 +8,7 @@ from typing import ClassVar
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.row_filter import row_filter
-from swarmtui.console.model.services import Override, TaskRow, shorten_error
+from swarmtui.console.model.services import Override, TaskRow
 from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting_columns, format_usage, sum_usage, write_columns
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.sorting import SortValues
@@ -57,7 +57,7 @@ class TaskList(ListPane):
 
     def _reason_text(self, task: TaskRow) -> str:
         """Return the task's reason. Docker's errors are not shortened, so that they can be looked up."""
-        return one_line(task.state_reason if self._is_swarm else shorten_error(task.state_reason))
+        return one_line(task.state_reason if self._is_swarm else task.brief_reason)
 
     def _filter_columns(self, task: TaskRow) -> tuple[str, ...]:
         return task.name, task.node, task.version, task_appearance(task)[1], self._reason_text(task)
@@ -212,5 +212,5 @@ def _sort_values(task: TaskRow, picture: Picture) -> SortValues:
         "pid": task.pid if task.is_running else -1,
         "port": task.port if task.address else -1,
         "path": task.path,
-        "why": shorten_error(task.state_reason),
+        "why": task.brief_reason,
     }

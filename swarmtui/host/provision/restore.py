@@ -179,7 +179,9 @@ def _restored_task(task: Task, node_ids: Mapping[str, str], now: float) -> Task:
     """Return the task marked as stopped, and assigned to the new node of the same name."""
     status = task.status
     if not status.state.is_terminal:
-        status = attrs.evolve(status, state=TaskState.SHUTDOWN, timestamp=now, message="restored", error="", pid=0)
+        status = attrs.evolve(
+            status, state=TaskState.SHUTDOWN, timestamp=now, message="restored", error="", pid=0, cause="", detail=""
+        )
     return attrs.evolve(task, node_id=node_ids.get(task.node_id, task.node_id), status=status)
 
 

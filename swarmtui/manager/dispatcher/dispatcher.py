@@ -41,9 +41,6 @@ ASSIGNMENTS_PER_SECOND = 150
 ASSIGNMENT_BURST_S = 3.0  # the token bucket's capacity, in seconds of refill
 ASSIGNMENT_DELAY_S = 0.05  # how long sending pauses once the token bucket is empty
 
-STOPPING = "stopping"
-"""The prefix of `SessionBroken.reason` when the agent's node is shutting down gracefully."""
-
 
 @attrs.frozen
 class Send:
@@ -110,7 +107,7 @@ class Dispatcher:
                 self._reports.enqueue(key, message)
             case SessionBroken(reason=reason):
                 self._on_session_ended(session, reason or "connection lost", moment)
-                if reason.startswith(STOPPING):
+                if message.is_stopping:
                     self._health.on_node_stopping(key.node_id)
             case _:
                 return False

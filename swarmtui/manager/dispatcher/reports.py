@@ -168,4 +168,9 @@ def _is_newer_status(status: TaskStatus, than: TaskStatus) -> bool:
 def _truncate_texts(status: TaskStatus) -> TaskStatus:
     if len(status.message) <= TEXT_LENGTH_MAX and len(status.error) <= TEXT_LENGTH_MAX:
         return status
-    return attrs.evolve(status, message=status.message[:TEXT_LENGTH_MAX], error=status.error[-TEXT_LENGTH_MAX:])
+    return attrs.evolve(
+        status,
+        message=status.message[:TEXT_LENGTH_MAX],
+        error=status.error[-TEXT_LENGTH_MAX:],
+        detail=status.detail[-TEXT_LENGTH_MAX:],
+    )

@@ -15,11 +15,12 @@ from swarmtui.objects.specs import UpdateConfig
 from swarmtui.objects.states import FailureAction, UpdateState
 from swarmtui.objects.updates import (
     IN_PROGRESS,
-    MANUAL_ROLLBACK,
     ROLLBACK_COMPLETED,
     apply_rollback,
     current_update,
+    failure_message,
     has_open_update,
+    is_automatic_rollback,
     tasks_digest,
 )
 
@@ -30,8 +31,8 @@ COMPLETED = {
 """Maps each in-progress update state to its final state and Docker's message."""
 
 PAUSED = {
-    UpdateState.UPDATING: (UpdateState.PAUSED, "update paused"),
-    UpdateState.ROLLBACK_STARTED: (UpdateState.ROLLBACK_PAUSED, "rollback paused"),
+    UpdateState.UPDATING: UpdateState.PAUSED,
+    UpdateState.ROLLBACK_STARTED: UpdateState.ROLLBACK_PAUSED,
 }
 
 
@@ -73,10 +74,12 @@ def complete_update(slots: Slots) -> Service | None:
         return None
     rolling_back = status.state.is_rollback and current_update(service) is not None
     state, message = COMPLETED[UpdateState.ROLLBACK_STARTED if rolling_back else UpdateState.UPDATING]
-    if status.state is UpdateState.ROLLBACK_STARTED and status.message != MANUAL_ROLLBACK:
+    if status.state is UpdateState.ROLLBACK_STARTED and is_automatic_rollback(status):
         message += f": {status.message}"
     digest = tasks_digest(service.spec)
     over = attrs.evolve(status, state=state, completed_at=slots.moment.wall, message=message, tasks=digest)
+    if status.state is not UpdateState.ROLLBACK_STARTED:
+        over = attrs.evolve(over, failure="" if status.failure else status.failure)  # a pause is over
     return attrs.evolve(service, update_status=over)
 
 
@@ -84,11 +87,12 @@ def pause_or_roll_back(failed: Task, slots: Slots, status: UpdateStatus, config:
     """Return the service record that pauses or rolls back its failed update."""
     service = slots.service
     name = task_name(failed, slots.node(failed.node_id))
-    why = f"due to failure or early termination of task {name}: {why_failed(slots, failed)}"
+    why = f"{name}: {why_failed(slots, failed)}"
     has_new_version = status.state is UpdateState.UPDATING and not service.restarted
     if config.failure_action is FailureAction.ROLLBACK and has_new_version:
         if service.previous_spec is not None:
-            return apply_rollback(service, slots.moment.wall, f"update rolled back {why}")
+            return apply_rollback(service, slots.moment.wall, why)
         why += "; there is no previous spec to roll back to"
-    state, prefix = PAUSED[status.state]
-    return attrs.evolve(service, update_status=attrs.evolve(status, state=state, message=f"{prefix} {why}"))
+    state = PAUSED[status.state]
+    paused = attrs.evolve(status, state=state, message=failure_message(state, why), failure=why)
+    return attrs.evolve(service, update_status=paused)

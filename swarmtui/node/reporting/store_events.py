@@ -12,9 +12,11 @@ from collections.abc import Callable
 
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
+from swarmtui.objects.causes import with_brief_exit
 from swarmtui.objects.records import Config, Node, Record, Secret, Service, Task
 from swarmtui.objects.specs import replicas_of, with_forced_update
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import with_brief_message
 from swarmtui.store import Change, Resync, Store
 
 REPORTED_BY_AGENTS = frozenset(
@@ -51,7 +53,16 @@ def _report_change(store: Store, events: Events, term: int, change: Change) -> N
         data = {"name": name, **_availability_change(change.before, change.after)}
         if isinstance(record, Task):
             data["recorded"] = record.status.state.name.lower()
+        if (brief := _brief_text(text, record)) != text:
+            data["brief"] = brief
         events.emit(record.TABLE, text, term=term, index=change.index, object=record.id, data=data)
+
+
+def _brief_text(text: str, record: Record) -> str:
+    """Return the event's text for a narrow column."""
+    if isinstance(record, Task):
+        return with_brief_exit(text, record.status)
+    return with_brief_message(text, record.update_status) if isinstance(record, Service) else text
 
 
 def _availability_change(before: Record | None, after: Record | None) -> dict[str, str]:

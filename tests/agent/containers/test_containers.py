@@ -50,7 +50,7 @@ class ProgressLog:
         self.texts: list[str] = []
         self.trouble = ""
 
-    def __call__(self, text: str, trouble: str = "") -> None:
+    def __call__(self, text: str, trouble: str = "", pull: str = "") -> None:
         self.texts.append(text)
         self.trouble = trouble
 

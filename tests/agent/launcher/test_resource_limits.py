@@ -27,7 +27,7 @@ pytestmark = pytest.mark.cluster
 
 MB = 1024**2
 CLUSTER = f"limits{os.getpid()}"
-OUT_OF_MEMORY = "non-zero exit (137): out of memory (limit 64 MB)"
+OUT_OF_MEMORY = "out of memory (limit 64 MB)"
 by_cgroup = pytest.mark.parametrize("link", ["cgroup"], indirect=True)
 by_polling = pytest.mark.parametrize("link", ["watching"], indirect=True)
 
@@ -72,7 +72,7 @@ async def wait_for_polls(link: LauncherLink, directory: Path) -> None:
 )
 async def test_too_much_memory_ends_the_whole_task(link: LauncherLink, tmp_path: Path, program: str) -> None:
     ended = await (await start(link, tmp_path, program, memory=64 * MB)).wait()
-    assert (ended.status, ended.reason) == (-9, OUT_OF_MEMORY)
+    assert (ended.status, ended.exceeded_limit) == (-9, OUT_OF_MEMORY)
     assert existing_cgroups() == []
 
 
@@ -82,7 +82,7 @@ async def test_memory_that_workers_share_counts_once(link: LauncherLink, tmp_pat
     await until(lambda: len(psutil.Process(child.pid).children(recursive=True)) == 3, "the workers")
     await wait_for_polls(link, tmp_path)
     await link.kill("task")
-    assert (await child.wait()).reason == "", "and not every SIGKILL is for memory"
+    assert (await child.wait()).exceeded_limit == "", "and not every SIGKILL is for memory"
 
 
 async def test_processes_are_limited(link: LauncherLink, tmp_path: Path) -> None:
@@ -91,7 +91,7 @@ async def test_processes_are_limited(link: LauncherLink, tmp_path: Path) -> None
     if cgroups.find_parent_cgroups():
         assert ended.last_line.startswith("BlockingIOError")
     else:
-        assert ended.reason == "non-zero exit (137): too many processes and threads (limit 5)"
+        assert ended.exceeded_limit == "too many processes and threads (limit 5)"
 
 
 @by_cgroup
@@ -147,7 +147,7 @@ async def test_no_cgroup_is_left_by_a_failed_start_or_a_killed_launcher(link: La
 async def test_limits_are_polled_when_the_cgroup_cannot_be_created(link: LauncherLink, tmp_path: Path) -> None:
     child = await start(link, tmp_path, allocate_command(80), "no\nname for a cgroup", memory=64 * MB)
     assert existing_cgroups() == []
-    assert (await child.wait()).reason == OUT_OF_MEMORY
+    assert (await child.wait()).exceeded_limit == OUT_OF_MEMORY
 
 
 def find_fake_parents(top: Path, own: str, root: str, filesystem: str, files: dict[str, str]) -> cgroups.Parents:

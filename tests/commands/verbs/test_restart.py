@@ -16,7 +16,7 @@ from swarmtui.objects.specs import Dependency
 from swarmtui.objects.states import DependencyCondition, TaskState, UpdateState
 from swarmtui.objects.updates import apply_rollback
 from tests.commands.fakes import FakeCluster
-from tests.commands.verbs.test_update import FAILED, set_state
+from tests.commands.verbs.test_update import FAILED, FAILURE, set_state
 
 
 @pytest.fixture(autouse=True)
@@ -118,7 +118,7 @@ async def test_a_rollback_that_is_over_before_the_first_poll_fails_the_command(
         await run_command(words)
 
     def go_back(cluster: FakeCluster) -> None:
-        back = apply_rollback(cluster.service("web"), 1.0, f"update rolled back {FAILED}")
+        back = apply_rollback(cluster.service("web"), 1.0, FAILURE)
         over = attrs.evolve(back.update_status, state=UpdateState.ROLLBACK_COMPLETED)
         cluster.write(Update(attrs.evolve(back, update_status=over), version=back.version))
         cluster.run_services()

@@ -17,7 +17,8 @@ from swarmtui.objects.states import FailureAction, UpdateOrder, UpdateState
 from swarmtui.objects.updates import MANUAL_ROLLBACK, apply_rollback, tasks_digest, with_spec
 from tests.commands.fakes import FakeCluster
 
-FAILED = "due to failure or early termination of task web.1: exit status 1"
+FAILURE = "web.1: exit status 1"
+FAILED = f"due to failure or early termination of task {FAILURE}"
 
 
 def set_state(cluster: FakeCluster, state: UpdateState, message: str) -> None:
@@ -148,7 +149,7 @@ async def test_update_waits_until_the_update_has_completed(run_command, cluster,
         (
             lambda cluster: cluster.write(
                 Update(
-                    apply_rollback(cluster.service("web"), 0.0, f"update rolled back {FAILED}"),
+                    apply_rollback(cluster.service("web"), 0.0, FAILURE),
                     version=cluster.service("web").version,
                 )
             ),

@@ -265,7 +265,7 @@ def test_a_node_without_tasks_gets_none_once_it_has_left_gracefully(cluster: Min
     cluster.edit_cluster(death_is_down=False)
     cluster.run(1.0)
     cluster.agents["n2"].alive = False
-    cluster.break_session("n2", "stopping: n2 was stopped gracefully")
+    cluster.break_session("n2", "stopping: n2 was stopped gracefully", is_stopping=True)
     cluster.run(0.1)
     cluster.service(replicas=4)
     cluster.run(0.5)

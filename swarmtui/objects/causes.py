@@ -1,0 +1,44 @@
+"""Reads why a task is in its state, and words that briefly. Code decides by the cause, never by a status's text."""
+
+from __future__ import annotations
+
+from swarmtui.objects import older_wording
+from swarmtui.objects.records import TaskStatus
+from swarmtui.objects.states import TaskCause
+
+
+def cause_of(status: TaskStatus) -> str:
+    """Return the status's `TaskCause`, or a word that only a later release knows."""
+    return status.cause or older_wording.task_cause(status.message, status.error)[0]
+
+
+def detail_of(status: TaskStatus) -> str:
+    return status.detail if status.cause else older_wording.task_cause(status.message, status.error)[1]
+
+
+def was_lost_in_restart(status: TaskStatus) -> bool:
+    """Whether the task's node died and came back before the leader noticed. That counts as lost, not as failed."""
+    return cause_of(status) == TaskCause.NODE_RESTARTED
+
+
+def brief_error(status: TaskStatus) -> str:
+    """Return the task's error for a narrow column, as in `exit 1: KeyError: 'database'`."""
+    match cause_of(status):
+        case TaskCause.EXITED:
+            code = status.exit_code if status.cause else older_wording.exit_code(status.error)
+            return ": ".join(filter(None, (f"exit {code}", detail_of(status))))
+        case TaskCause.NO_NODE:
+            return f"no node fits: {detail_of(status)}"
+    return status.error
+
+
+def with_brief_exit(text: str, status: TaskStatus) -> str:
+    """Return a text that quotes the error of a task that exited, with that error in its brief form."""
+    return text.replace(status.error, brief_error(status)) if cause_of(status) == TaskCause.EXITED else text
+
+
+def last_words(status: TaskStatus) -> str:
+    """Return what best explains a task's end: the program's last output, or else its exit code or its error."""
+    if cause_of(status) == TaskCause.EXITED:
+        return detail_of(status) or brief_error(status)
+    return status.error

@@ -1,0 +1,119 @@
+"""Recovers facts from the sentences of releases up to 0.7.0, which had no fields for them.
+
+This is the only module that matches our own messages. Its callers come here only if a field is empty: in stored data,
+in a recording, or in the answer of a running older cluster. A Docker swarm has no such fields either, and words its
+task errors and update messages in the same way.
+
+The patterns describe what was released, so they never change.
+"""
+
+from __future__ import annotations
+
+import re
+from functools import lru_cache
+
+from swarmtui.objects.states import TaskCause
+
+_EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)(?:: (.*))?", re.DOTALL)
+_EXIT_PREFIX = re.compile(r"task: non-zero exit \((-?\d+)\)")
+_NO_NODE = re.compile(r"^no suitable node \((.*)\)$")
+_UPDATE_FAILED = re.compile(r" due to failure or early termination of task (\w{25}: )?")  # the ID is Docker's
+_EVENT_SUBTYPES = {
+    ("host", "shutting down"): "shutdown",
+    ("raft", "members"): "members",
+    ("raft", "snapshot"): "snapshot taken",
+}
+
+
+# ---- tasks and updates ----
+
+
+def task_cause(message: str, error: str) -> tuple[TaskCause, str]:
+    """Return the `cause` and `detail` of a task's status."""
+    if message == "could not be started":
+        return TaskCause.NOT_STARTED, ""
+    if not error:
+        if message.startswith("pulling"):
+            return TaskCause.PULLING, message.removeprefix("pulling").strip()
+        return TaskCause.AWAITS_HEALTH if message.startswith("not healthy") else TaskCause.NONE, ""
+    if error == "node was restarted":
+        return TaskCause.NODE_RESTARTED, ""
+    if error.startswith("unhealthy: "):
+        return TaskCause.CHECK_FAILED if message == "is unhealthy" else TaskCause.OUTAGE, ""
+    if found := _EXIT.fullmatch(error):
+        return TaskCause.EXITED, found[2] or ""
+    if found := _NO_NODE.match(error):
+        return TaskCause.NO_NODE, found[1]
+    return TaskCause.NONE, ""
+
+
+def exit_code(error: str) -> int | None:
+    return int(found[1]) if (found := _EXIT_PREFIX.match(error)) else None
+
+
+def is_manual_rollback(message: str) -> bool:
+    return message in ("rollback requested", "rollback completed")
+
+
+def rollback_reason(message: str) -> str:
+    return abbreviate(message.removeprefix("rollback completed").removeprefix(": "))
+
+
+@lru_cache(maxsize=8192)  # cached, because the console's filter calls this for every event in every frame
+def abbreviate(text: str) -> str:
+    """Shorten the errors in a text for a narrow column: `task: non-zero exit (1): why` becomes `exit 1: why`."""
+    return _NO_NODE.sub(r"no node fits: \1", _EXIT_PREFIX.sub(r"exit \1", _UPDATE_FAILED.sub(": ", text)))
+
+
+# ---- the host and the agents ----
+
+
+def is_port_taken(trouble: str) -> bool:
+    return "already in use" in trouble.lower()
+
+
+def is_node_stopping(session_end_reason: str) -> bool:
+    return session_end_reason.startswith("stopping")
+
+
+def first_clause(text: str) -> str:
+    """Return a host's answer without the advice and the failures that follow it."""
+    return text.partition("; ")[0]
+
+
+def slow_motion_factor(fault_text: str) -> float:
+    return float(fault_text.removeprefix("pace "))
+
+
+# ---- events and log entries ----
+
+
+def event_subtype(kind: str, text: str) -> str:
+    found = (what for (of_kind, prefix), what in _EVENT_SUBTYPES.items() if kind == of_kind and text.startswith(prefix))
+    return next(found, "")
+
+
+def new_availability(event_text: str) -> str:
+    return event_text.rpartition("→ ")[2] if " availability " in event_text else ""
+
+
+def partition_sides(event_text: str) -> list[set[str]]:
+    return [set(side.split()) for side in event_text.partition(",")[0].split("/")]
+
+
+def cut_directions(event_text: str) -> list[tuple[str, str]]:
+    _, source, target, *options = event_text.split()
+    return [(source, target)] if options else [(source, target), (target, source)]
+
+
+def event_reason(event_text: str) -> str:
+    return event_text.partition(": ")[2] or event_text
+
+
+def changed_nothing(entry_text: str) -> bool:
+    return entry_text.startswith("no change: ")
+
+
+def without_condition(entry_text: str) -> str:
+    """Strip the condition from a compare-and-swap: `put a = 1 if version 7` becomes `put a = 1`."""
+    return re.sub(r" if version \d+(?=[,;]|$)", "", entry_text)
