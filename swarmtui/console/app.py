@@ -187,10 +187,11 @@ class ConsoleApp(ShareableApp):
         self._painter.tick()
 
     def choose_default_output(self) -> None:
-        """Choose what the Output pane shows until the user selects something."""
-        if self.state.output_follower.target is None and self.main_screen.output_view.display:
-            self.state.output_follower.follow(EVERYTHING, self.state.live_picture())
-            self.state.travel.output = self.state.model.output
+        """Show the output of the row selected among the services. Elsewhere, keep what is shown, or show all."""
+        shown = self.state.output_follower.targets
+        selected = self.main_screen.selected_output or (None if shown else EVERYTHING)
+        if selected is not None and (selected,) != shown and self.main_screen.output_view.display:
+            self.open_output(selected)
 
     def filter_update(self, update: RenderableType) -> RenderableType:
         return self.screen_diff.strip_unchanged(update)
@@ -253,13 +254,14 @@ class ConsoleApp(ShareableApp):
         self.main_screen.show_pane(number)
 
     def action_show_output(self) -> None:
-        self.show_output(self.main_screen.target)
+        self.show_output(self.main_screen.selected_output or self.main_screen.target)
 
     def show_output(self, target: Target | None, *more: Target) -> None:
         if target is None:
             self.notify(self.main_screen.why_no_target)
             return
-        self.open_output(target, *more)
+        if more or target != self.main_screen.selected_output or (target,) != self.state.output_follower.targets:
+            self.open_output(target, *more)  # otherwise keep the position that the user has paged to
         self.main_screen.show_pane(OUTPUT)
 
     def open_output(self, target: Target, *more: Target) -> None:

@@ -16,12 +16,13 @@ from textual.screen import Screen
 from textual.widgets import Input
 
 from swarmtui.console.arrangement import NODES, STORY, WRITES, Needs, Regions, arrange
-from swarmtui.console.drawing.ink import Line
+from swarmtui.console.drawing.ink import Line, Span
 from swarmtui.console.keys.commands import Target
 from swarmtui.console.keys.table import KEY_BY_ID, MOVE_KEYS
 from swarmtui.console.keys.user_keys import shown_key
 from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, Layout
 from swarmtui.console.model.picture import Connection, Picture
+from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.command_menu import CommandMenu
 from swarmtui.console.panes.event_stream import EventStream
@@ -125,6 +126,10 @@ class ClusterScreen(Screen[None]):
         self._wants_nodes = current_pane is self.nodes
         self.status.shows_raft = self.pane_layout is not Layout.SERVICES or len(picture.managers) > 1 or self.is_swarm
         self.story.shows_trouble = self.status.shows_raft or not trouble_badge(view, self.size.width)
+        if self.service_list.offers_all and view.held_at is None:
+            is_reading = not self.output_view.following or isinstance(self.focused, Input)
+            self.service_list.select_new_crash(view, may_move=self._is_list_beside_output and not is_reading)
+        self.output_view.key_hints = self._output_key_hints() if self._is_list_beside_output else []
         service, task = self.service_list.chosen(), self.task_list.chosen()
         if task is None or task.past:
             self._scrolled_to_service = ""
@@ -140,12 +145,17 @@ class ClusterScreen(Screen[None]):
         self.story.show(view)
         self._clear_stale_notifications(view)
         self.key_bar.is_output = current_pane is self.output_view
+        self.key_bar.is_at_all_services = self.selected_output == EVERYTHING
         self.key_bar.target = self.target  # read only now, because showing the view can change the selection
         self.key_bar.is_searching = bool(self.active_pane.search)
         self.key_bar.shows_raft = self.status.shows_raft
         self.key_bar.has_rows = self._has_rows
         self.key_bar.show(view)
         self._update_time_bar(view)
+
+    def _output_key_hints(self) -> list[Span]:
+        keys = (("pgup", "scroll"), (shown_key(KEY_BY_ID["output.clear"], self.key_bar.custom_keys), "clear"))
+        return [span for key, word in keys if key for span in ((f" {key}", "key"), (f" {word} ", "quiet"))]
 
     def _kill_leader_hint(self, picture: Picture) -> Line:
         """Return the hint that suggests killing the leader, which is shown until the first fault."""
@@ -194,6 +204,7 @@ class ClusterScreen(Screen[None]):
 
     def use_layout(self, layout: Layout) -> None:
         self.pane_layout, self.is_full = layout, False
+        self.service_list.offer_all(layout is Layout.SERVICES and not self.is_swarm)
         self.active, self._lower = (RAFT, EVENTS) if layout is Layout.RAFT else (SERVICES, OUTPUT)
         self.show_pane(0 if layout is Layout.RAFT else SERVICES)
 
@@ -286,11 +297,22 @@ class ClusterScreen(Screen[None]):
         return self.output_target if current_pane is self.output_view else None
 
     @property
+    def selected_output(self) -> Target | None:
+        """The output that belongs to the selected row, while the keys act on the list of services."""
+        return self.service_list.output_source if self.current_pane is self.service_list else None
+
+    @property
+    def _is_list_beside_output(self) -> bool:
+        return self.pane_layout is Layout.SERVICES and self.current_pane is self.service_list and not self.is_full
+
+    @property
     def why_no_target(self) -> str:
         """The message for a key press that found no target.
 
         It does not mention what is selected now, because that may change while the message is shown.
         """
+        if self.selected_output == EVERYTHING:
+            return "select one service with ↑ ↓ first"
         if self._has_rows:
             return "key ignored: the selection no longer exists; select with ↑ ↓"
         current_pane = self.current_pane
@@ -312,7 +334,7 @@ class ClusterScreen(Screen[None]):
         self.current_pane.action_move(rows)
 
     def action_page(self, pages: int) -> None:
-        self.current_pane.action_page(pages)
+        (self.output_view if self._is_list_beside_output else self.current_pane).action_page(pages)
 
     def action_move_sideways(self, steps: int) -> None:
         if self.current_pane is self.nodes:
@@ -325,7 +347,8 @@ class ClusterScreen(Screen[None]):
         self.current_pane.action_home()
 
     def action_end(self) -> None:
-        self.current_pane.action_end()
+        is_scrolled = self._is_list_beside_output and not self.output_view.following
+        (self.output_view if is_scrolled else self.current_pane).action_end()
 
     def action_next_pane(self) -> None:
         self.focus_next()

@@ -1,4 +1,4 @@
-"""Builds the help page from the legend and the key table."""
+"""Builds the help page from the key table and the legend."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ SERVICE_LEGEND = (
     "  ● running   ◐ starting   ↻ restarting   ■ stopped   ✓ complete",
     "  ✗ failed, or crashing: exited three times in a row",
     "  cut, +100ms   a network fault stops or delays its connections",
-    "  ! in Output, a line on standard error",
+    "  · in Output, a line on standard error",
     "  path in Tasks: N new  A assigned  P preparing  S starting  R running",
     "                 C complete  F failed  X shut down",
     "",
@@ -78,7 +78,7 @@ def help_lines(
     custom_keys: Sequence[CustomKey] = (),
 ) -> list[str]:
     swarm = not capabilities.is_local
-    lines = [*(SWARM_SYMBOLS if swarm else LEGEND if shows_raft else ()), *SERVICE_LEGEND]
+    lines: list[str] = []
     reworded = {"app.leave": "quit and delete the lesson's cluster" if lesson else "quit"} if lesson or replay else {}
     reworded |= SWARM_HELP if swarm else {}
     moves = [move for move in MOVES if not (lesson and "pgdn" in move[0])]
@@ -126,4 +126,4 @@ def help_lines(
     add_section("SEARCH AND COPY", key_help_rows(TEXT_KEYS))
     if not replay:
         add_section("HISTORY (space returns to the live view)", key_help_rows(TIME_KEYS))
-    return lines[:-1]
+    return [*lines, *(SWARM_SYMBOLS if swarm else LEGEND if shows_raft else ()), *SERVICE_LEGEND][:-1]

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from swarmtui.console.backend import Backend
 from swarmtui.console.keys.commands import Target
+from swarmtui.console.model.exit_marks import marks_of
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.services import TaskRow
@@ -27,31 +28,36 @@ class OutputFollower:
         self._wanted: list[tuple[str, str]] = []  # (node name, task ID)
         self._tasks: Sequence[TaskRow] = ()
 
+    @property
+    def targets(self) -> tuple[Target, ...]:
+        return () if self.target is None else (self.target, *self._more)
+
     def follow(self, target: Target, picture: Picture, *more: Target) -> None:
         self.target, self._more = target, more
         self._book.reset(" ".join(one.name for one in (target, *more)))
-        self._follow_tasks(target, picture, restart=True)
+        self._follow_tasks(picture, restart=True)
 
     def update(self, picture: Picture) -> None:
         """Update the followed tasks, because some may have been replaced."""
         if self.target is not None and picture.tasks is not self._tasks:
-            self._follow_tasks(self.target, picture, restart=False)
+            self._follow_tasks(picture, restart=False)
 
-    def _follow_tasks(self, target: Target, picture: Picture, *, restart: bool) -> None:
+    def _follow_tasks(self, picture: Picture, *, restart: bool) -> None:
         self._tasks = picture.tasks
-        tasks = meant = output_tasks((target, *self._more), picture)
+        tasks = meant = output_tasks(self.targets, picture)
         if not picture.can.is_local:
             services = list(dict.fromkeys(task.service for task in tasks))[:SWARM_SERVICES_MAX]
             tasks = [task for task in tasks if task.service in services]
         tasks = tasks[:FOLLOWED_TASKS_MAX]
         self._book.left_out = sum(not task.past for task in meant) - sum(not task.past for task in tasks)
         wanted = [(task.node, task.id) for task in tasks]
-        if wanted == self._wanted and not restart:
-            return
-        self._wanted = wanted
-        for task in tasks:
+        is_changed, self._wanted = wanted != self._wanted or restart, wanted
+        for task in tasks if is_changed else ():
             self._book.set_label(task.id, _label(task, picture), task.ink)
-        self._backend.follow_output(wanted, restart=restart)
+        for mark in marks_of(tasks):  # before any line of a new task can arrive
+            self._book.add_mark(mark)
+        if is_changed:
+            self._backend.follow_output(wanted, restart=restart)
 
 
 def _label(task: TaskRow, picture: Picture) -> str:

@@ -56,6 +56,12 @@ def open_sockets() -> list[Socket]:
     return [found for family in families for found in _query(family, states, b"", NLM_F_REQUEST | NLM_F_DUMP)]
 
 
+def listening_ports() -> set[int]:
+    families = (socket.AF_INET, socket.AF_INET6)
+    flags = NLM_F_REQUEST | NLM_F_DUMP
+    return {found.local[1] for family in families for found in _query(family, 1 << TCP_LISTEN, b"", flags)}
+
+
 def _query(family: int, states: int, ends: bytes, flags: int) -> Iterator[Socket]:
     request = _REQUEST.pack(family, socket.IPPROTO_TCP, states, ends, 0, NO_COOKIE, NO_COOKIE)
     with socket.socket(AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as link:

@@ -7,10 +7,13 @@ import select
 import socket
 import subprocess
 
+import psutil
 import pytest
 
 from tests.cluster.conftest import PATIENCE_S, RealCluster
+from tests.console.real_terminal import on_terminal
 from tests.ports import free_port
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
 
@@ -57,6 +60,18 @@ def test_attach_can_drive_a_debugger_at_a_breakpoint(cluster: RealCluster) -> No
                 read_until(ours, line)
         assert attached.wait(PATIENCE_S) == 7
     os.close(ours)
+
+
+def test_attach_shows_the_last_lines_and_detaches_from_a_program_without_a_terminal(cluster: RealCluster) -> None:
+    (cluster.directory / "Procfile").write_text("ask: echo ready; printf 'name? '; read x; echo hello $x; cat\n")
+    cluster.run("up", "-d")
+    wait_for("the prompt", lambda: "name?" in cluster.run("logs", "ask").stdout)
+    with on_terminal(cluster, "attach ask", 80, 24) as terminal:
+        terminal.type("", "ready", "Ctrl-P Ctrl-Q detaches", "name?")
+        terminal.type("you\r", "hello you")
+        terminal.type("\x10\x11")
+        wait_for("the detach", lambda: psutil.Process(terminal.pid).status() == psutil.STATUS_ZOMBIE)
+    assert cluster.run("exec", "ask", "echo", "alive").stdout == "alive\n"
 
 
 def read_until(terminal: int, text: bytes) -> None:

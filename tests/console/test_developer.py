@@ -42,7 +42,7 @@ def test_a_bad_deploy_is_diagnosed_and_rolled_back_without_leaving_the_console(t
         ) as terminal:
             terminal.type("", "2 running", " MB", "job done", f":{port}")
             file.write_text(FILE.format(version="v2", port=port))
-            terminal.type("U", "▌ web: update paused", "! KeyError: 'v2'")
+            terminal.type("U", "▌ web: update paused", "· KeyError: 'v2'")
             terminal.type("B", "web rolled back", "HEALTHY")
             terminal.type("N3\r", "web scaled to 3", "×3")
             terminal.type("o", "in the browser")

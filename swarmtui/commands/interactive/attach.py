@@ -15,6 +15,7 @@ from swarmtui.agent.launcher.frames import BadFrame, FrameReader, pack
 from swarmtui.commands.interactive.local_terminal import (
     STANDARD_INPUT,
     STANDARD_OUTPUT,
+    line_terminal,
     raw_terminal,
     read_input,
     watch_terminal_size,
@@ -85,15 +86,18 @@ async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes |
 
     If `keys` is None, standard input is not read.
     """
-    is_raw = is_terminal and keys is not None and os.isatty(STANDARD_INPUT)
+    is_typed = keys is not None and os.isatty(STANDARD_INPUT)
+    mode: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
+    if keys is not None and is_typed:
+        mode = raw_terminal() if is_terminal else line_terminal(keys[-1:])
     status = 0
     sys.stdout.flush()
-    with raw_terminal() if is_raw else contextlib.nullcontext():
+    with mode:
         async with trio.open_nursery() as nursery:
             if is_terminal:
                 nursery.start_soon(_send_size_changes, task)
             if keys is not None:
-                nursery.start_soon(_forward_input, task, DetachFilter(keys), is_raw, nursery.cancel_scope)
+                nursery.start_soon(_forward_input, task, DetachFilter(keys) if is_typed else None, nursery.cancel_scope)
             async for frame in task.frames():
                 if isinstance(shown := frame.get("shown"), str):
                     write_all(STANDARD_OUTPUT, shown.encode("latin-1"))
@@ -112,14 +116,14 @@ async def _receive_frames(stream: trio.SocketStream) -> AsyncIterator[dict[str, 
                     yield frame
 
 
-async def _forward_input(task: TaskEndpoint, detach: DetachFilter, is_raw: bool, scope: trio.CancelScope) -> None:
+async def _forward_input(task: TaskEndpoint, detach: DetachFilter | None, scope: trio.CancelScope) -> None:
     """Forward standard input to the task, and cancel `scope` on the detach sequence."""
     with contextlib.suppress(trio.BrokenResourceError):
         while data := await read_input():
-            passed = detach.filter_input(data) if is_raw else data
+            passed = data if detach is None else detach.filter_input(data)
             if passed:
                 await task.send(type=passed.decode("latin-1"))
-            if detach.is_over:
+            if detach is not None and detach.is_over:
                 scope.cancel()
                 return
         await task.send(eof=True)

@@ -49,8 +49,25 @@ async def watch_terminal_size(resize: Callable[[int, int], Awaitable[None]]) -> 
 @contextlib.contextmanager
 def raw_terminal() -> Iterator[None]:
     """Deliver every key as input, including Ctrl-C."""
+    with _restored_terminal():
+        tty.setraw(STANDARD_INPUT, termios.TCSADRAIN)  # the default would discard what was typed ahead
+        yield
+
+
+@contextlib.contextmanager
+def line_terminal(last_key: bytes) -> Iterator[None]:
+    """Keep the terminal's line editing, but deliver the input at once when `last_key` is typed."""
+    with _restored_terminal():
+        mode = termios.tcgetattr(STANDARD_INPUT)
+        mode[tty.IFLAG] &= ~termios.IXON  # flow control would swallow Ctrl-Q
+        mode[tty.CC][termios.VEOL] = last_key
+        termios.tcsetattr(STANDARD_INPUT, termios.TCSADRAIN, mode)
+        yield
+
+
+@contextlib.contextmanager
+def _restored_terminal() -> Iterator[None]:
     before = termios.tcgetattr(STANDARD_INPUT)
-    tty.setraw(STANDARD_INPUT, termios.TCSADRAIN)  # the default would discard what was typed ahead
     try:
         yield
     finally:

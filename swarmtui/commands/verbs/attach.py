@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import contextlib
+
+from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag, option
 from swarmtui.commands.framework.errors import FailedWith
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.running_task import TARGET, locate_task
+from swarmtui.objects.records import Task
+from swarmtui.util.screen_text import one_line
 
 DEFAULT_DETACH_KEYS = "ctrl-p,ctrl-q"
+LAST_LINES = 10
 
 
 def parse_keys(text: str) -> bytes:
@@ -21,6 +27,10 @@ def parse_keys(text: str) -> bytes:
     return bytes(keys)
 
 
+def describe_keys(keys: bytes) -> str:
+    return " ".join(f"Ctrl-{chr(key | 0x40)}" if key < ord(" ") else chr(key) for key in keys)
+
+
 DETACH_KEYS = option(
     "--detach-keys",
     "Key sequence for detaching from the task",
@@ -30,14 +40,26 @@ DETACH_KEYS = option(
 )
 
 
+async def _show_last_lines(context: Context, task: Task, *, with_prompt: bool) -> None:
+    """Show what the task printed last, so that the user sees what it is waiting for."""
+    with contextlib.suppress(ClientError):  # attaching is still of use without them
+        async for printed in context.cluster.tasks.output(task.id, tail=LAST_LINES):
+            if with_prompt or not printed.line.partial:
+                context.out.show(Line(one_line(printed.line.text)))
+
+
 async def run_attach(context: Context, arguments: Arguments) -> None:
-    task, _, found = await locate_task(context, arguments.value(TARGET), attach=True)
+    task, node, found = await locate_task(context, arguments.value(TARGET), attach=True)
     spec = task.spec.container_spec
     reads = (spec.tty or spec.open_stdin) if found.container else found.reads
     keys = None if arguments.get_flag("no_stdin") else arguments.get(DETACH_KEYS)
     if keys is not None and not reads:
         name = task.service_name
         context.out.show(Note(f"{name} does not accept input; set `tty: true` on the service (in TOML `tty = true`)"))
+    if context.place.is_terminal:
+        leave = describe_keys(keys) if keys is not None and reads else "Ctrl-C"
+        await _show_last_lines(context, task, with_prompt=bool(found.container))  # a launcher repeats the prompt itself
+        context.out.show(Note(f"attached to {task.name_on(node)}; {leave} detaches and leaves it running"))
     if found.container:
         from swarmtui.commands.machine.container_commands import attach_container
 
@@ -53,7 +75,8 @@ COMMANDS: tuple[Command, ...] = (
         name=("attach",),
         summary="Attach this terminal to a running task",
         detail=(
-            "Shows the task's output. If the service sets `stdin_open` or `tty`, your input is sent to the task, "
+            "Shows the task's output, on a terminal starting with its last lines. "
+            "If the service sets `stdin_open` or `tty`, your input is sent to the task, "
             "so you can use breakpoint(). The detach keys leave the task running, as does Ctrl-C if the task has "
             "no terminal. If the task exits, its exit code is passed on."
         ),

@@ -16,7 +16,6 @@ from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.output_follower import last_exited_task
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.terminal.clipboard import copy_text
-from swarmtui.objects.states import TaskState
 
 HINT_SECONDS = 30.0
 SHELL = ("sh", "-c", 'exec "${SHELL:-$(command -v bash || echo sh)}"')  # fall back to bash or sh if $SHELL is unset
@@ -60,6 +59,8 @@ class DeveloperKeys:
             "rollback": self.rollback,
             "scale": self.prompt_for_replicas,
             "shell": self.open_shell,
+            "attach": self.attach,
+            "clear": self.clear_output,
             "as_in_k9s": self.scale_shell_or_follow,
             "restart_hint": self.show_restart_hint,
             "browse": self.open_service_url,
@@ -103,8 +104,7 @@ class DeveloperKeys:
             return
         word = target_argument(target, picture)
         tasks = (task for task in picture.tasks if task.id == target.id or task.service == target.name)
-        current = (task for task in tasks if not task.past and not task.is_lost)
-        alive = [task for task in current if task.state in (TaskState.STARTING, TaskState.RUNNING)]
+        alive = [task for task in tasks if task.is_alive]
         if not picture.can.is_local:
             hints = (f"on {task.node}, run: docker exec -it $(docker ps -qf name={task.id}) sh" for task in alive)
             self._app.notify(next(hints, f"{target.name} is not running"), timeout=HINT_SECONDS)
@@ -113,6 +113,15 @@ class DeveloperKeys:
         else:
             service = self._target_variables()["SERVICE"]
             self._app.notify(f"{target.name} is not running; :run {service} sh opens a shell with its environment")
+
+    def attach(self) -> None:
+        target, picture = self._screen.target, self._state.live_picture()
+        if not (service := self._selected_service()) or target is None:
+            return
+        if not any(task.is_alive for task in picture.tasks_by_service[service.name]):
+            self._app.notify(f"{service.name} is not running; R starts it")
+        elif word := target_argument(target, picture):
+            self._dispatcher.submit(Invocation(("attach", word)))
 
     def scale_shell_or_follow(self) -> None:
         current_pane = self._screen.current_pane
@@ -164,6 +173,15 @@ class DeveloperKeys:
             self._show_output(Target("task", task.name, task.id))
         else:
             self._app.notify(f"{target.name} has no previous attempt")
+
+    def clear_output(self) -> None:
+        if not self._screen.output_view.display:
+            self._app.notify("no output is shown; l shows it")
+            return
+        self._state.drain_buffer()
+        self._state.model.output.clear()
+        self._state.travel.output = self._state.model.output
+        self._screen.output_view.follow(True)
 
     def toggle_wrap(self) -> None:
         if not self._screen.output_view.display:

@@ -99,7 +99,7 @@ class CommandDispatcher:
         if self._state.directory is not None and verb == "up":
             return await run_in_background(swarmtui_argv(self._state.directory, ("up", "--detach", *rest)))
         if self._state.directory is not None and verb in ON_TERMINAL:
-            title = f"$ {invocation.line}" + ("" if typed else "    (exit returns to the console)")
+            title = f"$ {invocation.line}" + ("" if typed or verb == "attach" else "    (exit returns to the console)")
             return await run_on_terminal(
                 self._context, title, swarmtui_argv(self._state.directory, invocation.words), {}, waits_for_enter=typed
             )

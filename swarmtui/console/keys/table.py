@@ -94,11 +94,13 @@ SERVICE_KEYS: tuple[Key, ...] = (
         "open a shell in the task's environment or container",
         True,
     ),
+    Key("service.attach", "A", "A", "dev_key('attach')", "type", "type into the program; ctrl+p ctrl+q returns", True),
     Key("service.browse", "o", "o", "dev_key('browse')", "open", "open its address in the browser"),
 )
 OUTPUT_KEYS: tuple[Key, ...] = (
     Key("view.full", "f", "f", "dev_key('full_screen')", "full", "toggle full screen for this pane"),
     Key("output.wrap", "w", "w", "dev_key('wrap')", "wrap", "toggle line wrapping"),
+    Key("output.clear", "z", "z", "dev_key('clear')", "clear", "clear the output; swarmtui logs keeps it"),
     Key("output.previous", "p", "p", "dev_key('previous')", "crashed", "show the output of the last crashed attempt"),
     Key("view.follow", "f5", "F5", "dev_key('follow')", "", "toggle following new lines"),
 )
@@ -183,7 +185,7 @@ MOVE_KEYS = (  # (Textual key names, action)
 MOVES = (
     ("↑ ↓  j k", "move"),
     ("← →", "select a node, or scroll long rows sideways"),
-    ("pgup pgdn", "scroll by page"),
+    ("pgup pgdn", "scroll by page; from the list of services, their output"),
     ("home end", "go to the top, or to the bottom and follow new rows"),
 )
 KEYS: tuple[Key, ...] = (
@@ -211,7 +213,7 @@ def unavailable_actions(capabilities: Capabilities) -> frozenset[str]:
     if not capabilities.shows_raft:
         ids += ("view.why", "view.election", "pane.raft")
     if not capabilities.is_local:
-        ids += ("service.deploy", "service.browse")
+        ids += ("service.deploy", "service.attach", "service.browse")
     return frozenset(KEY_BY_ID[id].action for id in ids)
 
 

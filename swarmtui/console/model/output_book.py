@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import copy
+import math
 from bisect import bisect_right
 from collections import deque
 
 import attrs
 
+from swarmtui.console.model.exit_marks import Mark
 from swarmtui.util.screen_text import one_line, sanitize_for_terminal
 from swarmtui.wire.task_calls import OutputLines
 
@@ -24,6 +26,7 @@ class OutputRow:
     text: str  # without colours and other escape sequences
     error: bool  # whether it came from standard error
     coloured: str = ""  # the text with its colour sequences, if it has any
+    mark_ink: str = ""  # the style of a line that marks an exit or restart; "" for the task's own lines
 
 
 class OutputBook:
@@ -37,6 +40,9 @@ class OutputBook:
         self.missing: dict[str, str] = {}
         self._labels: dict[str, tuple[str, int]] = {}
         self._unfinished: dict[tuple[str, str], tuple[OutputRow, str]] = {}  # partial lines, by (task ID, stream)
+        self._marked: set[tuple[str, bool]] = set()  # (task ID, whether the mark is its start)
+        self._starts: dict[str, OutputRow] = {}  # the restart marks of tasks that have no line yet, by task ID
+        self._cleared_until: dict[str, float] = {}  # by task ID; outlives `reset`, after which lines are read again
 
     def reset(self, target: str) -> None:
         """Clear the output for a new `target`, which is the name of a node, task or service."""
@@ -44,20 +50,60 @@ class OutputBook:
         self.missing.clear()
         self._labels.clear()
         self._unfinished.clear()
+        self._marked.clear()
+        self._starts.clear()
         self.target, self.label_width = target, 0
+
+    def clear(self) -> None:
+        """Hide everything that the followed tasks have printed so far, also when they are followed again."""
+        if self.rows:
+            cleared = {**self._cleared_until, **dict.fromkeys(self._labels, self.rows[-1].time)}
+            self._cleared_until = dict(list(cleared.items())[-LABELS_MAX:])
+        self.rows.clear()
+        self._unfinished.clear()
 
     def set_label(self, task_id: str, label: str, ink: int) -> None:
         self._labels.pop(task_id, None)
         self._labels[task_id] = (label, ink)
         self.label_width = max(self.label_width, len(label))
         if len(self._labels) > LABELS_MAX:
-            del self._labels[next(iter(self._labels))]
+            del self._labels[oldest := next(iter(self._labels))]
+            self._marked -= {(oldest, True), (oldest, False)}
+            self._starts.pop(oldest, None)
+
+    def add_mark(self, mark: Mark) -> None:
+        """Add the line for an exit or restart, unless it was added before."""
+        if (mark.task_id, mark.is_start) in self._marked or self._is_cleared(mark.task_id, mark.time):
+            return
+        self._marked.add((mark.task_id, mark.is_start))
+        row = OutputRow(mark.time, *self._label_of(mark.task_id), one_line(mark.text), False, mark_ink=mark.ink)
+        if mark.is_start:
+            self._starts[mark.task_id] = row
+        self._insert(row)
+
+    def _label_of(self, task_id: str) -> tuple[str, int]:
+        return self._labels.get(task_id, (task_id[:8], 0))
+
+    def _is_cleared(self, task_id: str, time: float) -> bool:
+        return time <= self._cleared_until.get(task_id, -math.inf)
+
+    def _keep_start_above(self, task_id: str, first_line_time: float) -> None:
+        """Move a restart mark up, because a task prints before it is reported as running."""
+        start = self._starts.pop(task_id, None)
+        if start is not None and start.time > first_line_time and (position := self._position_of(start)) is not None:
+            del self.rows[position]
+            if not self._is_cleared(task_id, first_line_time):
+                self._insert(attrs.evolve(start, time=first_line_time))
 
     def add(self, lines: OutputLines) -> None:
-        label, ink = self._labels.get(lines.task_id, (lines.task_id[:8], 0))
+        label, ink = self._label_of(lines.task_id)
         if lines.missing:
             self.missing[label] = lines.missing
+        if lines.lines:
+            self._keep_start_above(lines.task_id, lines.lines[0].time)
         for line in lines.lines:
+            if self._is_cleared(lines.task_id, line.time):
+                continue
             begun, text = self._unfinished.pop((lines.task_id, line.stream), (None, ""))
             text, position = text + line.text, self._position_of(begun) if begun else None
             safe = sanitize_for_terminal(text).replace("\t", "    ")
@@ -95,4 +141,5 @@ class OutputBook:
         other = copy.copy(self)
         other.rows = deque(self.rows, maxlen=OUTPUT_LINES_MAX)
         other.missing, other._labels, other._unfinished = dict(self.missing), dict(self._labels), {}
+        other._marked, other._starts = set(self._marked), {}
         return other

@@ -73,6 +73,8 @@ class ServiceRow:
     is_job: bool = False
     trouble: Trouble | None = None  # the most serious problem
     stack: str = ""
+    is_port_assigned: bool = False  # whether `ports` are only a Procfile's `PORT`, which the program may not use
+    reads_input: bool = False
 
     @property
     def short_name(self) -> str:
@@ -141,6 +143,11 @@ class TaskRow:
     @property
     def is_running(self) -> bool:
         return self.state is TaskState.RUNNING and not self.past and self.override is Override.NONE
+
+    @property
+    def is_alive(self) -> bool:
+        """Whether it is a current task with a process, even if that is not healthy yet."""
+        return self.state in (TaskState.STARTING, TaskState.RUNNING) and not self.past and not self.is_lost
 
     @property
     def is_stopping(self) -> bool:
@@ -281,6 +288,8 @@ def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink:
         restarts=sum({task.name: task.restarts for task in reversed(tasks)}.values()),
         created_at=service.created_at,
         stack=stack_of(spec.labels),
+        is_port_assigned=bool(ports) and not spec.endpoint_spec.ports,
+        reads_input=spec.task_template.container_spec.open_stdin or spec.task_template.container_spec.tty,
         version=version_label(spec.task_template),
         version_before=version_label(service.previous_spec.task_template) if service.previous_spec else "",
         address=next((f"{LOOPBACK}:{port}" for port in ports if port), ""),

@@ -31,6 +31,7 @@ TARGET_KEYS = {
     "service": _keys_with_ids(
         "target.restart",
         "target.stop",
+        "service.attach",
         "view.output",
         "service.browse",
         "service.shell",
@@ -47,6 +48,7 @@ SWARM_TARGET_KEYS = {
 ANY_TARGET_KEYS = _keys_with_ids("view.why", "view.detail", "view.output", "view.hold")
 OUTPUT_PANE_KEYS = _keys_with_ids("view.filter", "text.search", "tasks.past", "text.copy", "view.full", "output.wrap")
 LIST_PANE_KEYS = _keys_with_ids("view.why", "view.election", "view.filter", "view.hold", "view.full")
+ALL_SERVICES_KEYS = _keys_with_ids("view.output", "service.deploy", "view.hold")
 SEARCH_KEYS = _keys_with_ids("text.next", "text.previous")
 ALWAYS = _keys_with_ids("app.command", "app.help", "app.leave")
 EXPLAIN = KEY_BY_ID["view.why"]
@@ -61,6 +63,7 @@ class KeyBar(LineWidget):
         self.target: Target | None = None
         self.has_rows = False  # whether the current pane has rows to select
         self.is_output = False  # whether the current pane is Output
+        self.is_at_all_services = False
         self.is_searching = False
         self.shows_raft = False
         self.custom_keys: Sequence[CustomKey] = ()
@@ -99,6 +102,7 @@ class KeyBar(LineWidget):
             elif not self.is_output:
                 yield "0", "nodes"
             pane_keys = OUTPUT_PANE_KEYS if self.is_output else LIST_PANE_KEYS
+            pane_keys = ALL_SERVICES_KEYS if self.is_at_all_services else pane_keys
             yield from (self._key_hint(key, key.bar, view) for key in pane_keys)
             return
         is_named = False
@@ -128,6 +132,8 @@ def key_label(key_id: str, default_label: str, target: Target | None, view: View
         if service.state is ServiceState.STOPPED and key_id.startswith("target."):
             return "start" if key_id == "target.restart" else ""
         if key_id == "service.browse" and not service.address:
+            return ""
+        if key_id == "service.attach" and not (service.reads_input and service.running):
             return ""
     if target.kind != "node":
         return default_label

@@ -1,6 +1,6 @@
 """Draws the Output pane: the selected tasks' output, merged by time.
 
-`!` marks a line on standard error.
+A faint `·` marks a line on standard error, where many programs write their ordinary log.
 """
 
 from __future__ import annotations
@@ -13,7 +13,18 @@ from rich.text import Text
 
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.console.drawing.frame import FRAME_CELLS
-from swarmtui.console.drawing.ink import LITERAL_INK, PLAIN, Line, Pen, Span, fit_name, one_line, service_ink, shorten
+from swarmtui.console.drawing.ink import (
+    LITERAL_INK,
+    PLAIN,
+    Line,
+    Pen,
+    Span,
+    fit_name,
+    line_width,
+    one_line,
+    service_ink,
+    shorten,
+)
 from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputRow
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.list_pane import MARGIN, SHIFT_LETTERS
@@ -24,9 +35,10 @@ from swarmtui.util.durations import clock_text
 LABEL_WIDTH_MAX = 20
 LABEL_SHARE = 3  # a label takes at most a third of the pane
 TARGET_SHOWN_MAX = 24
-PREFIX_WIDTH = len("  !")  # cells before the text, in addition to the label
+PREFIX_WIDTH = len("  ·")  # cells before the text, in addition to the label
 TIME_FROM_WIDTH = 72
 TEXT_WIDTH_MIN = 10
+RULE = "── "
 LINES_CACHED = 256  # more lines than fit on a screen
 
 
@@ -42,6 +54,7 @@ class OutputView(StreamPane):
         super().__init__(id=id)
         self.rows: list[tuple[OutputRow, int, str]] = []  # (line, piece number, piece text) after wrapping
         self.wraps = True
+        self.key_hints: list[Span] = []  # shown in the frame while it has nothing else to say
         self._target = ""
         self._left_out = 0
         self._labels = 0
@@ -123,24 +136,27 @@ class OutputView(StreamPane):
 
     def title_detail(self) -> list[Span]:
         left_out = [(f" {counted(self._left_out, 'task')} not shown ", "warn")] if self._left_out else []
-        return [*left_out, *super().title_detail()]
+        return [*left_out, *super().title_detail()] or self.key_hints
 
     def empty_text(self) -> str:
         if self.view is not None and self.view.time is not None and self.view.time.speed is not None:
             return "recordings do not include task output"
-        return one_line(self._missing[0]) if self._missing else f"no output from {self._target or 'any task'} yet"
+        return one_line(self._missing[0]) if self._missing else "no output yet"
 
     def row(self, position: int, width: int) -> Line:
         row, number, text = self.rows[position]
         start = self.shift + sum(len(piece) for _, _, piece in self.rows[position - number : position])
         pen, spans = Pen(width), coloured_spans(row, start, start + len(text))
+        if row.mark_ink:
+            spans = [(text if len(text) + len(RULE) > self._text_width else f"{RULE}{text}", row.mark_ink)]
+            spans.append((" ".ljust(self._text_width - line_width(spans), "─"), row.mark_ink))
         if position == self.chosen_row:
             pen.write(*self.cursor_marker(position))
         if number and position != self.top:
             return pen.move_to(self._prefix_width).write_spans(spans).line()
         pen.move_to(1).write(f"{clock_text(row.time, utc=self._utc)} " * self._shows_time, "quiet")
         pen.write(fit_name(row.label, self._labels), service_ink(row.ink))
-        return pen.write("! " if row.error else "  ", "error").write_spans(spans).line()
+        return pen.write("· " if row.error else "  ", "faint").write_spans(spans).line()
 
 
 def _columns(row: OutputRow) -> tuple[str, str]:

@@ -40,20 +40,22 @@ def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *,
         pen.write_padded(marks, STATE_WIDTH, "warn")
     else:
         pen.write_padded(
-            _state_text(service, picture), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink
+            state_text(service, picture), STATE_WIDTH, "" if service.state is ServiceState.RUNNING else ink
         )
     if with_usage and (usage := format_usage(picture.tasks_by_service[service.name], picture)):
         pen.write_number(usage["cpu"][0], 5, "quiet").write_number(usage["memory"][0], 7, "quiet")
     return pen.line()
 
 
-def _state_text(service: ServiceRow, picture: Picture) -> str:
+def state_text(service: ServiceRow, picture: Picture) -> str:
     if service.trouble is not None:
         code = next((task.exit_code for task in picture.tasks_by_service[service.name]), None)
         return f"exit {code}" if code and not service.running else str(service.trouble.kind.value)
     if service.state is ServiceState.RUNNING:
         replicas = f"×{service.running}" if service.running > 1 else ""
-        return f"{service.ports.partition(' ')[0]} {replicas}".strip() or "running"
+        measured = (picture.usage.get(task.id) for task in picture.tasks_by_service[service.name])
+        listens = not service.is_port_assigned or any(usage and not usage.is_port_closed for usage in measured)
+        return f"{service.ports.partition(' ')[0] if listens else ''} {replicas}".strip() or "running"
     if service.state is ServiceState.STARTING and service.wanted > 1:
         return f"{service.running}/{service.wanted}"
     return "0/0" if service.state is ServiceState.EMPTY else service.state.name.lower()

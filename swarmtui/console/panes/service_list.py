@@ -6,14 +6,17 @@ from operator import attrgetter
 from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
+from swarmtui.console.keys.commands import Target
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
+from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.columns import NOT_MEASURED, Column, fitting_columns, format_usage, sum_usage, write_columns
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.program_list import USAGE_FROM_WIDTH, program_header, program_line
 from swarmtui.console.panes.sorting import SortValues
 from swarmtui.console.view import View
+from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import format_age
 
 STATE_WIDTH_MIN = 24
@@ -38,8 +41,19 @@ def service_glyph_and_ink(service: ServiceRow) -> tuple[str, str]:
     return glyph, "warn" if service.is_below_desired and ink != "bad" else ink
 
 
+def has_crashed(service: ServiceRow, picture: Picture) -> bool:
+    """Whether a task that failed is not replaced yet. In a crash loop, this also holds between the crashes."""
+    if service.trouble is None and not service.is_below_desired:
+        return False
+    started = [task for task in picture.tasks_by_service[service.name] if task.state >= TaskState.STARTING]
+    newest = {task.name: task for task in reversed(started)}.values()
+    return any(
+        task.state in (TaskState.FAILED, TaskState.REJECTED) for task in (started if service.trouble else newest)
+    )
+
+
 class ServiceList(ListPane):
-    """One row for each service, grouped by stack."""
+    """One row for each service, grouped by stack. With `offers_all`, a first row stands for all of them."""
 
     HAS_CURSOR: ClassVar[bool] = True
     SORTS = True
@@ -50,6 +64,10 @@ class ServiceList(ListPane):
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
         self.services: list[ServiceRow] = []
+        self.offers_all = False
+        self._rows: list[ServiceRow | None] = []  # None is the row for all services
+        self._crashed: set[str] = set()
+        self._selected_for_crash = ""  # the ID of the service that was selected because it crashed
         self._columns: list[Column] = []
         self._loaded: object = None
         self._longest: dict[str, int] = {}
@@ -68,26 +86,54 @@ class ServiceList(ListPane):
 
     def load(self, view: View) -> int:
         picture = view.picture
-        inputs = (picture.services, picture.usage, self.filter, self.sorting.order)
+        inputs = (picture.services, picture.usage, self.filter, self.sorting.order, self.offers_all)
         if inputs != self._loaded:
             self._loaded = inputs
             self.services = sorted(row_filter(self.filter).select(picture.services, _columns), key=attrgetter("stack"))
             self.sorting.sort(self.services, lambda service: _sort_values(service, picture))
+            self._rows = [*([None] if self.offers_all and self.services and not self.filter else []), *self.services]
             self._longest = {
                 field: max((len(getattr(service, field)) for service in self.services), default=0)
                 for field in ("stack", "short_name", "version", "ports")
             }
-        return len(self.services)
+        return len(self._rows)
 
     def object_id(self, position: int) -> str:
-        return self.services[position].id
+        return EVERYTHING.name if (service := self._rows[position]) is None else service.id
 
     def row_fields(self, position: int) -> tuple[str, ...]:
-        one = self.services[position]
+        if (one := self._rows[position]) is None:
+            return (EVERYTHING.name,)
         return one.name, f"{one.running}/{one.wanted}", one.mode, one.version, one.address or one.ports, one.text
 
     def chosen(self) -> ServiceRow | None:
-        return self.services[self.chosen_row] if self.chosen_row is not None else None
+        return self._rows[self.chosen_row] if self.chosen_row is not None else None
+
+    @property
+    def output_source(self) -> Target | None:
+        """The selected row as a source of output."""
+        if (service := self.chosen()) is not None:
+            return Target("service", service.name, service.id)
+        return None if self.chosen_row is None else EVERYTHING
+
+    def offer_all(self, offers_all: bool) -> None:
+        """Add or remove the row for all services, and select the first row."""
+        self.offers_all, self.chosen_id, self.cursor = offers_all, "", 0
+
+    def select_new_crash(self, view: View, *, may_move: bool) -> None:
+        """Select a service that has just crashed, unless the user has chosen one or an earlier crash is selected."""
+        crashed = [service.id for service in view.picture.services if has_crashed(service, view.picture)]
+        new, self._crashed = [id for id in crashed if id not in self._crashed], set(crashed)
+        is_free = self.chosen_id in ("", EVERYTHING.name, self._selected_for_crash) and self.chosen_id not in crashed
+        if new and is_free and may_move:
+            self.count = self.load(view)
+            if (position := self.position_of(new[0])) is not None:
+                self._choose(position)
+                self._selected_for_crash = self.chosen_id
+
+    def action_move(self, rows: int) -> None:
+        self._selected_for_crash = ""
+        super().action_move(rows)
 
     def empty_text(self) -> str:
         if self.view is not None and not self.view.picture.can.is_local:
@@ -118,14 +164,16 @@ class ServiceList(ListPane):
         return pen.write("state", "quiet").line()
 
     def row(self, position: int, width: int) -> Line:
-        service = self.services[position]
-        glyph, ink = service_glyph_and_ink(service)
         assert self.view is not None
         picture, pen = self.view.picture, Pen(width).write(*self.cursor_marker(position))
+        if (service := self._rows[position]) is None:
+            return pen.skip(2 if self._is_table else 3).write(EVERYTHING.name).line()
+        glyph, ink = service_glyph_and_ink(service)
         if not self._is_table:
             return program_line(service, picture, (glyph, ink), pen, with_usage=self._has_usage)
         pen.write(f"{glyph} ", ink)
-        continues = position > self.top and self.services[position - 1].stack == service.stack
+        above = self._rows[position - 1] if position > self.top else None
+        continues = above is not None and above.stack == service.stack
         stack = ("│" if service.stack else "", "faint") if continues else (service.stack or "–", "title")
         self._write_names(pen, stack, (service.short_name, service_ink(service.ink)))
         values = {

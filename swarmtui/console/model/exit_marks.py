@@ -1,0 +1,48 @@
+"""Words the lines that mark each exit and restart of a task in its output."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import attrs
+
+from swarmtui.console.model.services import TaskRow
+from swarmtui.objects.states import TaskState
+
+
+@attrs.frozen
+class Mark:
+    """A line about a task, drawn in the style `ink`. If it `is_start`, it belongs above all output of the task."""
+
+    task_id: str
+    time: float
+    text: str
+    ink: str
+    is_start: bool = False
+
+
+def marks_of(tasks: Sequence[TaskRow]) -> list[Mark]:
+    """Return the marks of these started tasks, which are ordered newest first within each slot."""
+    oldest = {task.name: task.id for task in tasks}
+    marks = []
+    for task in tasks:
+        is_restart = task.restarts or task.id != oldest[task.name]
+        if is_restart and task.since and task.state is not TaskState.REJECTED:
+            marks.append(Mark(task.id, task.since, "restarted", "good", is_start=True))
+        if ending := _ending(task):
+            marks.append(Mark(task.id, task.since, *ending))
+    return marks
+
+
+def _ending(task: TaskRow) -> tuple[str, str] | None:
+    """Return how the task ended and the style for it, or None if it has not."""
+    match task.state:
+        case TaskState.COMPLETE:
+            return "exited with code 0", "strong"
+        case TaskState.FAILED:
+            return f"exited with code {task.exit_code}" if task.exit_code else f"failed: {task.error}", "bad"
+        case TaskState.REJECTED:
+            return f"could not start: {task.error}", "bad"
+        case TaskState.SHUTDOWN:
+            return "stopped", "strong"
+    return (f"lost with {task.node}", "bad") if task.is_lost else None

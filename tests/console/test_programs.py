@@ -1,0 +1,134 @@
+"""The services layout as a screen for a Procfile: the selection, its output, and the keys that act on both."""
+
+import attrs
+import pytest
+
+from swarmtui.console.model.exit_marks import Mark, marks_of
+from swarmtui.console.model.observations import TaskUsage, UsageSeen
+from swarmtui.console.model.output_book import OutputBook
+from swarmtui.console.model.services import Override
+from swarmtui.console.panes.program_list import state_text
+from swarmtui.objects.states import TaskState
+from swarmtui.wire.task_calls import OutputLine, OutputLines
+from tests.console.driver import press, wait_for_text
+
+
+def followed(cluster) -> set[str]:
+    return {cluster.tasks[task].service_name for _, task in cluster.followed}
+
+
+def crash(cluster, service: str) -> None:
+    task = next(task for task in cluster.tasks.values() if task.service_name == service)
+    cluster.change(task, TaskState.FAILED, "task: non-zero exit (1): KeyError")
+    task = cluster.tasks[task.id]
+    cluster.tasks[task.id] = attrs.evolve(task, status=attrs.evolve(task.status, exit_code=1))
+    cluster.emit_records()
+
+
+def test_the_output_follows_the_selection_under_a_row_for_all_services(ui):
+    async def scene(app, cluster, pilot):
+        assert "▸   all services" in await press(app, pilot, "v")
+        assert followed(cluster) == {"agent", "flaky", "ticker", "web"}
+        assert "Output: flaky" in await press(app, pilot, "down", "down")
+        assert followed(cluster) == {"flaky"}
+        app.run_typed_command(["logs", "web"])
+        assert "Output: web" in await press(app, pilot)
+        assert "Output: flaky" in await press(app, pilot, "2")
+        assert "Output: all services" in await press(app, pilot, "home", "R")
+        assert not cluster.ran
+
+    ui(scene)
+
+
+@pytest.mark.parametrize(("keys", "selected"), [((), "flaky"), (("down",), "agent"), (("l",), None)])
+def test_a_crash_is_selected_unless_the_user_is_busy_with_something_else(ui, keys, selected):
+    async def scene(app, cluster, pilot):
+        await press(app, pilot, "v")
+        await press(app, pilot, *keys)
+        crash(cluster, "flaky")
+        await press(app, pilot)
+        crash(cluster, "ticker")  # the next R must not hit another service than the one that the user saw
+        screen = await press(app, pilot)
+        assert getattr(app.main_screen.service_list.chosen(), "name", None) == selected
+        if selected == "flaky":
+            assert "R restart flaky" in screen
+            assert "── exited with code 1" in screen
+            assert "Output: all services" in await press(app, pilot, "home")
+
+    ui(scene)
+
+
+def test_the_output_is_paged_and_cleared_from_the_list(ui):
+    async def scene(app, cluster, pilot):
+        await press(app, pilot, "v", "down", "down")
+        cluster.print_lines(*(f"line {number}." for number in range(100)))
+        await wait_for_text(app, pilot, "line 99.")
+        screen = await press(app, pilot, "pageup")
+        assert "line 70." in screen
+        assert "line 99." not in screen
+        assert "line 99." in await press(app, pilot, "G")
+        assert "line 99." not in await press(app, pilot, "z")
+        await press(app, pilot, "up")
+        screen = await press(app, pilot, "down")
+        assert "Output: flaky" in screen
+        assert "GET /" not in screen
+
+    ui(scene)
+
+
+def test_standard_error_is_not_drawn_as_a_failure(ui):
+    async def scene(app, cluster, pilot):
+        await press(app, pilot, "v", "end")
+        output = app.main_screen.output_view
+        position = next(at for at, (row, _, _) in enumerate(output.rows) if row.error)
+        assert not {"error", "bad"} & {ink for _, ink in output.row(position, 80)}
+
+    ui(scene)
+
+
+@pytest.mark.parametrize(
+    ("changes", "text"),
+    [
+        ({}, None),
+        ({"state": TaskState.COMPLETE, "exit_code": 0}, "exited with code 0"),
+        ({"state": TaskState.FAILED, "exit_code": 3}, "exited with code 3"),
+        ({"state": TaskState.FAILED, "error": "unhealthy"}, "failed: unhealthy"),
+        ({"state": TaskState.REJECTED, "error": "no such file"}, "could not start: no such file"),
+        ({"state": TaskState.SHUTDOWN}, "stopped"),
+        ({"override": Override.LOST, "node": "n3"}, "lost with n3"),
+    ],
+)
+def test_every_end_of_a_task_has_a_mark(observed, changes, text):
+    task = attrs.evolve(observed.picture().tasks[0], **changes)
+    assert [mark.text for mark in marks_of([task])] == ([text] if text else [])
+
+
+def test_a_restart_is_marked_above_the_first_line_of_the_new_task(observed):
+    old = attrs.evolve(observed.picture().tasks[0], state=TaskState.FAILED, exit_code=1, since=2.0, past=True)
+    new = attrs.evolve(old, id="new", state=TaskState.RUNNING, exit_code=None, since=5.0, past=False)
+    book = OutputBook()
+    for mark in marks_of([new, old]) * 2:
+        book.add_mark(mark)
+    book.add(OutputLines("new", (OutputLine(4.0, "stdout", "hello"), OutputLine(4.5, "stdout", "again"))))
+    book.add(OutputLines(old.id, (OutputLine(1.0, "stdout", "bye"),)))
+    assert [row.text for row in book.rows] == ["bye", "exited with code 1", "restarted", "hello", "again"]
+
+
+def test_cleared_lines_and_marks_stay_away_when_they_are_read_again():
+    book, old = OutputBook(), OutputLine(1.0, "stdout", "old")
+    for lines in ((old,), (old, OutputLine(3.0, "stdout", "new"))):
+        book.clear()
+        book.reset("web")
+        book.set_label("a", "web", 0)
+        book.add_mark(Mark("a", 2.0, "stopped", "quiet"))
+        book.add(OutputLines("a", lines))
+    assert [row.text for row in book.rows] == ["new"]
+
+
+@pytest.mark.parametrize(("is_closed", "text"), [(None, "running"), (True, "running"), (False, ":5000")])
+def test_a_procfile_port_is_shown_only_if_something_listens_on_it(observed, is_closed, text):
+    service = attrs.evolve(observed.picture().service("ticker"), ports=":5000", is_port_assigned=True)
+    (task,) = observed.picture().tasks_by_service["ticker"]
+    if is_closed is not None:
+        observed.cluster.emit(UsageSeen((TaskUsage(task.id, 0.0, 0, is_closed),)))
+    assert state_text(service, observed.picture()) == text
