@@ -58,7 +58,7 @@ MAIN_SCREEN_ACTIONS = frozenset(
     {
         "dev_key", "custom_key", "submit", "pace", "partition", "show_pane", "show_details", "toggle_hold", "filter",
         "show_output", "show_all", "command", "escape", "step_to_event", "to_landmark", "go_to_time", "set_marker",
-        "record", "sort", "text_key", "help", "leave", "theme", "explain", "election",
+        "record", "sort", "text_key", "help", "leave", "theme", "explain", "election", "replay_election",
     }
 )  # fmt: skip
 
@@ -340,6 +340,9 @@ class ConsoleApp(ShareableApp):
 
     def action_to_landmark(self, direction: int) -> None:
         self._history_keys.jump_to_landmark(direction)
+
+    def action_replay_election(self) -> None:
+        self._history_keys.replay_election()
 
     def action_go_to_time(self) -> None:
         self._history_keys.prompt_for_time()

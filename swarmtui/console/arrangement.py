@@ -18,6 +18,8 @@ LIST_ROWS_MIN = 8
 STORY_ROWS_MIN, STORY_ROWS = 2, 5
 WIDE_LOWER_ROWS_MIN = 2 * STORY_ROWS + 1  # what the wide layout needs below the log
 
+RETELLING_ROWS_MAX = 14
+
 Regions = dict[int, Region]
 
 
@@ -44,12 +46,15 @@ class Needs:
     services: int | None
     program_list_width: int
     notice: int
+    is_retold: bool = False  # whether an election is being played again
 
 
 def arrange(needs: Needs) -> Regions:
     area = Region(0, 0, needs.width, needs.height)
     if needs.is_full:
         return {needs.active: area}
+    if needs.is_retold:
+        return _arrange_retelling(needs, area)
     if needs.layout is Layout.RAFT:
         is_roomy = _rows_below_log(needs) >= WIDE_LOWER_ROWS_MIN
         arrange_raft = _arrange_wide_raft if needs.width >= WIDE and is_roomy else _arrange_narrow_raft
@@ -103,8 +108,8 @@ def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
     if needs.lists_entries:
         log = max(log, area.height - needs.nodes[-1] - 2 * STORY_ROWS - 2)
     regions, area = stack_panes(area, [(NODES, needs.nodes[-1]), (RAFT, log)])
-    story = min(area.height // 2, max(STORY_ROWS + (5 if is_spacious else 2), (needs.services or 0) + TABLE_EDGES))
-    writes = 0 if needs.active in (TASKS, OUTPUT, EVENTS) else 7 if is_spacious else 5
+    story = min(area.height // 2, max(STORY_ROWS + (7 if is_spacious else 2), (needs.services or 0) + TABLE_EDGES))
+    writes = 0 if needs.active in (TASKS, OUTPUT, EVENTS) else 5
     if area.height - story - writes < STORY_ROWS:
         writes = int(bool(writes) and area.height - story > STORY_ROWS)
     lower = TASKS if needs.active == TASKS else needs.lower
@@ -112,6 +117,15 @@ def _arrange_wide_raft(needs: Needs, area: Region) -> Regions:
     if needs.services is not None or needs.active == SERVICES:
         regions[STORY], regions[SERVICES] = regions[STORY].split_vertical(area.width // 2)
     return regions
+
+
+def _arrange_retelling(needs: Needs, area: Region) -> Regions:
+    """Place the steps of an election right below the cards that they are about, and the log if there is room."""
+    nodes = max(1, min(needs.nodes[-1], area.height - STORY_ROWS_MIN))
+    log = needs.managers + TABLE_EDGES
+    story = area.height - nodes - log
+    story = min(story, RETELLING_ROWS_MAX) if story >= STORY_ROWS_MIN else area.height
+    return stack_panes(area, [(NODES, nodes if nodes >= needs.nodes[0] else 1), (STORY, story), (RAFT, area.height)])[0]
 
 
 def _arrange_services(needs: Needs, area: Region) -> Regions:

@@ -30,6 +30,7 @@ from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.key_bar import KeyBar
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.log_grid import LogGrid
+from swarmtui.console.panes.node_cards import has_fresh_election
 from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.panes.output_view import OutputView
 from swarmtui.console.panes.program_list import program_list_width
@@ -141,7 +142,10 @@ class ClusterScreen(Screen[None]):
         self._arrange()
         for widget in (self.status, self.nodes, *self.panes.values(), self.writes, self.too_small, self.menu):
             widget.show(view)
-        self.story.hint = self._kill_leader_hint(picture) if self.shows_hint and not view.watch else ()
+        self.key_bar.offers_replay = self.shows_hint and view.held_at is None and has_fresh_election(picture)
+        self.story.hint = self._replay_hint() if self.key_bar.offers_replay else ()
+        if self.shows_hint and not view.watch and not self.story.hint:
+            self.story.hint = self._kill_leader_hint(picture)
         self.story.show(view)
         self._clear_stale_notifications(view)
         self.key_bar.is_output = current_pane is self.output_view
@@ -156,6 +160,10 @@ class ClusterScreen(Screen[None]):
     def _output_key_hints(self) -> list[Span]:
         keys = (("pgup", "scroll"), (shown_key(KEY_BY_ID["output.clear"], self.key_bar.custom_keys), "clear"))
         return [span for key, word in keys if key for span in ((f" {key}", "key"), (f" {word} ", "quiet"))]
+
+    def _replay_hint(self) -> Line:
+        key = shown_key(KEY_BY_ID["time.election"], self.key_bar.custom_keys)
+        return ((" Too fast? Press ", ""), (key, "key"), (" to watch the election again, slowly.", "")) if key else ()
 
     def _kill_leader_hint(self, picture: Picture) -> Line:
         """Return the hint that suggests killing the leader, which is shown until the first fault."""
@@ -237,20 +245,22 @@ class ClusterScreen(Screen[None]):
         picture, screen = view.picture, self.app.size
         width, height = self._body.size if self._body.size else (screen.width, screen.height - 2)
         has_notice = self.pane_layout is not Layout.RAFT or picture.has_warnings
+        is_retold = view.retelling is not None  # then the cards and the story must be in sight
         return Needs(
-            layout=self.pane_layout,
+            layout=Layout.RAFT if is_retold else self.pane_layout,
             width=width,
             height=height,
-            active=self.active,
+            active=RAFT if is_retold else self.active,
             lower=self._lower,
-            is_full=self.is_full,
+            is_full=self.is_full and not is_retold,
             nodes=self.nodes.height_range(picture, width, screen.height),
             shows_nodes=len(picture.nodes) > 1 and self.status.shows_raft,
             is_at_nodes=self._wants_nodes,
             managers=len(picture.managers),
-            lists_entries=self.log_grid.shows_list,
-            services=None if self.hides_services else len(picture.services),
+            lists_entries=self.log_grid.shows_list and not is_retold,
+            services=None if self.hides_services or is_retold else len(picture.services),
             program_list_width=program_list_width(picture, width),
+            is_retold=is_retold,
             notice=self.story.notice_height(view, width) if has_notice else 0,
         )
 

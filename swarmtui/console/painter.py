@@ -41,6 +41,7 @@ class Painter:
             return  # the timer may fire before mounting and during shutdown
         self._state.drain_buffer()
         self._state.travel.tick()
+        self._state.election_player.tick()
         self._ticks += 1
         try:
             self._state.recorder.flush()

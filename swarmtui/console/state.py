@@ -8,6 +8,7 @@ from pathlib import Path
 from swarmtui.console.backend import Backend
 from swarmtui.console.clock import Clock
 from swarmtui.console.drawing.ink import needs_ascii
+from swarmtui.console.election_player import ElectionPlayer
 from swarmtui.console.feed import Buffer
 from swarmtui.console.history.recorder import Recorder
 from swarmtui.console.history.travel import Travel
@@ -46,6 +47,7 @@ class ConsoleState:
         self.buffer = Buffer()
         self.output_follower = OutputFollower(backend, self.model.output)
         self.travel = Travel(self.model, self.now, utc=utc)
+        self.election_player = ElectionPlayer(self.now)
         self.recorder = Recorder(self.model)
         self.pending_commands: set[Invocation] = set()  # commands that are running or awaiting confirmation
         self._echo = ("", "echo", 0.0)  # (command line, style, time)
@@ -100,6 +102,7 @@ class ConsoleState:
             utc=self.utc,
             echo=echo,
             echo_ink=ink,
+            retelling=self.election_player.retelling,
         )
 
     def live_picture(self) -> Picture:

@@ -41,12 +41,12 @@ VARIABLE_DEFAULTS: Mapping[str, str] = {
     "alert-ink": "#0d1014",
     "cursor": "#1c3050",
     "term-ink": "#0d1014",
-    "term-0": "#4aa8ff",
-    "term-1": "#e2b8ff",
+    "term-0": "#f0bfff",
+    "term-1": "#4aa8ff",
     "term-2": "#3fd0d4",
-    "term-3": "#a08cff",
-    "term-4": "#d5e0ea",
-    "term-5": "#dd6bf5",
+    "term-3": "#dd6bf5",
+    "term-4": "#a08cff",
+    "term-5": "#00d4ff",
     **{
         f"service-{number}": colour
         for number, colour in enumerate(

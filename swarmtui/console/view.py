@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 import attrs
 
+from swarmtui.console.model.election_steps import Step
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.output_book import OutputBook
@@ -35,6 +36,18 @@ class TimeView:
 
 
 @attrs.frozen
+class Retelling:
+    """An election that is played again. The view shows the moment of the step at `position`."""
+
+    steps: Sequence[Step]
+    position: int
+
+    @property
+    def step(self) -> Step:
+        return self.steps[self.position]
+
+
+@attrs.frozen
 class View:
     """Everything that the panes need for one frame.
 
@@ -59,6 +72,7 @@ class View:
     utc: bool = False
     echo: str = ""
     echo_ink: str = "echo"
+    retelling: Retelling | None = None
 
 
 class HeldView:

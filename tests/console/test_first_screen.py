@@ -394,3 +394,11 @@ def test_panes_fill_the_screen_without_overlap(data, layout: Layout, width: int,
     assert {NODES, active} <= regions.keys()
     assert sum(region.area for region in regions.values()) == width * height
     assert not any(one is not other and one.overlaps(other) for one in regions.values() for other in regions.values())
+
+
+def test_the_first_page_of_the_help_lists_keys(ui):
+    async def scene(app, cluster, pilot):
+        screen = await press(app, pilot, "question_mark")
+        assert all(text in screen for text in ("kill with SIGKILL", "start or restart", "heal all faults"))
+
+    ui(scene)

@@ -194,7 +194,15 @@ def test_all_terms_have_clearly_different_colours(name: str, shown) -> None:
     values = next(theme for theme in load_themes().themes if theme.name == name).variables
     colours = {number: rgb_to_lab(shown(Color.parse(values[f"term-{number}"]))) for number in range(6)}
     for one, other in itertools.combinations(colours, 2):
-        assert math.dist(colours[one], colours[other]) >= (30 if other - one in (1, 5) else 20), (one, other)
+        assert math.dist(colours[one], colours[other]) >= (20 if other - one == 3 else 30), (one, other)
+
+
+@pytest.mark.parametrize("name", sorted(SHIPPED - {"mono"}))
+def test_no_term_looks_like_plain_text(name: str) -> None:
+    theme = next(theme for theme in load_themes().themes if theme.name == name)
+    text = rgb_to_lab(Color.parse(theme.foreground))
+    for number in range(6):
+        assert math.dist(rgb_to_lab(Color.parse(theme.variables[f"term-{number}"])), text) >= 25, number
 
 
 @pytest.mark.parametrize("name", sorted(SHIPPED - {"mono"}))

@@ -21,7 +21,7 @@ from tests.docs.screen_image import image_of
 
 FILE = IMAGES / "demo.gif"
 BYTES_MAX = 1_500_000
-SECONDS_MAX = 20
+SECONDS_MAX = 40
 SIZE = (100, 30)
 FRAME_S = 0.2
 COLOURS = 255  # one more is needed for the pixels that a frame leaves unchanged
@@ -31,10 +31,16 @@ Frame = tuple[float, list[Strip]]
 
 
 async def play(console: Console, real: RealCluster) -> None:
-    """Kill the leader, cut off the next one, and heal."""
+    """Kill the leader, play the election again, cut off the next leader, and heal."""
     await asyncio.sleep(2)
+    term = console.picture.leadership.term
     await console.pilot.press("K")
-    await asyncio.sleep(4.5)
+    await console.until("the election", lambda picture: picture.leadership.term > term)
+    await asyncio.sleep(2.5)
+    await console.pilot.press("i")
+    assert console.app.state.held_view is not None, "the election is not being played"
+    await console.until("the end of the replay", lambda _: console.app.state.held_view is None)
+    await asyncio.sleep(1)
     await asyncio.to_thread(real.run, "partition", "leader")
     await asyncio.sleep(5)
     await console.pilot.press("H")

@@ -12,6 +12,7 @@ from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.history.journals import prepend_journals
 from swarmtui.console.history.travel import NoSuchMoment
+from swarmtui.console.model.election_steps import election_steps
 from swarmtui.console.model.observations import EventSeen
 from swarmtui.console.terminal.screen_files import unused_paths
 
@@ -41,6 +42,17 @@ class HistoryKeys:
 
     def jump_to_landmark(self, direction: int) -> None:
         self._move_view(partial(self._state.travel.jump_to_landmark, direction))
+
+    def replay_election(self) -> None:
+        """Play the last election up to the moment shown or, while one is playing, start it over."""
+        self._state.drain_buffer()
+        player, held = self._state.election_player, self._state.held_view
+        if player.retelling is not None:
+            self._move_view(player.restart)
+        elif steps := election_steps(self._context.view().events):
+            self._move_view(partial(player.play, self._state.travel, steps, None if held is None else held.moment))
+        else:
+            self._app.notify("the events up to this time include no election with a winner")
 
     def prompt_for_time(self) -> None:
         again = f"; enter: {self._last_typed}" if self._last_typed else ""

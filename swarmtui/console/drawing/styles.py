@@ -14,7 +14,7 @@ from textual.color import Color
 from swarmtui.console.drawing.ink import CHANGED, LITERAL_INK, TERM_INKS
 from swarmtui.console.model.service_book import SERVICE_INKS
 
-CELL_STRENGTH, TINT_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.8  # opacity of a Raft term's colour
+CELL_STRENGTH, TINT_STRENGTH, DIM_STRENGTH, FADED_STRENGTH = 0.34, 0.16, 0.5, 0.8  # opacity of a Raft term's colour
 
 
 @attrs.frozen
@@ -37,6 +37,7 @@ def _styles_for_term(term: str) -> dict[str, Ink]:
         f"{term}-fill": Ink("term-ink", term, bold=True),
         f"{term}-cell": Ink("foreground", term, strength=CELL_STRENGTH),
         f"{term}-tint": Ink(term, term, bold=True, strength=TINT_STRENGTH),
+        f"{term}-dim": Ink(term, strength=DIM_STRENGTH),
         f"{term}-faded": Ink(term, strength=FADED_STRENGTH),
     }
 

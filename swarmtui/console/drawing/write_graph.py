@@ -34,7 +34,7 @@ def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
             if second.is_outage:
                 cells.append((" ", "") if row else ("╳", "bad"))
             elif height > 0:
-                cells.append((BARS[min(steps, height)], term_ink(second.term)))
+                cells.append((BARS[min(steps, height)], f"{term_ink(second.term)}-dim"))
             else:
                 cells.append((" ", "") if row else ("·" if second.writes is None else "_", "frame"))
         lines.append(merge_spans(cells))

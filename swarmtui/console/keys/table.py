@@ -138,6 +138,7 @@ TEXT_KEYS: tuple[Key, ...] = (
     ),
 )
 TIME_KEYS: tuple[Key, ...] = (
+    Key("time.election", "i", "i", "replay_election", "replay", "play the last election again, slowly"),
     Key("time.back", "left_square_bracket", "[  ]", "step_to_event(-1)", "", "previous or next event"),
     Key("time.on", "right_square_bracket", "", "step_to_event(1)", "", ""),
     Key(
@@ -211,7 +212,7 @@ def unavailable_actions(capabilities: Capabilities) -> frozenset[str]:
         ids += ("target.kill", "target.stop", "target.pause", "node.partition")
         ids += ("fault.undo", "fault.heal", "pace.slower", "pace.faster")
     if not capabilities.shows_raft:
-        ids += ("view.why", "view.election", "pane.raft")
+        ids += ("view.why", "view.election", "time.election", "pane.raft")
     if not capabilities.is_local:
         ids += ("service.deploy", "service.attach", "service.browse")
     return frozenset(KEY_BY_ID[id].action for id in ids)

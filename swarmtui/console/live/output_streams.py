@@ -15,7 +15,7 @@ from swarmtui.console.model.observations import OutputSeen
 from swarmtui.wire.rpc import CallFailed
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLines, TaskOutput
 
-OUTPUT_TAIL_MIN = 200  # earlier lines to fetch per task; a few tasks share OUTPUT_TAIL_MAX
+OUTPUT_TAIL = 200  # earlier lines to fetch per task; more if there are few tasks
 RETRY_S = 1.0
 
 
@@ -54,7 +54,7 @@ class OutputStreams:
         place, sharing = ReadPosition(0.0), max(1, len(self._wanted))
         with scope:
             while True:
-                tail = OUTPUT_TAIL_MAX if place.count else max(OUTPUT_TAIL_MIN, OUTPUT_TAIL_MAX // sharing)
+                tail = OUTPUT_TAIL_MAX if place.count else max(OUTPUT_TAIL, OUTPUT_TAIL_MAX // sharing)
                 call = TaskOutput(task_id, follow=True, tail=tail, since=place.time)
                 try:
                     async for lines in self._cluster.stream(node, call):

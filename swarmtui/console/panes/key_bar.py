@@ -52,6 +52,7 @@ ALL_SERVICES_KEYS = _keys_with_ids("view.output", "service.deploy", "view.hold")
 SEARCH_KEYS = _keys_with_ids("text.next", "text.previous")
 ALWAYS = _keys_with_ids("app.command", "app.help", "app.leave")
 EXPLAIN = KEY_BY_ID["view.why"]
+REPLAY = KEY_BY_ID["time.election"]
 HEAL = KEY_BY_ID["fault.heal"]
 
 
@@ -64,6 +65,7 @@ class KeyBar(LineWidget):
         self.has_rows = False  # whether the current pane has rows to select
         self.is_output = False  # whether the current pane is Output
         self.is_at_all_services = False
+        self.offers_replay = False
         self.is_searching = False
         self.shows_raft = False
         self.custom_keys: Sequence[CustomKey] = ()
@@ -95,6 +97,8 @@ class KeyBar(LineWidget):
             yield from (self._key_hint(key, key.bar, view) for key in SEARCH_KEYS)
         if view.picture.faults:
             yield self._key_hint(HEAL, HEAL.bar, view)
+        if self.offers_replay:
+            yield self._key_hint(REPLAY, REPLAY.bar, view)
         yield from ((custom.shown, custom.label) for custom in self.custom_keys if custom.built_in is None)
         if self.is_output or target is None:
             if self.has_rows:

@@ -24,6 +24,7 @@ from swarmtui.objects.older_wording import without_condition
 NAME_WIDTH_MAX = 10
 NOTE_WIDTH = 16
 WORDS_FROM_WIDTH = 110
+HALF_FROM_WIDTH = 140  # from here on, more boxes would only repeat what the logs agree on
 WORDS_GAP = 2
 WORDS_DEPTH = 60  # how many of the newest entries are described
 NEWEST_MIN = 3  # columns reserved for the newest entries
@@ -50,7 +51,7 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
     if view.held_at is None:
         answering = [node.name for node in managers if node.condition.is_responding]
         end = min(end, max(previous_end, book.last_index_to_show(answering)))
-    words_width = width * 3 // 8 if width >= WORDS_FROM_WIDTH else 0
+    words_width = width // 2 if width >= HALF_FROM_WIDTH else width * 3 // 8 if width >= WORDS_FROM_WIDTH else 0
     boxes_width = width - words_width
     labels = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
     cell = box_width(max((node.term for node in managers), default=0))
@@ -122,6 +123,8 @@ def _boxes_at_index(book: LogBook, picture: Picture, index: int) -> list[Box]:
         ]
     if row.committed and only_minority_has_entry():  # the other nodes' reports have not arrived yet
         boxes = [Box(Entry.UNCOMMITTED, box.term) if box.entry is Entry.COMMITTED else box for box in boxes]
+    if all(box.entry is Entry.COMMITTED for box in boxes):
+        return [Box(Entry.COMMITTED, box.term, is_everywhere=True) for box in boxes]
     return boxes
 
 

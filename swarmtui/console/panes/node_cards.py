@@ -28,6 +28,13 @@ NOT_RUNNING = {Override.PAUSED: "paused", Override.STOPPED: "stopped"}
 AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tasks"}
 
 
+def has_fresh_election(picture: Picture) -> bool:
+    """Whether the leader took over from another a short while ago."""
+    since = picture.leadership.since
+    is_successor = picture.can.shows_raft and len(picture.managers) > 1 and len(picture.leaders) > 1
+    return is_successor and since is not None and picture.now - since < VOTES_SHOWN_S
+
+
 def build_card(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_selected: bool) -> Card:
     """Build a node's card. `room` is the (width, rows) available for its tasks."""
     condition = node.condition

@@ -70,6 +70,11 @@ class NodeStrip(FramedPane, can_focus=True):
     def _highlighted_name(self) -> str:
         return self.chosen if self.is_current_pane else ""
 
+    def _is_highlighted(self, node: NodeRow) -> bool:
+        """Whether the node is selected or, while an election is played again, acts in the step shown."""
+        retelling = None if self.view is None else self.view.retelling
+        return node.name == self._highlighted_name if retelling is None else node.name in retelling.step.nodes
+
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         picture = view.picture
         self._places, self._cursor_line = {}, None
@@ -86,8 +91,7 @@ class NodeStrip(FramedPane, can_focus=True):
         spare = max(0, height - CARD_ROWS - 1 - bool(workers))
         room = text_width(card_width), min(spare, TASK_ROWS)
         cards = [
-            [build_card(node, picture, room, is_selected=node.name == self._highlighted_name) for node in side]
-            for side in sides
+            [build_card(node, picture, room, is_selected=self._is_highlighted(node)) for node in side] for side in sides
         ]
         wrapped = (wrap_words(card.tasks, *room) for side in cards for card in side if card.tasks)
         task_rows = min(spare, max(map(len, wrapped), default=0))
@@ -123,7 +127,7 @@ class NodeStrip(FramedPane, can_focus=True):
         """Draw the nodes on one line, starting at the selected node if it would otherwise not fit."""
         pen = Pen(width).write(f" {title} ", "quiet")
         room = pen.room // len(nodes) if with_tasks else 0
-        entries = [_node_spans(node, picture, room, is_selected=node.name == self._highlighted_name) for node in nodes]
+        entries = [_node_spans(node, picture, room, is_selected=self._is_highlighted(node)) for node in nodes]
         at = next((at for at, node in enumerate(nodes) if node.name == self.chosen), 0)
         first = at if sum(map(line_width, entries[: at + 1])) > pen.room - len(" +99") else 0
         for position in range(first, len(nodes)):

@@ -9,6 +9,7 @@ from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten
 from swarmtui.console.model.picture import Banner, Connection, FaultRow, Picture
 from swarmtui.console.panes.framed_pane import FramedPane
+from swarmtui.console.panes.retelling_rows import retelling_rows
 from swarmtui.console.view import View
 from swarmtui.util.durations import clock_text, format_age
 
@@ -30,6 +31,11 @@ class Story(FramedPane):
         self._dismissed_since = 0.0
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
+        if view.retelling is not None:
+            if height < FRAMED_ROWS_MIN:
+                return retelling_rows(view.retelling, width, height)
+            rows = retelling_rows(view.retelling, width - FRAME_CELLS, height - FRAME_CELLS)
+            return self.draw_framed(rows, (width, height), "What happened")
         if height < FRAMED_ROWS_MIN:
             return self.rows(view, width, height)
         room = height - FRAME_CELLS - bool(self.hint)

@@ -75,6 +75,8 @@ def history_label(view: View, time: TimeView) -> Span:
 
 def frame_title(view: View) -> str:
     """Return the title of the screen's frame, which describes the last event up to the moment shown."""
+    if (retelling := view.retelling) is not None:
+        return one_line(f"Election in slow motion, step {retelling.position + 1} of {len(retelling.steps)}")
     event = None if view.time is None else view.time.event
     if event is None:
         return ""
