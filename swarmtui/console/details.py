@@ -10,6 +10,7 @@ from swarmtui.console.keys.commands import Target
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceRow, TaskRow
+from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.columns import format_usage
 from swarmtui.console.panes.task_list import task_appearance
 from swarmtui.objects.records import Service
@@ -31,6 +32,8 @@ def _target_lines(target: Target, picture: Picture, utc: bool, is_shared: bool) 
         return _service_lines(service, picture, is_shared or not picture.can.is_local)
     if target.kind == "task" and (task := picture.task(target.id)) is not None:
         return _format_fields(_task_fields(task, picture, utc))
+    if target == EVERYTHING:
+        return _format_fields([(service.name, service.text) for service in picture.services])
     return [f"{target.name} no longer exists"]
 
 

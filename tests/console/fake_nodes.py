@@ -296,6 +296,6 @@ class ScriptedNodes:
             for service in self.services
         )
 
-    def change(self, task: Task, state: TaskState, error: str = "") -> None:
-        status = attrs.evolve(task.status, state=state, timestamp=self.now, error=error)
+    def change(self, task: Task, state: TaskState, error: str = "", exit_code: int | None = None) -> None:
+        status = attrs.evolve(task.status, state=state, timestamp=self.now, error=error, exit_code=exit_code)
         self.tasks[task.id] = attrs.evolve(task, status=status)

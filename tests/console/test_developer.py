@@ -41,6 +41,7 @@ def test_a_bad_deploy_is_diagnosed_and_rolled_back_without_leaving_the_console(t
             cluster, "up", 120, 35, SHELL="/bin/sh", BROWSER=browser, XDG_CONFIG_HOME=str(tmp_path / "own")
         ) as terminal:
             terminal.type("", "2 running", " MB", "job done", f":{port}")
+            terminal.type("j", "Output: web")
             file.write_text(FILE.format(version="v2", port=port))
             terminal.type("U", "▌ web: update paused", "· KeyError: 'v2'")
             terminal.type("B", "web rolled back", "HEALTHY")

@@ -35,13 +35,13 @@ def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
         web = [task for task in cluster.tasks.values() if task.service_name == "web"]
         cluster.emit(UsageSeen(tuple(TaskUsage(task.id, 3.0, 20 * 2**20) for task in web)))
         await pilot.press("v", "end")
-        screen = await wait_for_text(app, pilot, "GET / 200")
+        screen = await wait_for_text(app, pilot, "Output: web")
         assert re.search(r"▸ ● web +:8080 ×5 +15% 100 MB", screen)
         await pilot.press("f")
         screen = await wait_for_text(app, pilot, "127.0.0.1:8080")
         row = next(line for line in screen.splitlines() if "127.0.0.1:8080" in line)
         assert row.split()[1:7] == ["web", "5/5", "15%", "100", "MB", "0"]
-        assert len(cluster.followed) == len(cluster.tasks)
+        assert {task for _, task in cluster.followed} == {task.id for task in web}
         await pilot.press("f", "3")
         await wait_for_text(app, pilot, "web.1")
         await pilot.press("2")

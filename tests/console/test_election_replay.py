@@ -13,7 +13,7 @@ from tests.console.scenes import run_for
 from tests.explain.test_raft import became, narrated
 
 CLOSED = Why("dial-refused", leader="n1", left_ms=400)
-LIVING = Why("living-leader", leader="n1", age_ms=80, min_ms=500)
+LIVING = Why("living-leader", voter="n3", leader="n1", age_ms=80, min_ms=500)
 
 
 def in_order(*events: Event) -> list[Event]:
@@ -75,7 +75,8 @@ def test_the_key_is_offered_after_a_kill_and_plays_the_election_on_the_cards(ui,
             screens.append(await press(app, pilot))
         assert "step 1 of" in screens[0]
         won = next(screen for screen in screens if "n3 won term" in screen)
-        assert "━ ▸ n3 ━" in won
+        assert "▸ n3" in won
+        assert "━ ▸ n3 ━" in screens[-2]
         assert "committed the first entry" in screens[-2]
         assert "PAST" not in screens[-1]
         assert not cluster.ran

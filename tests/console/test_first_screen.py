@@ -119,7 +119,7 @@ def test_earlier_faults_stay_in_the_timeline_of_a_large_screen(ui) -> None:
 def test_one_manager_shows_no_raft_until_asked_and_a_crash_once() -> None:
     async def scene(app, cluster, pilot):
         task = next(task for task in cluster.tasks.values() if task.service_name == "ticker")
-        cluster.change(task, TaskState.FAILED, "task: non-zero exit (1): KeyError: 'SMTP_HOST'")
+        cluster.change(task, TaskState.FAILED, "task: non-zero exit (1): KeyError: 'SMTP_HOST'", exit_code=1)
         cluster.tasks[task.id] = attrs.evolve(cluster.tasks[task.id], desired_state=TaskState.SHUTDOWN)
         cluster.emit_records()
         lines = await lines_after(app, cluster, pilot)
@@ -158,11 +158,12 @@ def test_colon_describes_commands_before_anything_is_typed(ui) -> None:
     ui(scene)
 
 
-def test_help_opens_with_the_legend(ui) -> None:
+def test_help_opens_with_the_keys_and_ends_with_the_legend(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("question_mark")
         await wait_for_dialog(app, pilot, TextPage)
-        assert "[3] committed" in shown(app)
+        assert all(text in shown(app) for text in ("kill with SIGKILL", "start or restart", "heal all faults"))
+        assert "[3] committed" in app.screen.text
 
     ui(scene)
 
@@ -301,6 +302,7 @@ def test_a_procfile_line_shows_its_port(size: tuple[int, int]) -> None:
         spec = attrs.evolve(service.spec, task_template=attrs.evolve(template, container_spec=program))
         cluster.services = tuple(attrs.evolve(one, spec=spec) if one is service else one for one in cluster.services)
         cluster.emit_records()
+        cluster.emit(UsageSeen(tuple(TaskUsage(id, 0.0, 0) for id in cluster.tasks)))
         await lines_after(app, cluster, pilot)
         assert re.search(r"● ticker +:5000", shown(app))
         assert bool(re.search(r"service +state +cpu +memory", shown(app))) == (size[0] == 160)
@@ -394,11 +396,3 @@ def test_panes_fill_the_screen_without_overlap(data, layout: Layout, width: int,
     assert {NODES, active} <= regions.keys()
     assert sum(region.area for region in regions.values()) == width * height
     assert not any(one is not other and one.overlaps(other) for one in regions.values() for other in regions.values())
-
-
-def test_the_first_page_of_the_help_lists_keys(ui):
-    async def scene(app, cluster, pilot):
-        screen = await press(app, pilot, "question_mark")
-        assert all(text in screen for text in ("kill with SIGKILL", "start or restart", "heal all faults"))
-
-    ui(scene)

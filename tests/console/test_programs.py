@@ -19,9 +19,7 @@ def followed(cluster) -> set[str]:
 
 def crash(cluster, service: str) -> None:
     task = next(task for task in cluster.tasks.values() if task.service_name == service)
-    cluster.change(task, TaskState.FAILED, "task: non-zero exit (1): KeyError")
-    task = cluster.tasks[task.id]
-    cluster.tasks[task.id] = attrs.evolve(task, status=attrs.evolve(task.status, exit_code=1))
+    cluster.change(task, TaskState.FAILED, "task: non-zero exit (1): KeyError", exit_code=1)
     cluster.emit_records()
 
 

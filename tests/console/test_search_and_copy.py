@@ -126,7 +126,7 @@ def test_rows_are_selected_with_the_mouse_and_a_page_is_copied(ui):
         await pilot.pause()
         await pilot.press("c")
         assert [line.split()[0] for line in app.clipboard.splitlines()] == ["agent.n1", "agent.n2", "agent.n3"]
-        await pilot.press("2", "enter")
+        await pilot.press("2", "down", "enter")
         await wait_for_text(app, pilot, "spec, without defaults")
         await pilot.press("c")
         assert "7 of 7 desired, global" in app.clipboard

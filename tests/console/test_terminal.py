@@ -19,7 +19,7 @@ def test_a_shell_ends_with_its_task(tmp_path):
             terminal.type("trap '' TERM; stty raw; echo in=$SWARMTUI_SERVICE\r", "in=idle")
             cluster.run("kill", "idle.1")
             terminal.type("", "idle.1 exited", "\nenter returns")
-            terminal.type("\r", "Output: all")
+            terminal.type("\r", "Output: idle")
     finally:
         ended(cluster)
 

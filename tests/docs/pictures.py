@@ -30,7 +30,13 @@ PROJECT = {
         "    urllib.request.urlopen('http://127.0.0.1:5000/')\n"
         "    print(f'job {job} finished')\n"
     ),
-    "mailer.py": "import os, time\ntime.sleep(8)\nraise SystemExit(os.getenv('SMTP_HOST', 'SMTP_HOST is not set'))\n",
+    "mailer.py": (
+        "import os, time\n"
+        "for mail in range(1, 9):\n"
+        "    time.sleep(1)\n"
+        "    print(f'mail {mail} queued', flush=True)\n"
+        "raise SystemExit(os.getenv('SMTP_HOST', 'SMTP_HOST is not set'))\n"
+    ),
 }
 
 

@@ -15,14 +15,14 @@ class PageKeys:
     def show_details(self) -> None:
         from swarmtui.console.details import detail_lines
 
-        target = self._screen.target
+        target = self._screen.target or self._screen.selected_output
         if target is None:
             self._app.notify(self._screen.why_no_target)
             return
         last_lines: list[str] = []
         is_shared = self._app.share is not None
         page = TextPage(
-            f"{target.kind} {target.name}",
+            f"{target.kind} {target.name}" if self._screen.target else target.name,
             lambda: detail_lines(target, self._view().picture, utc=self._state.utc, is_shared=is_shared) + last_lines,
             ascii_only=self._state.ascii_only,
         )

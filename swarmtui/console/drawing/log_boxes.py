@@ -37,7 +37,7 @@ class Box:
     entry: Entry
     term: int = 0
     is_changed: bool = False
-    is_everywhere: bool = False  # every node has committed it, so it needs no attention
+    is_pale: bool = False
 
 
 @attrs.frozen
@@ -81,7 +81,7 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
             if skip:
                 pen.write(ELISION[::-1], "quiet")
             pen.write(*((CHANGE_MARK, CHANGED) if box.is_changed else (" ", "")))
-            pen.write(*box_span(box, cell - 1, is_faded=row.is_faded, is_solid=spaced and not box.is_everywhere))
+            pen.write(*box_span(box, cell - 1, is_faded=row.is_faded, is_solid=spaced and not box.is_pale))
         if spaced and len(lines) > 1:
             lines.append((("╳" * pen.column, "error"),) if row.is_behind_wall else ())
         lines.append(pen.skip(2).write_spans(row.note).line())

@@ -97,10 +97,10 @@ class KeyBar(LineWidget):
             yield from (self._key_hint(key, key.bar, view) for key in SEARCH_KEYS)
         if view.picture.faults:
             yield self._key_hint(HEAL, HEAL.bar, view)
-        if self.offers_replay:
-            yield self._key_hint(REPLAY, REPLAY.bar, view)
+        replay = self._key_hint(REPLAY, REPLAY.bar if self.offers_replay else "", view)
         yield from ((custom.shown, custom.label) for custom in self.custom_keys if custom.built_in is None)
         if self.is_output or target is None:
+            yield replay
             if self.has_rows:
                 yield ARROWS, "select"
             elif not self.is_output:
@@ -120,6 +120,8 @@ class KeyBar(LineWidget):
             if shown and word and not is_named:
                 word, is_named = f"{word} {shorten(one_line(target.name), 14)}", True
             yield shown, word
+            if is_named:  # right after the first key for the target; `draw` drops the repetitions
+                yield replay
 
     def _key_hint(self, key: Key, label: str, view: View) -> KeyHint:
         return shown_key(key, self.custom_keys), label if key.is_offered(

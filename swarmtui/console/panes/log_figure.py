@@ -7,8 +7,9 @@ drawn as committed while it appears on only a minority of the voters.
 from __future__ import annotations
 
 import re
+import textwrap
 from collections.abc import Sequence
-from itertools import chain
+from itertools import chain, pairwise
 
 import attrs
 
@@ -57,7 +58,7 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
     cell = box_width(max((node.term for node in managers), default=0))
     room = boxes_width - labels - NOTE_WIDTH - WORDS_GAP * bool(words_width)
     indexes = shown_indexes(book, managers, end, room, cell)
-    columns = [_boxes_at_index(book, picture, index) for index in indexes]
+    columns = _pale_where_uneventful([_boxes_at_index(book, picture, index) for index in indexes])
     rows: list[BoxRow] = []
     for side in picture.sides:  # in the same order as the cards
         on_side = ((at, node) for at, node in enumerate(managers) if node.name in side)
@@ -123,9 +124,17 @@ def _boxes_at_index(book: LogBook, picture: Picture, index: int) -> list[Box]:
         ]
     if row.committed and only_minority_has_entry():  # the other nodes' reports have not arrived yet
         boxes = [Box(Entry.UNCOMMITTED, box.term) if box.entry is Entry.COMMITTED else box for box in boxes]
-    if all(box.entry is Entry.COMMITTED for box in boxes):
-        return [Box(Entry.COMMITTED, box.term, is_everywhere=True) for box in boxes]
     return boxes
+
+
+def _pale_where_uneventful(columns: Sequence[list[Box]]) -> list[list[Box]]:
+    """Keep the full colour for the columns at which the logs begin to differ, or to differ in another way."""
+    return [
+        [Box(box.entry, box.term, is_pale=True) for box in column]
+        if column == before or all(box.entry is Entry.COMMITTED for box in column)
+        else column
+        for before, column in pairwise([[], *columns])
+    ]
 
 
 def _cell_to_box(cell: Cell, row: LogRow, node: NodeRow) -> Box:
@@ -181,6 +190,10 @@ def _describe_newest_entries(book: LogBook, picture: Picture, end: int, width: i
         (index, term, text), is_longer = run[0], run[-1][0] == end - WORDS_DEPTH + 1
         more = f" (+{'many' if is_longer else len(run) - 1} similar)" if len(run) > 1 else ""
         pen = Pen(width).write(f"{index:>{len(str(end))}} ", term_ink(term))
-        shortened = shorten(one_line(without_condition(text)), max(1, pen.room - len(more)))
-        lines.append(pen.write(shortened).write(more, "quiet").line())
-    return lines
+        words, room, indent = one_line(without_condition(text)), max(1, pen.room - len(more)), pen.column
+        if len(words) > room and len(lines) + 1 < count:  # a second row, because the reason comes last
+            first = textwrap.wrap(words, room)[0]
+            lines.append(pen.write(first).line())
+            pen, words = Pen(width).move_to(indent), words[len(first) :].lstrip()
+        lines.append(pen.write(shorten(words, room)).write(more, "quiet").line())
+    return lines[:count]

@@ -53,7 +53,7 @@ def has_crashed(service: ServiceRow, picture: Picture) -> bool:
 
 
 class ServiceList(ListPane):
-    """One row for each service, grouped by stack. With `offers_all`, a first row stands for all of them."""
+    """One row for each service, grouped by stack. With `offers_all`, a first row stands for all, if there are several."""
 
     HAS_CURSOR: ClassVar[bool] = True
     SORTS = True
@@ -91,7 +91,10 @@ class ServiceList(ListPane):
             self._loaded = inputs
             self.services = sorted(row_filter(self.filter).select(picture.services, _columns), key=attrgetter("stack"))
             self.sorting.sort(self.services, lambda service: _sort_values(service, picture))
-            self._rows = [*([None] if self.offers_all and self.services and not self.filter else []), *self.services]
+            has_all_row = self.offers_all and len(self.services) > 1 and not self.filter
+            self._rows = [None, *self.services] if has_all_row else [*self.services]
+            if self.chosen_id == EVERYTHING.name and not has_all_row:
+                self.chosen_id = ""
             self._longest = {
                 field: max((len(getattr(service, field)) for service in self.services), default=0)
                 for field in ("stack", "short_name", "version", "ports")
