@@ -15,6 +15,7 @@ from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.list_pane import LEFT_BUTTON
+from swarmtui.console.panes.program_list import uses_its_port
 from swarmtui.console.view import View
 from swarmtui.health.troubles import Kind
 from swarmtui.objects.states import Availability
@@ -137,7 +138,7 @@ def key_label(key_id: str, default_label: str, target: Target | None, view: View
     if service is not None:
         if service.state is ServiceState.STOPPED and key_id.startswith("target."):
             return "start" if key_id == "target.restart" else ""
-        if key_id == "service.browse" and not service.address:
+        if key_id == "service.browse" and not (service.address and uses_its_port(service, view.picture)):
             return ""
         if key_id == "service.attach" and not (service.reads_input and service.running):
             return ""

@@ -185,7 +185,7 @@ def _describe_newest_entries(book: LogBook, picture: Picture, end: int, width: i
                 break
             runs.append([])
         runs[-1].append((index, term, text))
-    lines = []
+    lines: list[Line] = []
     for run in runs:
         (index, term, text), is_longer = run[0], run[-1][0] == end - WORDS_DEPTH + 1
         more = f" (+{'many' if is_longer else len(run) - 1} similar)" if len(run) > 1 else ""

@@ -47,15 +47,22 @@ def program_line(service: ServiceRow, picture: Picture, look: Span, pen: Pen, *,
     return pen.line()
 
 
+def uses_its_port(service: ServiceRow, picture: Picture) -> bool:
+    """Whether the service's port is worth showing. Every line of a Procfile gets one, but few listen on it."""
+    measured = (picture.usage.get(task.id) for task in picture.tasks_by_service[service.name])
+    return not service.is_port_assigned or any(usage and not usage.is_port_closed for usage in measured)
+
+
 def state_text(service: ServiceRow, picture: Picture) -> str:
     if service.trouble is not None:
         code = next((task.exit_code for task in picture.tasks_by_service[service.name]), None)
         return f"exit {code}" if code and not service.running else str(service.trouble.kind.value)
     if service.state is ServiceState.RUNNING:
         replicas = f"×{service.running}" if service.running > 1 else ""
-        measured = (picture.usage.get(task.id) for task in picture.tasks_by_service[service.name])
-        listens = not service.is_port_assigned or any(usage and not usage.is_port_closed for usage in measured)
-        return f"{service.ports.partition(' ')[0] if listens else ''} {replicas}".strip() or "running"
+        return (
+            f"{service.ports.partition(' ')[0] if uses_its_port(service, picture) else ''} {replicas}".strip()
+            or "running"
+        )
     if service.state is ServiceState.STARTING and service.wanted > 1:
         return f"{service.running}/{service.wanted}"
     return "0/0" if service.state is ServiceState.EMPTY else service.state.name.lower()

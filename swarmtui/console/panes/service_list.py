@@ -53,7 +53,7 @@ def has_crashed(service: ServiceRow, picture: Picture) -> bool:
 
 
 class ServiceList(ListPane):
-    """One row for each service, grouped by stack. With `offers_all`, a first row stands for all, if there are several."""
+    """One row for each service, grouped by stack. With `offers_all`, several get a first row for all."""
 
     HAS_CURSOR: ClassVar[bool] = True
     SORTS = True
