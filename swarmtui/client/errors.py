@@ -37,6 +37,7 @@ class TryAgain(ClientError):
     """Base class of the errors that mean that the request had no effect, and may succeed later."""
 
     exit_code = TRY_LATER
+    is_temporary = True
 
 
 class NoQuorum(TryAgain):
@@ -44,12 +45,13 @@ class NoQuorum(TryAgain):
 
     def __init__(self, reachable: int, needed: int, voters: int, *, instead: str = "", known: bool = True) -> None:
         """`instead` suggests an alternative that needs no quorum. `known` is False if managers may just be slow."""
-        super().__init__(
-            f"no quorum: {reachable} of {voters} managers reachable, {needed} needed; running tasks keep running"
-            + (f", or {instead}" if instead else "")
-            if known
-            else f"quorum unknown: {reachable} of {voters} managers responded in time, {needed} needed; try again"
-        )
+        if known:
+            problem = f"no quorum: {reachable} of {voters} managers reachable, {needed} needed"
+            advice = "running tasks keep running" + (f", or {instead}" if instead else "")
+        else:
+            problem = f"quorum unknown: {reachable} of {voters} managers responded in time, {needed} needed"
+            advice = "try again"
+        super().__init__(problem, advice=advice)
         self.reachable, self.needed, self.voters = reachable, needed, voters
 
 
@@ -61,13 +63,14 @@ class Unknown(ClientError):
     """The request timed out and its outcome is unknown: it may have taken effect, or still may."""
 
     exit_code = UNKNOWN
+    is_uncertain = True
 
 
 class NotReached(TryAgain):
     """A node is unreachable. `refused` is true if nothing is listening at its address."""
 
     def __init__(self, node: str, reason: str, *, refused: bool = False) -> None:
-        super().__init__(f"{node} is unreachable: {reason}; see swarmtui status")
+        super().__init__(f"{node} is unreachable: {reason}", advice="see swarmtui status")
         self.node = node
         self.reason = reason
         self.refused = refused

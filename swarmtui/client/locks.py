@@ -73,6 +73,7 @@ class LockLost(ClientError):
     """The lease was lost while holding or waiting for the lock. Work done under the lock may be incomplete."""
 
     exit_code = UNKNOWN
+    is_uncertain = True
 
     def __init__(self, name: str, reason: str) -> None:
         super().__init__(f"lock {name} was lost: {reason}")

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.manifest import Manifest, NodeEntry
+from swarmtui.util.errors import ErrorWithAdvice
 
 if TYPE_CHECKING:
     from swarmtui.raft.messages import SnapshotMark
@@ -19,14 +20,16 @@ if TYPE_CHECKING:
 REJOIN_ADVICE = "to use it again: swarmtui node demote {name} && swarmtui start {name} && swarmtui node promote {name}"
 
 
-def why_removed(layout: Layout, manifest: Manifest, node: NodeEntry) -> str:
-    """Return an error message if another manager's snapshot lists this manager as removed, or else ""."""
+def why_removed(layout: Layout, manifest: Manifest, node: NodeEntry) -> ErrorWithAdvice | None:
+    """Return an error if another manager's snapshot lists this manager as removed."""
     for other in manifest.managers:
         newest = _newest_snapshot(layout.node(other.name).raft_path(other)) if other.id != node.id else None
         if newest is not None and node.member_id in newest.configuration.removed:
             went_on = f"{other.name} continued without it at index {newest.index}"
-            return f"it was removed from the cluster: {went_on}; {REJOIN_ADVICE.format(name=node.name)}"
-    return ""
+            return ErrorWithAdvice(
+                f"it was removed from the cluster: {went_on}", advice=REJOIN_ADVICE.format(name=node.name)
+            )
+    return None
 
 
 def _newest_snapshot(raft: Path) -> SnapshotMark | None:

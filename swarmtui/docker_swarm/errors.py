@@ -13,12 +13,14 @@ class Unreachable(SwarmError):
     """The engine cannot be reached or does not respond."""
 
     exit_code = 4
+    is_temporary = True
 
 
 class NoLeader(SwarmError):
     """The engine responds, but the swarm has no leader."""
 
     exit_code = 4
+    is_temporary = True
 
 
 class NotAManager(SwarmError):
@@ -37,6 +39,7 @@ class OutcomeUnknown(SwarmError):
     """A change was sent but not confirmed. It must not be repeated automatically."""
 
     exit_code = 3
+    is_uncertain = True
 
 
 class Refused(SwarmError):

@@ -100,13 +100,14 @@ class CallHandlers:
         await trio.lowlevel.checkpoint()
         return self._host.report()
 
-    async def _run_operation(self, operation: Callable[[], Awaitable[str]]) -> Done:
+    async def _run_operation(self, operation: Callable[[], Awaitable[str | Done]]) -> Done:
         if self._host.is_shutting_down:
             return Done(refused="the cluster is shutting down")
         try:
-            return Done(text=await operation())
+            answer = await operation()
         except (NodeChangeRefused, InvalidFault, PowerRefused) as error:
-            return Done(refused=str(error))
+            return Done(refused=str(error), summary=error.problem if isinstance(error, PowerRefused) else str(error))
+        return answer if isinstance(answer, Done) else Done(text=answer)
 
     async def _renew_slow_motion(self, call: host_calls.HoldPace) -> Done:
         return Done(refused="" if self._host.power.renew_slow_motion(call.holder) else "slow motion has already ended")

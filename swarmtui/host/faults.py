@@ -77,6 +77,7 @@ class Fault:
     order: str = ""
     between_services: TrafficRule | None = None
     stops_timers: bool = False
+    healed_text: str = ""  # the end of `text`, which lists the nodes that were healed
 
     @property
     def traffic(self) -> TrafficRule | None:
@@ -106,8 +107,9 @@ class Fault:
         involved = {name for wire in wires for name in (wire.source, wire.target)}
         nodes = tuple(name for name in self.nodes if name in involved)
         groups = tuple(tuple(name for name in group if name not in gone) for group in self.groups)
-        text = f"{self.text}, healed: {' '.join(sorted(gone))}"
-        return attrs.evolve(self, wires=wires, nodes=nodes, groups=groups, text=text)
+        note = f", healed: {' '.join(sorted(gone))}"
+        text, healed_text = self.text + note, self.healed_text + note
+        return attrs.evolve(self, wires=wires, nodes=nodes, groups=groups, text=text, healed_text=healed_text)
 
     def without_services(self, healed: Sequence[End], services: Collection[str]) -> Fault | None:
         """Return this fault with the `healed` services and replicas exempted, or None if it then separates nothing."""
@@ -132,9 +134,8 @@ class Fault:
         *others, rest = self.groups
         far = [other for group in others for other in group]
         groups = (*others, (*rest, name))
-        sides, healed, names = self.text.partition(", healed")
         wires = (*self.wires, *(wire for other in far for wire in _cut_both_ways(name, other)))
-        text = f"{sides} {name}{healed}{names}"
+        text = f"{self.text.removesuffix(self.healed_text)} {name}{self.healed_text}"
         return attrs.evolve(self, nodes=(*self.nodes, name), wires=wires, groups=groups, text=text)
 
 

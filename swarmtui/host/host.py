@@ -55,6 +55,7 @@ from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.files import replace_file
 from swarmtui.storage.journal import Journal
+from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.util.threads import run_in_thread
 from swarmtui.version import __version__
 from swarmtui.wire.admission import Refusal
@@ -250,10 +251,10 @@ class Host:
             managers=self.node_registry.manager_addresses,
         )
 
-    def _prepare_node(self, node: NodeEntry) -> str:
-        """Prepare a node's directory, key and certificates for a start. Return why it cannot start, or "" if it can."""
+    def _prepare_node(self, node: NodeEntry) -> ErrorWithAdvice | None:
+        """Prepare a node's directory, key and certificates for a start. Return why it cannot start, if it cannot."""
         if not self._directory.is_in_place():
-            return f"{self.layout.directory} was renamed or deleted"
+            return ErrorWithAdvice(f"{self.layout.directory} was renamed or deleted")
         why = repair_node(self.layout, node, self.manifest)
         if not why and node.role is NodeRole.MANAGER:
             why = why_removed(self.layout, self.manifest, node)

@@ -25,7 +25,7 @@ from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import PACE_LIMIT_S, step_pace
 from swarmtui.objects.stopping import TRANSFER_TIMEOUTS
 from swarmtui.wire import host_calls
-from swarmtui.wire.node_calls import LinkFault, SetLinkFaults
+from swarmtui.wire.node_calls import Done, LinkFault, SetLinkFaults
 
 PUSH_TIMEOUT_S = 1.0  # a link command returns after this even if a node has not confirmed the change
 PUSH_RETRY_S = 0.1
@@ -231,7 +231,7 @@ class NodeControl:
     def end_slow_motion(self, why: str) -> None:
         self._set_table(self._table.without_slow_motion(), why)
 
-    async def heal(self, call: host_calls.Heal) -> str:
+    async def heal(self, call: host_calls.Heal) -> Done:
         """End all faults, or those of the named nodes, services and slots. Also start nodes that exited by
         themselves.
         """
@@ -248,10 +248,11 @@ class NodeControl:
         started = [f"start {name}" for name in down if name not in still]
         done, refusals = [*ended, *partly, *started], [*refused, *still.values()]
         if named and self._table.faults and not (done or refusals):
-            return f"nothing to heal for {named} (still active: {', '.join(one.text for one in self._table.faults)})"
+            active = ", ".join(one.text for one in self._table.faults)
+            return Done(f"nothing to heal for {named} (still active: {active})")
         return _format_result("healed", done, refusals)
 
-    async def undo(self) -> str:
+    async def undo(self) -> Done:
         return _format_result("undone", *await self._end_faults(self._table.undo()))
 
     def clear_faults(self) -> None:
@@ -375,8 +376,9 @@ class NodeControl:
         return supervisor
 
 
-def _format_result(verb: str, ended: Sequence[str], refused: Sequence[str]) -> str:
+def _format_result(verb: str, ended: Sequence[str], refused: Sequence[str]) -> Done:
     """Format the response to `heal` or `undo`: the faults that ended, and the nodes that failed to start."""
-    if not ended:
-        return "; ".join([f"nothing was {verb}", *sorted(refused)]) if refused else "nothing is broken"
-    return "; ".join([f"{verb}: {', '.join(ended)}", *sorted(refused)])
+    if not (ended or refused):
+        return Done("nothing is broken")
+    summary = f"{verb}: {', '.join(ended)}" if ended else f"nothing was {verb}"
+    return Done("; ".join([summary, *sorted(refused)]), summary=summary)

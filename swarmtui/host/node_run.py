@@ -15,6 +15,7 @@ from swarmtui.datadir.layout import NodeLayout
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.forking.spawning import NodeProcess, Spawn
 from swarmtui.storage.errors import UNUSABLE_STATUS
+from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.wire.host_calls import Power
 
 SPAWN_RETRY_DELAYS_S = (0.1, 0.4, 1.5)  # the delays between attempts to start a process
@@ -57,15 +58,15 @@ async def _start_once(spawn: Spawn, layout: NodeLayout) -> NodeRun:
     return NodeRun(process, name, psutil.Process(process.pid))
 
 
-def interpret_exit(status: int | None, layout: NodeLayout) -> tuple[Power, str]:
+def interpret_exit(status: int | None, layout: NodeLayout) -> tuple[Power, ErrorWithAdvice]:
     """Return the power state and the reason for an unrequested exit, quoting the last line of the node's log."""
     if status is None:
-        return Power.EXITED, "unknown exit status"
+        return Power.EXITED, ErrorWithAdvice("unknown exit status")
     how = f"killed by {_signal_name(-status)}" if status < 0 else f"exit status {status}"
     last_output = last_line(layout.log) if status > 0 else ""
     if status == UNUSABLE_STATUS:
-        return Power.REFUSED, last_output or how
-    return Power.EXITED, f"{how}: {last_output}" if last_output else how
+        return Power.REFUSED, ErrorWithAdvice.from_line(last_output or how)
+    return Power.EXITED, ErrorWithAdvice.from_line(f"{how}: {last_output}" if last_output else how)
 
 
 def _signal_name(number: int) -> str:

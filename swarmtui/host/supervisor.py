@@ -36,6 +36,7 @@ from swarmtui.host.node_run import NodeRun, interpret_exit, start_run
 from swarmtui.host.retries import describe_error, retry_with_backoff
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.storage.errors import DISK_FAILED_STATUS
+from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import NodePower, Power
 from swarmtui.wire.node_calls import SetLinkFaults, StopNode
@@ -50,7 +51,7 @@ RESTART_RESET_S = 600.0  # the restart count is reset after a run of this length
 UP = (Power.RUNNING, Power.PAUSED)
 
 
-class PowerRefused(Exception):
+class PowerRefused(ErrorWithAdvice):
     """The node cannot be started, paused or resumed. The message tells the user what to do."""
 
 
@@ -76,7 +77,7 @@ class NodeSupervisor:
         layout: NodeLayout,
         *,
         spawn: Spawn,
-        check: Callable[[NodeEntry], str],
+        check: Callable[[NodeEntry], ErrorWithAdvice | None],
         find_marked: FindMarked,
         calls: NodeCalls,
         events: EventRing,
@@ -88,6 +89,7 @@ class NodeSupervisor:
         self._layout = layout
         self._spawn_process = spawn
         self._check = check
+        self._problem = ""  # `_text` without its advice
         self._find_marked = find_marked
         self._calls = calls
         self._events = events
@@ -122,7 +124,9 @@ class NodeSupervisor:
     def report(self) -> NodePower:
         pid = self._run.name.pid if self._run is not None else 0
         node = self.node
-        return NodePower(node.id, node.name, node.role.value, node.address, pid, self._power, self._text, self._since)
+        return NodePower(
+            node.id, node.name, node.role.value, node.address, pid, self._power, self._text, self._since, self._problem
+        )
 
     # --------------------------------------------------------------------------------------------------------- commands
 
@@ -209,7 +213,7 @@ class NodeSupervisor:
             raise PowerRefused("the host is shutting down")
         if why := self._why_cannot_start():
             self._set_power(Power.REFUSED, why)
-            raise PowerRefused(f"{self.node.name} is refused: {why}")
+            raise PowerRefused(f"{self.node.name} is refused: {why.problem}", advice=why.advice)
         self.trim_log()
         self._wanted = Power.EXITED
         faults = attrs.asdict(self._startup_faults(self.node.id))
@@ -230,22 +234,21 @@ class NodeSupervisor:
             except (trio.BrokenResourceError, trio.ClosedResourceError):
                 await run.ended.wait()  # the process has already exited, and `_watch_process` reports why
 
-    def _why_cannot_start(self) -> str:
-        """Return why this node cannot start, or "" if it can."""
+    def _why_cannot_start(self) -> ErrorWithAdvice | None:
         try:
             return self._check(self.node)
         except OSError as error:  # an error in this node's directory must not affect the other nodes
-            return f"{describe_error(error)}; fix that, then: swarmtui start {self.node.name}"
+            return ErrorWithAdvice(describe_error(error), advice=f"fix that, then: swarmtui start {self.node.name}")
 
     async def _watch_process(self, run: NodeRun) -> None:
         """Wait for the process to exit, record the new power state, and clean up what the node left behind."""
         status = await run.process.wait()
         await run.process.pipe.aclose()
-        power, text = self._interpret_exit(status)
+        power, why = self._interpret_exit(status)
         remove_secrets(self._layout.tasks)  # before the node can be started again
         self._run = None
         run.ended.set()
-        self._set_power(power, text, status=status)
+        self._set_power(power, why, status=status)
         if status == DISK_FAILED_STATUS and power is Power.EXITED:
             assert self._nursery is not None
             restarting = f"restarting {self.node.name}"
@@ -276,7 +279,7 @@ class NodeSupervisor:
                 except PowerRefused:
                     return  # `_start` has emitted an event
 
-    def _interpret_exit(self, status: int | None) -> tuple[Power, str]:
+    def _interpret_exit(self, status: int | None) -> tuple[Power, ErrorWithAdvice | str]:
         if self._wanted is not Power.EXITED:
             return self._wanted, self._text if self._wanted is self._power else ""
         return interpret_exit(status, self._layout)
@@ -334,11 +337,14 @@ class NodeSupervisor:
             self._events.emit("host", f"cannot truncate the log of {self.node.name}: {trouble}", about=self.node.id)
         self._log_trouble = trouble
 
-    def _set_power(self, power: Power, text: str, *, announce: bool = True, status: int | None = None) -> None:
+    def _set_power(
+        self, power: Power, why: ErrorWithAdvice | str, *, announce: bool = True, status: int | None = None
+    ) -> None:
         changed = power is not self._power
         if changed:
             self._since = wall_time()
-        self._power, self._text = power, text
+        text = str(why)
+        self._power, self._text, self._problem = power, text, why.problem if isinstance(why, ErrorWithAdvice) else why
         if announce and (changed or status is not None):
             message = f"{self.node.name} is {power.value}" + (f": {text}" if text else "")
             pid = self._run.name.pid if self._run is not None else 0

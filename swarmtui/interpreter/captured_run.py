@@ -126,7 +126,7 @@ async def _capture(
     try:
         parsed = parse(words)
     except UsageProblem as error:
-        return Answer(2, error=str(error).replace("See 'swarmtui ", "See ':"))
+        return Answer(2, error=error.worded_for(":"))
     if parsed.help is not None:
         return Answer(0, tuple(parsed.help.splitlines()))
     command = parsed.command

@@ -39,9 +39,14 @@ class UsageProblem(ExpectedError):
     exit_code = 2
 
     def __init__(self, text: str, help_words: Sequence[str] = ()) -> None:
-        see = " ".join((PROGRAM, *help_words, "--help"))
         text = text.rstrip(".")
-        super().__init__(f"{text}{'' if text.endswith('?') else '.'} See '{see}'")
+        self._sentence = text if text.endswith("?") else f"{text}."
+        self._help_line = " ".join((*help_words, "--help"))
+        super().__init__(self.worded_for(f"{PROGRAM} "))
+
+    def worded_for(self, prompt: str) -> str:
+        """Return the message for a place where a command line starts with `prompt`."""
+        return f"{self._sentence} See '{prompt}{self._help_line}'"
 
 
 class Parsed(NamedTuple):

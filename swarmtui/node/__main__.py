@@ -41,12 +41,12 @@ def main(arguments: list[str]) -> int:
     try:
         run(directory, launcher)
     except CannotStart as error:
-        print(error, file=sys.stderr)
+        print(error.to_line(), file=sys.stderr)
         return UNUSABLE_STATUS
     except BaseException as error:
         cause = primary_error(error)
         if isinstance(cause, DiskFailure):
-            print(cause, file=sys.stderr)
+            print(cause.to_line(), file=sys.stderr)
             return DISK_FAILED_STATUS
         traceback.print_exc()
         print(f"{type(cause).__name__}: {cause}".replace("\n", " "), file=sys.stderr)

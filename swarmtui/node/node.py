@@ -42,6 +42,7 @@ from swarmtui.storage.directory import NodeDirectory
 from swarmtui.storage.errors import StorageError
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.util.durations import format_age
+from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.wire import dial as wire_dial
 from swarmtui.wire import rpc
 from swarmtui.wire.certificates import Credentials, NotCertified, load_credentials
@@ -58,15 +59,16 @@ GAP_CHECK_INTERVAL_S = 0.25
 TRANSFER_MESSAGES = 5  # messages in a transfer: last entries, their reply, TimeoutNow, vote request, vote
 
 
-class CannotListen(Exception):
+class CannotListen(ErrorWithAdvice):
     """The node cannot listen on its address, usually because another program uses the port."""
 
     def __init__(self, entry: NodeEntry, error: OSError) -> None:
         is_in_use = error.errno == errno.EADDRINUSE
         reason = "another program is using the port" if is_in_use else error.strerror or str(error)
         super().__init__(
-            f"{entry.name} cannot listen on {entry.address}: {reason}; free the port or run "
-            f"swarmtui node update --address auto {entry.name}, then swarmtui start {entry.name}"
+            f"{entry.name} cannot listen on {entry.address}: {reason}",
+            advice="free the port or run "
+            f"swarmtui node update --address auto {entry.name}, then swarmtui start {entry.name}",
         )
 
 

@@ -26,6 +26,7 @@ from swarmtui.storage.directory_age import OlderDirectory
 from swarmtui.storage.errors import Damaged, DirectoryInUse, DirectoryMissing, ForeignDirectory, NewerFormat
 from swarmtui.storage.journal import Journal
 from swarmtui.store import MalformedSnapshot
+from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.certificates import NotCertified
 from swarmtui.wire.codec import prepare
@@ -46,7 +47,7 @@ UNUSABLE = (
 )
 
 
-class CannotStart(Exception):
+class CannotStart(ErrorWithAdvice):
     """The node cannot start from this directory. The message gives the reason and the remedy in one line."""
 
 
@@ -66,10 +67,11 @@ def run(directory: Path, launcher: LauncherLink) -> None:
     except BaseException as error:
         cause = primary_error(error)
         if isinstance(cause, UNUSABLE):
-            raise CannotStart(str(cause)) from None
+            refusal = cause if isinstance(cause, ErrorWithAdvice) else ErrorWithAdvice(str(cause))
+            raise CannotStart(refusal.problem, advice=refusal.advice) from None
         if isinstance(cause, OSError):
             reason = f"{cause.filename or directory}: {cause.strerror or cause}"
-            raise CannotStart(f"{reason}; fix that and start it again: swarmtui start {directory.name}") from None
+            raise CannotStart(reason, advice=f"fix that and start it again: swarmtui start {directory.name}") from None
         raise
 
 

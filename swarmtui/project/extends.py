@@ -8,10 +8,13 @@ import attrs
 
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import SERVICE, merged, without_overridden
-from swarmtui.parsing.tables import error_at, typo_hint
+from swarmtui.parsing.tables import InvalidClusterFile, error_at, typo_hint
 
 EXTENDS_MAX = 100  # longest chain of services
-CHAIN_TOO_LONG = f"forms a chain of more than {EXTENDS_MAX} services"
+
+
+class ChainTooLong(InvalidClusterFile):
+    """More than EXTENDS_MAX services extend each other."""
 
 
 @attrs.frozen
@@ -35,7 +38,8 @@ def resolve_extends(name: str, scope: Scope, open_scope: OpenScope, seen: tuple[
     key, place = f"services.{name}.extends", (reference.source.name, name)
     fields = {"service": reference.value} if isinstance(reference.value, str) else reference.plain()
     if len(seen) >= EXTENDS_MAX:
-        raise error_at(reference, key, CHAIN_TOO_LONG)
+        message = f"forms a chain of more than {EXTENDS_MAX} services"
+        raise ChainTooLong(key, message, line=reference.line, file=reference.source.name)
     if place in seen:
         raise error_at(reference, key, "circular reference")
     if not isinstance(fields, dict) or not isinstance(fields.get("service"), str) or set(fields) - {"service", "file"}:

@@ -24,7 +24,7 @@ from swarmtui.parsing.tables import InvalidClusterFile, Problems, describe_value
 from swarmtui.parsing.text_files import invalid_utf8_message
 from swarmtui.parsing.toml import read_located_toml
 from swarmtui.parsing.yaml import read_yaml
-from swarmtui.project.extends import CHAIN_TOO_LONG, Scope, resolve_extends
+from swarmtui.project.extends import ChainTooLong, Scope, resolve_extends
 from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.procfile import is_procfile, read_procfile
 
@@ -173,9 +173,9 @@ class ProjectReader:
         for name in services:
             try:
                 extended[name] = resolve_extends(name, scope, self._load_extends_scope)
+            except ChainTooLong:
+                raise  # reported once, not for each service of the chain
             except InvalidClusterFile as error:
-                if error.message == CHAIN_TOO_LONG:  # reported once, not for each service of the chain
-                    raise
                 self._unresolved.found.append(error)
         return root.with_entries(services=root.table()["services"].with_value(extended)) if services else root
 

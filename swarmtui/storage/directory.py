@@ -104,10 +104,10 @@ def _read_identity(path: Path) -> NodeBirth:
     try:
         birth = decode_json(text, NodeBirth)
     except MalformedObject as error:
-        raise ForeignDirectory(path.parent, f"{path.name}: {error}; {_restore_advice(path.parent)}") from None
+        raise ForeignDirectory(path.parent, f"{path.name}: {error}", _restore_advice(path.parent)) from None
     if birth.manifest.node(birth.node_id) is None:
         raise ForeignDirectory(
-            path.parent, f"{path.name} does not list node {birth.node_id}; {_restore_advice(path.parent)}"
+            path.parent, f"{path.name} does not list node {birth.node_id}", _restore_advice(path.parent)
         )
     return birth
 

@@ -32,8 +32,9 @@ class OlderDirectory(StorageError):
     def __init__(self, directory: Path, name: str, reason: str) -> None:
         super().__init__(
             f"{directory} is older than when {name} last ran ({reason}): it was restored from a copy and is missing "
-            f"entries and votes that others rely on; keep the other managers running and rejoin it as a new manager: "
-            f"swarmtui node demote {name} && swarmtui start {name} && swarmtui node promote {name}"
+            f"entries and votes that others rely on",
+            advice="keep the other managers running and rejoin it as a new manager: "
+            f"swarmtui node demote {name} && swarmtui start {name} && swarmtui node promote {name}",
         )
 
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import errno
 from pathlib import Path
 
+from swarmtui.util.errors import ErrorWithAdvice
+
 UNUSABLE_STATUS = 3  # exit status of a node that cannot use its directory; its last log line gives the reason
 DISK_FAILED_STATUS = 5  # exit status after a disk failure at run time; a restart may recover
 
@@ -25,7 +27,7 @@ REJOIN = (
 )
 
 
-class StorageError(Exception):
+class StorageError(ErrorWithAdvice):
     """The base of all storage errors."""
 
 
@@ -35,7 +37,7 @@ class DiskFailure(StorageError):
     def __init__(self, what: str, path: Path, error: OSError) -> None:
         reason = error.strerror or str(error)
         super().__init__(
-            f"{what} of {path} failed: {reason}; this node is stopping, start it again once the disk is fixed"
+            f"{what} of {path} failed: {reason}", advice="this node is stopping, start it again once the disk is fixed"
         )
         self.errno = error.errno
 
@@ -45,7 +47,7 @@ class DiskRefuses(StorageError):
 
     def __init__(self, what: str, path: Path, error: OSError) -> None:
         reason = error.strerror or str(error)
-        super().__init__(f"{what} of {path} was refused: {reason}; {_ADVICE.get(error.errno or 0, 'retrying')}")
+        super().__init__(f"{what} of {path} was refused: {reason}", advice=_ADVICE.get(error.errno or 0, "retrying"))
         self.errno = error.errno
 
 
@@ -58,7 +60,9 @@ class Damaged(StorageError):
     """The bytes on disk differ from those that were written."""
 
     def __init__(self, file: Path, offset: int, reason: str) -> None:
-        super().__init__(f"{file} is damaged at byte {offset}: {reason}; {REJOIN.format(name=file.parent.parent.name)}")
+        super().__init__(
+            f"{file} is damaged at byte {offset}: {reason}", advice=REJOIN.format(name=file.parent.parent.name)
+        )
         self.file = file
         self.offset = offset
         self.reason = reason
@@ -91,8 +95,9 @@ class DirectoryMissing(StorageError):
     def __init__(self, path: Path) -> None:
         name = path.parent.name if path.name.startswith("raft") else path.name
         super().__init__(
-            f"{path} does not exist: swarmtui up recreates a worker's directory; to replace a manager, "
-            f"run: swarmtui node rm --force {name} && swarmtui swarm join --role manager --name {name}"
+            f"{path} does not exist: swarmtui up recreates a worker's directory",
+            advice=f"to replace a manager, run: "
+            f"swarmtui node rm --force {name} && swarmtui swarm join --role manager --name {name}",
         )
 
 
@@ -106,5 +111,5 @@ class DirectoryInUse(StorageError):
 class ForeignDirectory(StorageError):
     """The directory's contents do not belong to this node."""
 
-    def __init__(self, path: Path, reason: str) -> None:
-        super().__init__(f"{path} is not a usable node directory: {reason}")
+    def __init__(self, path: Path, reason: str, advice: str = "") -> None:
+        super().__init__(f"{path} is not a usable node directory: {reason}", advice=advice)

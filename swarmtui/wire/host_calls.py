@@ -47,6 +47,12 @@ class NodePower:
     power: Power
     text: str = ""
     since: float = 0.0
+    problem: str = ""  # the start of `text`, without the advice
+
+    @property
+    def problem_and_advice(self) -> tuple[str, str]:
+        problem = self.problem or older_wording.first_clause(self.text)
+        return problem, self.text[len(problem) + len("; ") :]
 
 
 @attrs.frozen

@@ -286,6 +286,7 @@ class Done:
 
     text: str = ""
     refused: str = ""
+    summary: str = ""  # from the host: `refused` without its advice, or the `text` of a heal without its failures
 
 
 @attrs.frozen

@@ -11,7 +11,7 @@ from swarmtui.client.errors import Refused
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.version import __version__
 from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power, PublishedPort
-from swarmtui.wire.node_calls import LinkFault
+from swarmtui.wire.node_calls import Done, LinkFault
 
 if TYPE_CHECKING:
     from tests.commands.fakes import FakeCluster
@@ -67,8 +67,9 @@ class FakeHost:
         words = " ".join(f"{key}={value}" for key, value in how.items() if value)
         return self._note(f"link {source} {target} {words}", for_s)
 
-    async def heal(self, nodes: Sequence[str] = ()) -> str:
-        return self._note(" ".join(["heal", *nodes]))
+    async def heal_and_report(self, nodes: Sequence[str] = ()) -> Done:
+        text = self._note(" ".join(["heal", *nodes]))
+        return Done(text, summary=text)
 
     async def undo(self) -> str:
         return self._note("undo")

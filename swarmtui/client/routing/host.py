@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+import attrs
 import trio
 
 from swarmtui.client.arguments import as_names
@@ -26,6 +27,7 @@ from swarmtui.client.targets import (
 )
 from swarmtui.datadir.host_info import HostInfo, running_host
 from swarmtui.datadir.layout import Layout
+from swarmtui.objects import older_wording
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import HOLD_S, PACE_MAX
@@ -189,14 +191,18 @@ class HostClient:
     async def heal(self, nodes: Sequence[str] = ()) -> str:
         """Undo all link faults and the pauses and kills of nodes, or only the faults of the given nodes, services and
         tasks. A task that was paused individually stays paused until `power` resumes it."""
+        return (await self.heal_and_report(nodes)).text
+
+    async def heal_and_report(self, nodes: Sequence[str]) -> Done:
+        """Like `heal`, but also return a `summary`, which leaves out the nodes that failed to start."""
         given = as_names("nodes", nodes)
         if self._are_nodes(given):
-            return await self._run_command(host_calls.Heal(given))
+            return await self._ask_for_done(host_calls.Heal(given))
         names = await self._names()
         named = ends_by_argument(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
         ends = [resolve_heal_target(argument, names, named) for argument in given]
         services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
-        return await self._run_command(
+        return await self._ask_for_done(
             host_calls.Heal(tuple(end.name for end in ends if end.kind is EndKind.NODE), services)
         )
 
@@ -222,10 +228,19 @@ class HostClient:
                 yield answer
 
     async def _run_command(self, call: Call, timeout_s: float = COMMAND_TIMEOUT_S) -> str:
+        return (await self._ask_for_done(call, timeout_s)).text
+
+    async def _ask_for_done(self, call: Call, timeout_s: float = COMMAND_TIMEOUT_S) -> Done:
+        """Return the host's answer, with a `summary` also if the host is older. Raises Refused."""
         answer = await self.ask(call, timeout_s)
-        if isinstance(answer, Done) and answer.refused:
-            raise Refused("host", answer.refused)
-        return answer.text if isinstance(answer, Done) else ""
+        if not isinstance(answer, Done):
+            return Done()
+        summary = answer.summary or older_wording.first_clause(answer.refused or answer.text)
+        if answer.refused:
+            error = Refused("host", answer.refused)
+            error.problem = summary
+            raise error
+        return attrs.evolve(answer, summary=summary)
 
     async def ask(self, call: Call, timeout_s: float) -> Answer:
         """Send one call to the host and return its response. Raises ClientError."""

@@ -397,7 +397,7 @@ async def _write_transaction(context: Context, group: Sequence[Change]) -> list[
     try:
         await context.cluster.transact(Transaction(tuple(change.operation for change in group)))
     except ExpectedError as error:
-        if error.exit_code != 1:
+        if not error.is_refusal:
             raise
         return [f"{change.wanted.name}: {error}" for change in group]
     for change in group:

@@ -136,10 +136,10 @@ def withhold_secret_variables(directory: Path, sources: Sequence[ValueSource]) -
 
 @contextmanager
 def collect_rejection(messages: list[str], prefix: str = "") -> Iterator[None]:
-    """Catch a rejection (exit code 1) and append its message to `messages`."""
+    """Catch a rejection and append its message to `messages`."""
     try:
         yield
     except ExpectedError as error:
-        if error.exit_code != 1:
+        if not error.is_refusal:
             raise
         messages.append(f"{prefix}{error}")

@@ -37,7 +37,7 @@ async def remove_services(context: Context, services: Iterable[Service]) -> None
         try:
             await context.cluster.transact(Transaction((Remove(Service.TABLE, service.id),)))
         except ExpectedError as error:
-            if error.exit_code != 1:
+            if not error.is_refusal:
                 raise
             if any(one.id == service.id for one in (await fetch(context, "service", consistent=True)).services):
                 raise

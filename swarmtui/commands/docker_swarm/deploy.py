@@ -28,7 +28,7 @@ from swarmtui.commands.docker_swarm.deploy_secrets import ValueReader, Values, p
 from swarmtui.commands.docker_swarm.deploy_wait import StackWatch
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.errors import CommandFailed, FailedWith, WrongUsage
+from swarmtui.commands.framework.errors import CommandFailed, Reworded, WrongUsage
 from swarmtui.commands.framework.output import Document, Failure, Line, Note
 from swarmtui.commands.options.compose import DEPLOY_TIMEOUT
 from swarmtui.commands.selection.files import PIPED_NAME
@@ -84,7 +84,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     try:
         await _execute_deploy(context, arguments, ready)
     except (CommandFailed, SwarmError) as error:
-        raise FailedWith(f"{error}; {context.interrupted}", error.exit_code) from None
+        raise Reworded(error, f"{error}; {context.interrupted}") from None
     if not arguments.get_flag("detach"):
         see = f"swarmtui --docker {context.swarm.context} stack ps {stack}"
         context.interrupted = f"Docker continues the deploy; see: {see}"

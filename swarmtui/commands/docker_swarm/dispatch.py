@@ -11,7 +11,7 @@ import attrs
 from swarmtui.commands.docker_swarm.docker_cli import docker_command_line
 from swarmtui.commands.docker_swarm.reader import SwarmReader
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Risk
-from swarmtui.commands.framework.errors import CommandFailed, FailedWith
+from swarmtui.commands.framework.errors import CommandFailed, Reworded
 from swarmtui.commands.framework.output import Failure, Item, Note, Output
 from swarmtui.docker_swarm.client import connect
 from swarmtui.util.errors import ExpectedError
@@ -70,7 +70,7 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
         error = primary_error(group)
         if not isinstance(error, ExpectedError):
             raise
-        raise FailedWith(add_docker_flags(str(error), target.context), error.exit_code) from None
+        raise Reworded(error, add_docker_flags(str(error), target.context)) from None
     finally:
         context.follow_up, context.interrupted = inner.follow_up, add_docker_flags(inner.interrupted, target.context)
 

@@ -23,7 +23,7 @@ from swarmtui.commands.framework.effects import (
 )
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
-from swarmtui.commands.framework.output import Line
+from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options import node as node_options
 from swarmtui.commands.query.drain_losses import drain_warnings
 from swarmtui.commands.query.targets import resolve_node
@@ -86,7 +86,7 @@ async def _change_nodes(
     if names:
         _check_role_change(values, names, view)
         details = [f"{name}: {line}" for name in names for line in changes[name].describe()]
-        details += [loss.text.partition(";")[0] for loss in losses]
+        details += [loss.problem for loss in losses]
         if values.get(ROLE) is NodeRole.WORKER and any(node.id == context.swarm.node_id for node in nodes):
             details.append(
                 f"the context {context.swarm.context} will stop working, because it points to a demoted node"
@@ -106,7 +106,7 @@ async def _change_nodes(
 
     await for_each(context, list(changes), change_one)
     for loss in losses:
-        context.out.show(loss)
+        context.out.show(Note(str(loss)))
 
 
 def _check_role_change(values: Values, names: Sequence[str], view: View) -> None:

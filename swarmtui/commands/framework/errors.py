@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from swarmtui.util.errors import ExpectedError
 
 
@@ -19,14 +21,25 @@ class TryLater(CommandFailed):
     """No cluster is running, or it has no quorum."""
 
     exit_code = 4
+    is_temporary = True
 
 
 class FailedWith(CommandFailed):
-    """A failure with an explicit exit code, usually that of the underlying error."""
+    """A failure with an explicit exit code, such as that of a program."""
 
     def __init__(self, text: str, exit_code: int) -> None:
         super().__init__(text)
         self.exit_code = exit_code
+
+
+class Reworded(FailedWith):
+    """Another error in new words. It has the same exit code and the same meaning for a retry."""
+
+    def __init__(self, error: ExpectedError, text: str) -> None:
+        super().__init__(text, error.exit_code)
+        self.is_temporary, self.is_uncertain = error.is_temporary, error.is_uncertain
+        if text == str(error):
+            self.problem, self.advice = error.problem, error.advice
 
 
 class SomeFailed(FailedWith):
@@ -34,3 +47,11 @@ class SomeFailed(FailedWith):
 
     def __init__(self, exit_code: int = 1) -> None:
         super().__init__("", exit_code)
+
+    @classmethod
+    def of(cls, errors: Iterable[ExpectedError]) -> SomeFailed:
+        """Stand for the error with the highest exit code."""
+        worst = max(errors, key=lambda error: error.exit_code)
+        failed = cls(worst.exit_code)
+        failed.is_temporary, failed.is_uncertain = worst.is_temporary, worst.is_uncertain
+        return failed

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.errors import FailedWith, SomeFailed
+from swarmtui.commands.framework.errors import Reworded, SomeFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.util.errors import ExpectedError
 
@@ -18,17 +18,17 @@ async def for_each(
     before_raising: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
     """Call `act` for each target, continuing after failures. If any failed, raise with the highest exit code."""
-    failures: list[tuple[str, int]] = []
+    failures: list[ExpectedError] = []
     for target in dict.fromkeys(targets):
         try:
             await act(target)
         except ExpectedError as error:
-            failures.append((str(error), error.exit_code))
+            failures.append(error)
     if before_raising is not None:
         await before_raising()
     if failures and len(targets) == 1:
-        raise FailedWith(*failures[0])
-    for text, _ in failures:
-        context.out.show(Failure(text))
+        raise Reworded(failures[0], str(failures[0]))
+    for failure in failures:
+        context.out.show(Failure.of(failure))
     if failures:
-        raise SomeFailed(max(code for _, code in failures))
+        raise SomeFailed.of(failures)

@@ -11,6 +11,7 @@ from typing import Any, Protocol
 import attrs
 
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
+from swarmtui.util.errors import ErrorWithAdvice
 
 
 @attrs.frozen
@@ -92,6 +93,11 @@ class Failure:
     """The failure of one target, after which the command continues with the others."""
 
     text: str
+    problem: str = attrs.field(default="", eq=False)  # the text without its advice, if it has any
+
+    @classmethod
+    def of(cls, error: ErrorWithAdvice) -> Failure:
+        return cls(str(error), error.problem)
 
 
 @attrs.frozen

@@ -16,7 +16,6 @@ import trio
 from swarmtui.client.errors import NoCluster, NoHost
 from swarmtui.commands.framework.command import Arguments, Context, flag
 from swarmtui.commands.framework.effects import View
-from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import TAIL, LinePrinter, LogRequest
 from swarmtui.commands.logs.merging import LiveMerger, PastMerger, Show
@@ -288,7 +287,7 @@ async def _stream_task_output(
             if not trouble:
                 trouble = f"cannot read output: {error}"
                 context.out.show(Note(f"{source.prefix}: {trouble}"))
-            if not request.follow or error.exit_code != TryLater.exit_code:
+            if not request.follow or not error.is_temporary:
                 return
         if position.count:
             tail = OUTPUT_TAIL_MAX

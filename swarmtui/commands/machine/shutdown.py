@@ -56,7 +56,7 @@ async def _stop_host(context: Context, directory: Path, name: str, progress: Dow
             await cluster.host.shut_down()
             nursery.cancel_scope.cancel()
     except ExpectedError as error:
-        if error.exit_code == CommandFailed.exit_code:
+        if error.is_refusal:
             raise  # the host responded, but refused
         context.machine.force_shutdown(directory)
     if not await context.machine.wait_for_host_exit(directory):

@@ -6,13 +6,13 @@ from collections import Counter
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
-from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import RestartCondition, TaskState
+from swarmtui.util.errors import ErrorWithAdvice
 
 
-async def drain_warnings(context: Context, node_id: str) -> list[Note]:
+async def drain_warnings(context: Context, node_id: str) -> list[ErrorWithAdvice]:
     """Warn about each service whose tasks on this node would not be replaced (restart condition `none`)."""
     before = await fetch(context, "service", "task", node_id=node_id)
     replicated = {service.id for service in before.services if isinstance(service.mode, ReplicatedMode)}
@@ -20,9 +20,9 @@ async def drain_warnings(context: Context, node_id: str) -> list[Note]:
     wanted = (task for task in on_node if task.desired_state is TaskState.RUNNING)
     lost = Counter(task.service_name for task in wanted if task.spec.restart_policy.condition is RestartCondition.NONE)
     return [
-        Note(
-            f"{name} loses {counted(count, 'task')} because it is set not to restart; start it again with: "
-            f"swarmtui restart {name}"
+        ErrorWithAdvice(
+            f"{name} loses {counted(count, 'task')} because it is set not to restart",
+            advice=f"start it again with: swarmtui restart {name}",
         )
         for name, count in sorted(lost.items())
     ]

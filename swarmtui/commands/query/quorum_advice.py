@@ -127,7 +127,7 @@ def _names_with_verb(names: Iterable[str]) -> str:
 async def with_quorum_advice(context: Context, raised: Exception) -> Exception:
     """Return the error to raise for a failed command, with recovery advice added if it failed for lack of a quorum."""
     error = primary_error(raised)
-    may_lack_quorum = isinstance(error, ExpectedError) and error.exit_code == TryLater.exit_code
+    may_lack_quorum = isinstance(error, ExpectedError) and error.is_temporary
     if context.found is None or not may_lack_quorum or not (advice := await quorum_advice(context.found)):
         return raised
     if isinstance(error, SomeFailed):  # the failures were already printed

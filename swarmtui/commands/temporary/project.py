@@ -35,6 +35,7 @@ from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.naming import cluster_name_for
 from swarmtui.util import loopback
+from swarmtui.util.errors import ExpectedError
 
 PORT_WAIT_S = 120.0  # default wait for another test to release a fixed port
 
@@ -107,9 +108,10 @@ def _inherited_variables(file: ClusterFile, project: Path, shell: Mapping[str, s
     return {key: value for key, value in variables.items() if key not in withheld and not key.startswith("SWARMTUI_")}
 
 
-async def _describe_failure(context: Context, loaded: LoadedProject, error: Exception, recorder: Recorder) -> str:
-    failures = [item.text for item in recorder.items if isinstance(item, Failure)]
-    lines = [_without_advice(text) for text in (*failures, str(error)) if text]
+async def _describe_failure(context: Context, loaded: LoadedProject, error: ExpectedError, recorder: Recorder) -> str:
+    """Describe the failure without its advice, because the temporary cluster will be gone."""
+    failures = [item.problem or item.text for item in recorder.items if isinstance(item, Failure)]
+    lines = [text for text in (*failures, error.problem) if text]
     lines += [f"note: {item.text}" for item in recorder.items if isinstance(item, Note)]
     if loaded.cluster_exists:
         with suppress(CommandFailed, ClientError):
@@ -123,8 +125,3 @@ def _services_to_show(tasks: Sequence[Task]) -> set[str]:
     failed = {task.service_name for task in tasks if has_failed(task)}
     starting = {task.service_name for task in tasks if task.status.state is TaskState.STARTING}
     return failed or starting or {task.service_name for task in tasks}
-
-
-def _without_advice(text: str) -> str:
-    """Strip the suggested command from an error message, because the temporary cluster will be gone."""
-    return text.partition("; see: swarmtui ")[0].partition(". The cluster is still running")[0]

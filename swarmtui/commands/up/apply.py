@@ -83,8 +83,8 @@ async def apply_and_wait(
                 untried -= lost
                 outcome = await health.wait()
             progress.finish()
-            for text in outcome.failures:
-                context.out.show(Failure(text))
+            for failure in outcome.failures:
+                context.out.show(failure)
             context.out.show(Line(await final_status_line(context, outcome, refused)))
             return refused + len(outcome.failures)
     progress.finish()
@@ -96,7 +96,8 @@ async def apply_and_wait(
     if not applied and (advice := await quorum_advice(context.cluster)):
         reasons += f"; {advice}"
     raise CommandFailed(
-        f"not healthy after {limit_s:g} s: {reasons}. The cluster is still running; check it with: swarmtui status"
+        f"not healthy after {limit_s:g} s: {reasons}",
+        advice="the cluster is still running; check it with: swarmtui status",
     )
 
 

@@ -214,10 +214,10 @@ async def run_heal(context: Context, arguments: Arguments) -> None:
         )
         view = await _fetch_view_for_targets(context, [word for word in words if word not in named])
         names = [argument_for(resolve_heal_target(word, view, named)) for word in words]
-    text = await context.cluster.host.heal(names) or "healed"
-    healed, _, refused = text.partition("; ")
-    if refused and (advice := await recovery_advice(context.cluster)):
-        text = f"{healed}; {advice}"
+    answer = await context.cluster.host.heal_and_report(names)
+    text = answer.text or "healed"
+    if answer.summary != answer.text and (advice := await recovery_advice(context.cluster)):
+        text = f"{answer.summary}; {advice}"
     context.out.show(Line(text, "Text"))
 
 

@@ -99,7 +99,7 @@ async def run_update(context: Context, arguments: Arguments) -> None:
     await change_node(context, node, lambda spec: _updated_spec(spec, arguments))
     context.out.show(Line(word))
     for loss in losses:
-        context.out.show(loss)
+        context.out.show(Note(str(loss)))
 
 
 async def _change_address(context: Context, word: str, address: str) -> None:
@@ -163,7 +163,7 @@ async def _set_availability(context: Context, arguments: Arguments, availability
         node_ids.append(node.id)
         context.out.show(Line(node.name))
         for loss in losses:
-            context.out.show(loss)
+            context.out.show(Note(str(loss)))
 
     await for_each(context, arguments.repeated(NODES), change)
     return node_ids

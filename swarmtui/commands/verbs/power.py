@@ -29,7 +29,7 @@ from swarmtui.commands.framework.command import (
     positional,
 )
 from swarmtui.commands.framework.effects import View
-from swarmtui.commands.framework.errors import CommandFailed, FailedWith, WrongUsage
+from swarmtui.commands.framework.errors import CommandFailed, Reworded, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.options.compose import TIMEOUT
@@ -128,7 +128,7 @@ async def _start_node(context: Context, name: str, action: PowerAction) -> None:
     except ExpectedError as error:
         if not (advice := await recovery_advice(context.cluster)):
             raise
-        raise FailedWith(f"{str(error).partition('; ')[0]}; {advice}", error.exit_code) from None
+        raise Reworded(error, f"{error.problem}; {advice}") from None
 
 
 async def _wait_until_started(context: Context, name: str) -> None:
@@ -140,8 +140,11 @@ async def _wait_until_started(context: Context, name: str) -> None:
         while await context.cluster.report(name, START_POLL_INTERVAL_S) is None:
             report = await context.cluster.host.report()
             node = next((node for node in report.nodes if node.name == name), None)
-            if node is None or node.power in (Power.REFUSED, Power.EXITED):
-                raise CommandFailed(f"{name} is {node.power.value}: {node.text}" if node else f"{name} is gone")
+            if node is None:
+                raise CommandFailed(f"{name} is gone")
+            if node.power in (Power.REFUSED, Power.EXITED):
+                problem, advice = node.problem_and_advice
+                raise CommandFailed(f"{name} is {node.power.value}: {problem}", advice=advice)
             await trio.sleep(START_POLL_INTERVAL_S)
 
 

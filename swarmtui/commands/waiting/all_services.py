@@ -25,13 +25,13 @@ async def for_all_services(
     """Call `handler` with each service's ID. Skip services that `up` left out, and never run a scheduled job early."""
     included = (one for one in (await fetch(context, "service")).services if one.run_state is not RunState.LEFT_OUT)
     services = {one.name: one for one in included if action == "stop" or one.stopped or not one.schedule}
-    exit_codes = []
+    errors = []
 
     async def attempt(name: str) -> None:
         try:
             await handler(services[name].id)
         except ExpectedError as error:
-            exit_codes.append(error.exit_code)
+            errors.append(error)
             context.out.show(Failure(str(error) or f"cannot {action} {name}"))
 
     groups = list(topological_groups(services, dependency_graph(one.spec for one in services.values())))
@@ -41,5 +41,5 @@ async def for_all_services(
                 nursery.start_soon(attempt, name)
     if before_raising is not None:
         await before_raising()
-    if exit_codes:
-        raise SomeFailed(max(exit_codes))
+    if errors:
+        raise SomeFailed.of(errors)

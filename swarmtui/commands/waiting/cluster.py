@@ -21,7 +21,7 @@ from swarmtui.client.status import ClusterStatus, NodeStatus
 from swarmtui.client.targets import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
-from swarmtui.commands.framework.output import Note, ProgressLine
+from swarmtui.commands.framework.output import Failure, Note, ProgressLine
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
 from swarmtui.commands.query.port_notes import pending_ports, port_problems
@@ -75,8 +75,8 @@ class HealthOutcome:
     troubles: tuple[Trouble, ...] = ()
 
     @property
-    def failures(self) -> tuple[str, ...]:
-        return (*self.lost_nodes, *map(str, self.troubles))
+    def failures(self) -> tuple[Failure, ...]:
+        return (*map(Failure, self.lost_nodes), *(Failure(str(one), one.text) for one in self.troubles))
 
 
 @attrs.frozen

@@ -42,7 +42,7 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
         runs = not tables.stale and is_any_service_running(names, known)
         poller.observe(_tasks_outside_crash_loops(one_shots, known), one_shot_runs=runs)
         if poller.has_stalled(STALL_TIMEOUT_S):
-            raise CommandFailed(f"{first} has not completed; see: swarmtui service ps {first}")
+            raise CommandFailed(f"{first} has not completed", advice=f"see: swarmtui service ps {first}")
 
 
 def observe_with_dependencies(poller: Poller, service: Service, tables: Tables, lookup: RecordLookup) -> None:

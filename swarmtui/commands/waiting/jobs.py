@@ -46,7 +46,7 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
         poller.observe(run.active, tables.stale, run.completed, run.failed)
         works = not tables.stale and any(task.status.state >= TaskState.STARTING for task in run.active)
         if not works and poller.has_stalled(STUCK_S if run.scheduling_errors else STALL_TIMEOUT_S):
-            raise CommandFailed(f"{name}: {run}: {why or 'no progress'}; see: swarmtui service ps {name}")
+            raise CommandFailed(f"{name}: {run}: {why or 'no progress'}", advice=f"see: swarmtui service ps {name}")
 
 
 def next_run_text(service: Service) -> str:
@@ -65,9 +65,9 @@ async def _fetch_job(context: Context, service: Service) -> tuple[Service, Table
 def _raise_if_failed(service: Service, run: Run, tables: Tables, wall: float, done: bool) -> None:
     name = service.name
     if done and run.failed:
-        raise CommandFailed(f"{name}: {run}: {run.error}; see: swarmtui logs {name}")
+        raise CommandFailed(f"{name}: {run}: {run.error}", advice=f"see: swarmtui logs {name}")
     if done and not run.total and not service.wants_none:
-        raise CommandFailed(f"{name}: no suitable node, so no task ran; see: swarmtui node ls")
+        raise CommandFailed(f"{name}: no suitable node, so no task ran", advice="see: swarmtui node ls")
     if not service.spec.task_template.restart_policy.max_attempts and (
         loop := crash_loop(list_exits(service, tables.tasks), wall)
     ):

@@ -160,7 +160,9 @@ class _ServiceWait:
             return
         wanted = (task for task in tasks if task.desired_state is TaskState.RUNNING and matches_spec(task, service))
         if unhealthy := next(filter(fails_health_check, wanted), None):  # an unhealthy task that is not being replaced
-            raise CommandFailed(f"{service.name} is {unhealthy.status.error}; see: swarmtui logs {service.name}")
+            raise CommandFailed(
+                f"{service.name} is {unhealthy.status.error}", advice=f"see: swarmtui logs {service.name}"
+            )
         if not ended <= self._ended_before:
             if (loop := crash_loop(ends, now)) is not None and loop.failed:
                 raise CommandFailed(f"{service.name} is {loop.text(now)}; {failure_hint(service, tasks)}")
@@ -183,7 +185,7 @@ class _ServiceWait:
     def fail_if_stalled(self, service: Service, convergence: Convergence, wait_reason: str) -> None:
         now, name = trio.current_time(), service.name
         if self.has_converged and self._awaits_update and not convergence.wanted and self.poller.has_stalled(STUCK_S):
-            raise CommandFailed(f"{name}: the update is waiting for an available node; see: swarmtui node ls")
+            raise CommandFailed(f"{name}: the update is waiting for an available node", advice="see: swarmtui node ls")
         if not (convergence.stuck and convergence.is_settled):
             self._placeable_at = now
         has_stalled = now - self._placeable_at >= STUCK_S or self.poller.has_stalled(
@@ -197,7 +199,7 @@ class _ServiceWait:
                 count = (
                     f"{convergence.running} of {convergence.wanted} tasks {verb}, {convergence.serving_count} serving"
                 )
-            raise CommandFailed(f"{name}: {count}: {why}; see: swarmtui service ps {name}")
+            raise CommandFailed(f"{name}: {count}: {why}", advice=f"see: swarmtui service ps {name}")
 
 
 def _expected_pause_s(service: Service) -> float:
@@ -213,7 +215,7 @@ def _restarted_or_updated(service: Service) -> str:
 
 def _raise_if_failed(service: Service, convergence: Convergence, outcome: UpdateOutcome) -> None:
     if why := outcome.rolled_back or convergence.failure_summary:
-        raise CommandFailed(f"{service.name}: {why}; see: swarmtui service ps {service.name}")
+        raise CommandFailed(f"{service.name}: {why}", advice=f"see: swarmtui service ps {service.name}")
 
 
 def _build_progress(

@@ -12,7 +12,7 @@ import trio
 from swarmtui.client.status import ClusterStatus
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
-from swarmtui.commands.framework.errors import CommandFailed, TryLater
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import recovery_advice
 from swarmtui.commands.query.views import fetch
@@ -114,7 +114,7 @@ def fail_if_cluster_stopped(context: Context) -> None:
 
 def is_retryable(context: Context, error: ExpectedError) -> bool:
     """Whether a failed request is worth retrying. On a busy machine, a start can take longer than one timeout."""
-    return error.exit_code == TryLater.exit_code and context.machine.is_running(context.cluster.directory)
+    return error.is_temporary and context.machine.is_running(context.cluster.directory)
 
 
 async def _fail_if_quorum_impossible(context: Context, status: ClusterStatus) -> None:

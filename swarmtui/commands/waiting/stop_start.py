@@ -75,7 +75,9 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
             if not any(one.id == task.id and one.desired_state <= TaskState.RUNNING for one in tables.tasks):
                 break
     if waiting.cancelled_caught:
-        raise CommandFailed(f"timed out waiting for {task.name} to stop; see: swarmtui service ps {task.service_name}")
+        raise CommandFailed(
+            f"timed out waiting for {task.name} to stop", advice=f"see: swarmtui service ps {task.service_name}"
+        )
     for service in tables.services:
         if service.id == task.service_id and not service.is_job:
             revived = await power.revive_exited_replicas(context.cluster, service)

@@ -45,6 +45,7 @@ from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.storage.errors import DiskFailure
 from swarmtui.storage.files import REAL
 from swarmtui.storage.log import RaftStorage
+from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.version import __version__
 from swarmtui.wire.authority import Authority, create_authority
 from swarmtui.wire.roles import CLIENT_ROLES, PeerRole
@@ -218,18 +219,19 @@ def initial_raft_configuration(manifest: Manifest) -> Configuration:
 # ------------------------------------------------------------------------------------------------------- before a start
 
 
-def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
-    """Check a node's directory, recreating a worker's if it is missing. Return why the node cannot start, or ""."""
+def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> ErrorWithAdvice | None:
+    """Check a node's directory, recreating a worker's if it is missing. Return why the node cannot start, if so."""
     own = layout.node(node.name)
     if why := _wrong_node_error(own, node, manifest):
         return why
     if own.node_json.exists() and (node.role is NodeRole.WORKER or own.raft_path(node).is_dir()):
-        return ""
+        return None
     if node.role is NodeRole.MANAGER:
         lost = "log" if own.node_json.exists() else "node.json"
         what = f"has lost its {lost}" if own.directory.exists() else "is gone"
         rule = "a manager's directory is never recreated, because a lost vote could elect two leaders"
-        return f"its directory {own.directory} {what}; {rule}; replace the node: {commands_to_replace_manager(node)}"
+        advice = f"{rule}; replace the node: {commands_to_replace_manager(node)}"
+        return ErrorWithAdvice(f"its directory {own.directory} {what}", advice=advice)
     new = NodeLayout(own.directory.with_name(f".{node.name}.new"))
     if new.directory.exists():
         shutil.rmtree(new.directory)
@@ -239,20 +241,20 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> str:
         shutil.rmtree(own.directory)
     new.directory.rename(own.directory)
     REAL.sync_directory(layout.nodes)
-    return ""
+    return None
 
 
-def _wrong_node_error(node_layout: NodeLayout, node: NodeEntry, manifest: Manifest) -> str:
-    """Return an error message if the directory holds another node's data, or else "".
+def _wrong_node_error(node_layout: NodeLayout, node: NodeEntry, manifest: Manifest) -> ErrorWithAdvice | None:
+    """Return an error if the directory holds another node's data.
 
     An unreadable `node.json` is not an error here, because the node reports it when it starts.
     """
     try:
         birth = decode_json(node_layout.node_json.read_bytes(), NodeBirth)
     except (OSError, MalformedObject):
-        return ""
+        return None
     if (birth.manifest.id, birth.node_id) == (manifest.id, node.id):
-        return ""
+        return None
     found = birth.manifest.node(birth.node_id)
     whose = found.name if found is not None else birth.node_id
     if birth.manifest.id != manifest.id:
@@ -262,7 +264,9 @@ def _wrong_node_error(node_layout: NodeLayout, node: NodeEntry, manifest: Manife
     else_do = f"or run {commands_to_replace_manager(node)}"
     if node.role is NodeRole.WORKER:
         else_do = "or move this one away and run swarmtui up to create a new one"
-    return f"its directory {node_layout.directory} belongs to {whose}; restore the original, {else_do}"
+    return ErrorWithAdvice(
+        f"its directory {node_layout.directory} belongs to {whose}", advice=f"restore the original, {else_do}"
+    )
 
 
 def commands_to_replace_manager(node: NodeEntry) -> str:

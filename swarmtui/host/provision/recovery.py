@@ -79,7 +79,7 @@ def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> Sur
 
     out = why_removed(layout, manifest, node)
     if out:
-        return make_survey(Condition.OUT, out)
+        return make_survey(Condition.OUT, str(out))
     own = layout.node(node.name)
     try:
         with open_node_directory(own.directory):
@@ -91,8 +91,10 @@ def _inspect_manager(layout: Layout, manifest: Manifest, node: NodeEntry) -> Sur
         return make_survey(Condition.RUNNING)
     except DirectoryMissing:
         return make_survey(Condition.LOST, _describe_missing(layout, node))
-    except (StorageError, OSError) as error:
-        return make_survey(Condition.DAMAGED, str(error).partition(";")[0])
+    except StorageError as error:
+        return make_survey(Condition.DAMAGED, error.problem)
+    except OSError as error:
+        return make_survey(Condition.DAMAGED, str(error))
 
 
 def _outdated_data_error(directory: Path, raft: Path, node: NodeEntry, summary: LogSummary) -> str:
@@ -101,7 +103,7 @@ def _outdated_data_error(directory: Path, raft: Path, node: NodeEntry, summary: 
     try:
         check_not_restored(directory, raft, now, summary.last_index)
     except OlderDirectory as error:
-        return str(error).partition(";")[0]
+        return error.problem
     return ""
 
 

@@ -350,7 +350,7 @@ async def test_a_timeout_lists_what_is_not_healthy(run_command, empty, tmp_path,
         await run_command("up -d --wait-timeout 2s")
     assert str(failed.value) == (
         "not healthy after 2 s: n4 is paused, not ready; web has 0 of 2 tasks running; n1's disk has 5 bytes free, "
-        "67108864 are kept in reserve; free some space. The cluster is still running; check it with: swarmtui status"
+        "67108864 are kept in reserve; free some space; the cluster is still running; check it with: swarmtui status"
     )
 
 

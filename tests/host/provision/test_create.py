@@ -212,7 +212,7 @@ def test_a_lost_manager_directory_is_never_recreated(tmp_path: Path) -> None:
     manifest = create_cluster(small_file(3, 1), tmp_path)
     layout = Layout(tmp_path / ".swarmtui")
     shutil.rmtree(layout.node("n2").directory)
-    why = repair_node(layout, manifest.nodes[1], manifest)
+    why = str(repair_node(layout, manifest.nodes[1], manifest))
     assert "is gone" in why
     assert "swarmtui node rm --force n2" in why
     assert why.endswith("swarmtui swarm join --role manager --name n2 --label zone=b"), (
@@ -225,7 +225,7 @@ def test_a_manager_that_lost_its_log_is_not_started(tmp_path: Path) -> None:
     manifest = create_cluster(small_file(3, 1), tmp_path)
     layout = Layout(tmp_path / ".swarmtui")
     shutil.rmtree(layout.node("n1").directory / "raft")
-    assert "has lost its log" in repair_node(layout, manifest.nodes[0], manifest)
+    assert "has lost its log" in str(repair_node(layout, manifest.nodes[0], manifest))
 
 
 def test_a_directory_with_another_nodes_data_is_refused(tmp_path: Path) -> None:
@@ -237,18 +237,18 @@ def test_a_directory_with_another_nodes_data_is_refused(tmp_path: Path) -> None:
     n1, n2, n4 = (layout.node(name).directory for name in ("n1", "n2", "n4"))
     shutil.rmtree(n1)
     shutil.copytree(n2, n1)
-    assert repair_node(layout, manifest.nodes[0], manifest) == (
+    assert str(repair_node(layout, manifest.nodes[0], manifest)) == (
         f"its directory {n1} belongs to n2; restore the original, or run swarmtui node rm --force n1 && "
         "swarmtui swarm join --role manager --name n1 --label zone=a"
     )
     for here in (n2, n4):
         shutil.rmtree(here)
         shutil.copytree(tmp_path / "other" / ".swarmtui" / "nodes" / here.name, here)
-    assert "belongs to n2 of another cluster, test; " in repair_node(layout, manifest.nodes[1], manifest)
-    assert repair_node(layout, manifest.nodes[3], manifest).endswith(
+    assert "belongs to n2 of another cluster, test; " in str(repair_node(layout, manifest.nodes[1], manifest))
+    assert str(repair_node(layout, manifest.nodes[3], manifest)).endswith(
         "restore the original, or move this one away and run swarmtui up to create a new one"
     )
-    assert repair_node(layout, manifest.nodes[2], manifest) == ""
+    assert repair_node(layout, manifest.nodes[2], manifest) is None
 
 
 def test_a_lost_worker_directory_is_recreated_with_the_same_id(tmp_path: Path) -> None:
@@ -256,7 +256,7 @@ def test_a_lost_worker_directory_is_recreated_with_the_same_id(tmp_path: Path) -
     layout = Layout(tmp_path / ".swarmtui")
     worker = manifest.nodes[3]
     shutil.rmtree(layout.node(worker.name).directory)
-    assert repair_node(layout, worker, manifest) == ""
+    assert repair_node(layout, worker, manifest) is None
     own = layout.node(worker.name)
     assert decode_json(own.node_json.read_bytes(), NodeBirth).node_id == worker.id
     assert identity_of_pem(own.certificate.read_bytes()).role is PeerRole.WORKER

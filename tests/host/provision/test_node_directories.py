@@ -105,7 +105,7 @@ def test_each_promotion_creates_a_new_log_and_demotion_discards_it(created: tupl
     manifest = change_role(layout, manifest, worker, NodeRole.MANAGER, 1, 10)
     manager = manifest.nodes[2]
     assert (manager.role, manager.member_id, manager.role_version) == (NodeRole.MANAGER, f"{worker.id}.1", 10)
-    assert repair_node(layout, manager, manifest) == ""
+    assert repair_node(layout, manager, manifest) is None
     own = layout.node("n3")
     assert identity_of_pem(own.certificate.read_bytes()).role is PeerRole.MANAGER
     with open_node_directory(own.directory) as opened:
@@ -130,8 +130,8 @@ def test_a_role_change_is_recorded_even_if_the_nodes_directory_is_lost(created: 
         assert known is not None
         manifest = change_role(layout, manifest, known, role, 1, 10)
     lost, worker = manifest.nodes[2], manifest.nodes[1]
-    assert "node rm --force n3" in repair_node(layout, lost, manifest)
-    assert repair_node(layout, worker, manifest) == ""
+    assert "node rm --force n3" in str(repair_node(layout, lost, manifest))
+    assert repair_node(layout, worker, manifest) is None
     known = read_node_entry(layout.node("n2"))
     assert known == worker
 
@@ -157,7 +157,7 @@ def test_a_log_that_node_json_refers_to_is_never_recreated(created: tuple[Layout
     log.rmdir()
     again = change_role(layout, manifest, worker, NodeRole.MANAGER, 1, 10)
     assert not log.exists()
-    assert "node rm --force n3" in repair_node(layout, again.nodes[2], again)
+    assert "node rm --force n3" in str(repair_node(layout, again.nodes[2], again))
 
 
 def test_cluster_json_is_updated_from_the_nodes_own_files(created: tuple[Layout, Manifest]):

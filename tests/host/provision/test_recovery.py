@@ -127,12 +127,12 @@ def test_a_removed_manager_can_neither_start_nor_be_recovered_from(
 ) -> None:
     clock(0.0)
     nodes = {node.name: node for node in cluster.manifest.nodes}
-    assert why_removed(cluster.layout, cluster.manifest, nodes["n2"]) == ""
+    assert why_removed(cluster.layout, cluster.manifest, nodes["n2"]) is None
     force_new_cluster(cluster.layout.directory, "n1")
-    why = why_removed(cluster.layout, cluster.manifest, nodes["n2"])
+    why = str(why_removed(cluster.layout, cluster.manifest, nodes["n2"]))
     assert why.startswith(f"it was removed from the cluster: n1 continued without it at index {1 + INDEXES_SKIPPED}")
     assert "swarmtui node demote n2" in why
-    assert why_removed(cluster.layout, cluster.manifest, nodes["n1"]) == ""
+    assert why_removed(cluster.layout, cluster.manifest, nodes["n1"]) is None
     assert survey_managers(cluster.layout.directory)[1].condition is Condition.OUT
     with pytest.raises(RecoveryRefused, match="cannot recover the cluster from n2: it was removed"):
         force_new_cluster(cluster.layout.directory, "n2")
