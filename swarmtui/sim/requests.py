@@ -56,6 +56,7 @@ class Requests:
             self.node.feed_without_drain,
             self.node.run_effects_soon,
             wall=self._wall_time,
+            find_service=lambda id: None,  # no simulated service comes near the size limit
             entry_bytes_max=ENTRY_BYTES_MAX,
         )
         self._timeouts: dict[PendingCall, tuple[float, float]] = {}  # the deadline and timeout of each write

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator
+from itertools import chain
 from typing import Any
 
 import attrs
@@ -47,6 +48,7 @@ from swarmtui.store.batching import written_objects
 ID_LENGTH_MAX = 64
 LABELS_MAX = 256
 SERVICE_BYTES_MAX = TRANSACTION_BYTES_MAX - 16 * 1024  # leaves room for its status and for small changes
+SMALL_CHANGE_BYTES_MAX = 256  # what a scale or a restart may add even to a service that is too large
 PROTOCOLS = ("tcp", "udp")
 
 _ID = re.compile(r"[A-Za-z0-9_.:-]+")
@@ -54,8 +56,13 @@ _NODE_NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?")
 
 Faults = Iterator[str]
 
+FindService = Callable[[str], Service | None]
+"""Returns the stored service with an ID."""
 
-def check(transaction: Transaction, encoded_bytes: int | None = None) -> str | None:
+
+def check(
+    transaction: Transaction, encoded_bytes: int | None = None, find_service: FindService = lambda id: None
+) -> str | None:
     """Return why the transaction may not be proposed, or None. Passing `encoded_bytes` avoids encoding it again."""
     count = len(transaction.operations)
     if not 1 <= count <= OPERATIONS_MAX:
@@ -74,17 +81,18 @@ def check(transaction: Transaction, encoded_bytes: int | None = None) -> str | N
     if encoded_bytes > TRANSACTION_BYTES_MAX:
         return f"a transaction can be at most {TRANSACTION_BYTES_MAX} bytes, not {encoded_bytes}"
     if 2 * encoded_bytes > SERVICE_BYTES_MAX:  # otherwise no service in it can be too large
-        return next((fault for operation in transaction.operations for fault in _check_service_size(operation)), None)
+        faults = (_check_service_size(operation, find_service) for operation in transaction.operations)
+        return next(chain.from_iterable(faults), None)
     return None
 
 
-def validate_encoded(encoded: bytes) -> tuple[str | None, Collection[tuple[str, str]]]:
+def validate_encoded(encoded: bytes, find_service: FindService) -> tuple[str | None, Collection[tuple[str, str]]]:
     """Validate an encoded transaction. Return the error, if any, and the objects that it may write."""
     try:
         transaction = codec.decode(encoded, Transaction)
     except codec.MalformedObject as error:
         return str(error), ()
-    return check(transaction, len(encoded)), written_objects(transaction)
+    return check(transaction, len(encoded), find_service), written_objects(transaction)
 
 
 # -------------------------------------------------------------------------------------------------------- operations
@@ -100,20 +108,27 @@ def _check_update(operation: Update) -> Faults:
     yield from _check_record(operation.record)
 
 
-def _check_service_size(operation: Operation) -> Faults:
-    """Check that a service with a new spec can be changed again, which stores that spec a second time, for a rollback.
+def _check_service_size(operation: Operation, find_service: FindService) -> Faults:
+    """Check that a service can be changed again, which stores its spec a second time, for a rollback.
 
-    Other updates pass, so that a larger service from an earlier release can still be stopped and looked after.
+    A service that does not grow passes, so that a larger one from an earlier release can be stopped and shrunk. So does
+    a rollback, which the leader must be able to make if the smaller version fails.
     """
     if not isinstance(operation, Create | Update) or not isinstance(service := operation.record, Service):
         return
-    if isinstance(operation, Create) or operation.spec_version is not None:
-        size = len(codec.encode(attrs.evolve(service, previous_spec=service.spec)))
-        if size > SERVICE_BYTES_MAX:
-            yield (
-                f"service {service.name} is too large: with the copies of its settings it needs {size} bytes, "
-                f"at most {SERVICE_BYTES_MAX}; move large values to a config or a file"
-            )
+    size = len(codec.encode(attrs.evolve(service, previous_spec=service.spec)))
+    stored = find_service(service.id)
+    grows = stored is None or _settings_bytes(service) - _settings_bytes(stored) > SMALL_CHANGE_BYTES_MAX
+    is_rollback = stored is not None and service.spec == stored.previous_spec
+    if size > SERVICE_BYTES_MAX and grows and not is_rollback:
+        yield (
+            f"service {service.name} is too large: with the copies of its settings it needs {size} bytes, "
+            f"at most {SERVICE_BYTES_MAX}; move large values to a config or a file"
+        )
+
+
+def _settings_bytes(service: Service) -> int:
+    return sum(len(codec.encode(spec)) for spec in (service.spec, service.spec, service.file_spec) if spec is not None)
 
 
 def _check_reference(operation: Remove | Require) -> Faults:

@@ -31,14 +31,14 @@ CASES = {
 
 @pytest.mark.parametrize(("decoded", "is_valid"), CASES.values(), ids=CASES)
 def test_an_encoded_transaction_is_validated_like_a_decoded_one(decoded: Transaction, is_valid: bool) -> None:
-    fault, objects = validate_encoded(codec.encode(decoded))
+    fault, objects = validate_encoded(codec.encode(decoded), lambda id: None)
     assert (fault, list(objects)) == (check(decoded), written_objects(decoded))
     assert (fault is None) is is_valid
 
 
 @pytest.mark.parametrize("data", [b"no transaction", b""])
 def test_bytes_that_are_no_transaction_are_invalid(data: bytes) -> None:
-    assert validate_encoded(data)[0] is not None
+    assert validate_encoded(data, lambda id: None)[0] is not None
 
 
 def test_a_refused_transaction_leaves_the_entry_unchanged() -> None:

@@ -122,4 +122,36 @@ def test_a_service_is_accepted_only_if_it_can_be_changed_later(size: int, is_fro
     for operation in (Create(large), Update(attrs.evolve(large, previous_spec=service().spec), spec_version=3)):
         fault = check(Transaction((operation,)))
         assert fault is None if is_accepted else "service web is too large" in fault
-    assert check(Transaction((Update(large, version=3),))) is None, "an earlier release may have accepted it"
+    unchanged = check(Transaction((Update(large, version=3),)), find_service=lambda id: large)
+    assert unchanged is None, "an earlier release may have accepted it"
+
+
+def from_file(size: int) -> Service:
+    one = service(task_template=TaskSpec(ContainerSpec(env=("x" * size,))))
+    return attrs.evolve(one, file_spec=one.spec)
+
+
+@pytest.mark.parametrize("guard", [{"version": 3}, {"spec_version": 3}])
+@pytest.mark.parametrize(
+    ("before", "after", "is_accepted"),
+    [
+        (10, 500_000, True),
+        (10, 600_000, False),
+        (500_000, 600_000, False),
+        (600_000, 700_000, False),  # from here on, the service is from an earlier release
+        (600_000, 600_000, True),  # such as a stop, or the leader's write of a status
+        (600_000, 600_020, True),  # such as a restart, which counts up a field
+        (700_000, 600_000, True),
+    ],
+)
+def test_a_service_cannot_grow_too_large_but_a_large_one_can_be_looked_after(before, after, is_accepted, guard):
+    stored = from_file(before)
+    fault = check(Transaction((Update(from_file(after), **guard),)), find_service={stored.id: stored}.get)
+    assert fault is None if is_accepted else "service web is too large" in fault
+    assert check(Transaction((Remove("service", stored.id),)), find_service={stored.id: stored}.get) is None
+
+
+def test_a_large_service_that_was_shrunk_can_be_rolled_back() -> None:
+    large = from_file(600_000)
+    shrunk = attrs.evolve(from_file(10), previous_spec=large.spec)
+    assert check(Transaction((Update(large, version=3),)), find_service=lambda id: shrunk) is None

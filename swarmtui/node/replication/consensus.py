@@ -32,6 +32,7 @@ from swarmtui.node.reporting.raft_events import RaftEvents
 from swarmtui.node.wakeup import Promise, Wakeup
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.operations import Result
+from swarmtui.objects.records import Service
 from swarmtui.raft.attestation import Attestation, attest
 from swarmtui.raft.changes import Change
 from swarmtui.raft.core import RaftCore
@@ -78,7 +79,9 @@ class Consensus:
         self._wakeup = Wakeup()
         self._to_apply: deque[Entry] = deque()
         self.transactions_applied = 0  # since this process started
-        self.proposals = Proposals(self._feed_proposals, self._on_proposal, wall=time.time)
+        self.proposals = Proposals(
+            self._feed_proposals, self._on_proposal, wall=time.time, find_service=lambda id: store.get(Service, id)
+        )
         self.reads = Reads(self._feed_read)
         self._requests = LeaderRequests(self.feed)
         self._waiting_for_leader = trio.lowlevel.ParkingLot()

@@ -26,7 +26,7 @@ from swarmtui.raft import inputs
 from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.entries import EntryKind
 from swarmtui.store.batching import Batcher
-from swarmtui.store.validation import validate_encoded
+from swarmtui.store.validation import FindService, validate_encoded
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import Fate, Outcome
 from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, OVERWRITTEN
@@ -94,11 +94,13 @@ class Proposals:
         on_queued: Callable[[], None],
         *,
         wall: Callable[[], float],
+        find_service: FindService,
         entry_bytes_max: int = ENTRY_DATA_BYTES_MAX,
     ) -> None:
         self._feed = feed
         self._on_queued = on_queued
         self._wall = wall
+        self._find_service = find_service
         self._entry_bytes_max = entry_bytes_max
         self._open: dict[int, list[_OpenEntry]] = {}  # not yet flushed; keyed by term
         self._flushed: dict[int, list[_OpenEntry]] = {}  # flushed but not yet accepted by the core; keyed by ticket
@@ -179,7 +181,7 @@ class Proposals:
             return
         call_slice: _CallSlice | None = None
         for position, transaction in enumerate(transactions):
-            fault, written = validate_encoded(transaction)
+            fault, written = validate_encoded(transaction, self._find_service)
             if fault is not None:
                 self._fail_slice(_CallSlice(call, position, 1), Outcome(Fate.REFUSED, rule="invalid", reason=fault))
                 call_slice = None
