@@ -1,6 +1,7 @@
 """Exposes a `Cluster` that runs in a `TrioThread` to other threads, passing each call to a `Bridge`.
 
-A method's return annotation determines how it is bridged, so a new client method needs no change here.
+What a method returns determines how it is bridged, so a new client method needs no change here. A plain method that
+returns a coroutine must do nothing else, because it is called twice.
 """
 
 from __future__ import annotations
@@ -78,22 +79,27 @@ class Proxy:
 
 
 def _bridge_method(method: Callable[..., Any], bridge: Bridge) -> Callable[..., Any]:
-    returns = str(method.__annotations__.get("return"))
-    is_call = inspect.iscoroutinefunction(method) or returns.startswith(("Coroutine", "Awaitable"))
+    is_coroutine = inspect.iscoroutinefunction(method)
 
     @wraps(method)
     def call_through_bridge(*args: Any, **kwargs: Any) -> Any:
         work = partial(method, *args, **kwargs)
-        if is_call:
+        if is_coroutine:
             return bridge.call(work)
-        if returns.startswith("AsyncIterator"):
-            return bridge.iterate(Stream(bridge.thread, work()))
-        if returns.startswith("AbstractAsyncContextManager"):
-            return bridge.lock(work())
 
-        async def call_sync_method() -> Any:
-            return work()
+        async def call_plain_method() -> Any:
+            result = work()
+            if inspect.iscoroutine(result):
+                result.close()  # It has not begun. The bridge makes another, so that none is left unawaited.
+            return result
 
-        return bridge.thread.start(call_sync_method).done.result()
+        result = bridge.thread.start(call_plain_method).done.result()
+        if inspect.iscoroutine(result):
+            return bridge.call(work)
+        if isinstance(result, AsyncGenerator):
+            return bridge.iterate(Stream(bridge.thread, result))
+        if isinstance(result, AbstractAsyncContextManager):
+            return bridge.lock(result)
+        return result
 
     return call_through_bridge
