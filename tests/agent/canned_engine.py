@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from functools import partial
 from pathlib import Path
 
@@ -15,11 +15,15 @@ import trio
 
 @attrs.frozen
 class Response:
-    """A response whose `pieces` are sent as separate chunks. With `hangs_up`, the connection closes before its end."""
+    """A response whose `pieces` are sent as separate chunks. With `hangs_up`, the connection closes before its end.
+
+    With `stalls`, the server sets that event after the pieces, and sends nothing more until the client disconnects.
+    """
 
     status: int = 200
     pieces: tuple[bytes, ...] = ()
     hangs_up: bool = False
+    stalls: trio.Event | None = None
 
 
 def json_response(value: object, status: int = 200) -> Response:
@@ -33,6 +37,7 @@ class CannedEngine:
         self.responses = responses
         self.requests: list[str] = []
         self.headers: list[dict[str, str]] = []
+        self.abandoned = trio.Event()  # set when a client disconnects from a stalled response
 
     async def serve(self, stream: trio.SocketStream) -> None:
         connection = h11.Connection(h11.SERVER)
@@ -60,7 +65,12 @@ class CannedEngine:
         await stream.send_all(connection.send(head) or b"")
         for piece in response.pieces:
             await stream.send_all(connection.send(h11.Data(data=piece)) or b"")
-        if not response.hangs_up:
+        if response.stalls is not None:
+            response.stalls.set()
+            with suppress(trio.BrokenResourceError):
+                assert await stream.receive_some() == b"", "a request was sent in the middle of a response"
+            self.abandoned.set()
+        elif not response.hangs_up:
             await stream.send_all(connection.send(h11.EndOfMessage()) or b"")
 
 

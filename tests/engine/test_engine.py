@@ -185,11 +185,18 @@ async def test_only_containers_with_the_cluster_label_are_removed(tmp_path: Path
 
 async def test_a_request_that_is_cancelled_leaves_the_next_one_alone(tmp_path: Path) -> None:
     async with canned_engine(tmp_path) as (fake, address):
-        fake.responses["GET /_ping"] = Response(200, (b"OK",))
+        stalled = trio.Event()
+        fake.responses["GET /containers/first/json"] = Response(200, (b'{"Id": "fir',), stalls=stalled)
+        fake.responses["GET /containers/second/json"] = json_response({"Id": "second"})
         engine = Engine(address)
-        with trio.move_on_after(0):
-            await engine.ping()
-        await engine.ping()
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(engine.inspect, "first")
+            await stalled.wait()
+            nursery.cancel_scope.cancel()
+        with trio.fail_after(10):
+            assert await engine.inspect("second") == {"Id": "second"}
+            await fake.abandoned.wait()  # the client has closed the connection of the cancelled request
+        assert fake.requests == ["GET /containers/first/json", "GET /containers/second/json"]
 
 
 async def test_down_removes_the_containers_that_a_killed_host_left(tmp_path: Path) -> None:
