@@ -35,15 +35,14 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
         return FAILED if run.violations else DONE
     if not context.place.can_show_console:
         raise CommandFailed("the lab needs a terminal; without one, use: swarmtui lab check SCENE")
-    from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
+    from swarmtui.console.terminal.running import run_on_terminal
     from swarmtui.lab.screen.app import LabApp
 
     if run.page_start_positions:  # only scenes have pages; a saved run stays at its saved position
         run.go_to(0)
     app = LabApp(run)
     app.share = share
-    send_sighup_on_terminal_loss()
-    app.run()
+    run_on_terminal(app)
     for path in app.saved:
         context.out.show(Line(f"saved {path}"))
     return app.return_code or DONE

@@ -21,7 +21,7 @@ from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.picture import Picture
 from swarmtui.console.state import ConsoleState
-from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
+from swarmtui.console.terminal.running import run_on_terminal
 from swarmtui.console.terminal.screen_files import save_screen, screen_text
 
 if TYPE_CHECKING:
@@ -93,8 +93,7 @@ def replay(request: OpenReplay, out: Output, share: Share | None = None) -> int:
         raise CommandFailed(str(error)) from None
     if request.frame is None:
         app.share = share
-        send_sighup_on_terminal_loss()
-        app.run()
+        run_on_terminal(app)
         return app.return_code or 0
     app.replay.continue_reading(math.inf)
     damage, reader.damage = reader.damage, ""  # print this warning afterwards, so that it does not cover the frame

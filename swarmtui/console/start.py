@@ -52,7 +52,7 @@ def open_docker_console(request: OpenDockerConsole, share: Share | None = None) 
 
     from swarmtui.console.live.swarm_link import SwarmLink
     from swarmtui.console.swarm_app import SwarmApp
-    from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
+    from swarmtui.console.terminal.running import run_on_terminal
     from swarmtui.docker_swarm.client import DockerSwarm
 
     swarm = DockerSwarm(request.context, write=request.may_write)
@@ -61,8 +61,7 @@ def open_docker_console(request: OpenDockerConsole, share: Share | None = None) 
     try:
         app = SwarmApp(SwarmLink(swarm), on_first_frame=finish_startup_gc)
         app.share = share
-        send_sighup_on_terminal_loss()
-        app.run()
+        run_on_terminal(app)
         return app.return_code or 0
     finally:
         gc.enable()
@@ -83,7 +82,7 @@ def _run(
     from swarmtui.client.errors import NoCluster
     from swarmtui.console.app import ConsoleApp
     from swarmtui.console.backend import LazyBackend
-    from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
+    from swarmtui.console.terminal.running import run_on_terminal
 
     async def finish_up_command() -> None:
         from swarmtui.commands.framework.output import Failure, Note
@@ -113,8 +112,7 @@ def _run(
     if rest_of_up is not None:
         app.developer_keys.up_arguments = rest_of_up.selection_arguments
     app.share = share
-    send_sighup_on_terminal_loss()
-    app.run()
+    run_on_terminal(app)
     code = app.return_code or finish()
     if code == 0:
         sys.stdout.write(

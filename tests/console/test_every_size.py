@@ -1,17 +1,20 @@
-"""The console has a layout for every terminal size and every number of managers."""
+"""The console has a layout for every terminal size and every number of managers, and can draw it."""
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 import random
 from collections.abc import Iterator
 
 import attrs
 import pytest
+from rich.cells import cell_len
 
 from swarmtui.console.arrangement import Needs, arrange
 from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, Layout
-from swarmtui.console.panes.too_small import HEIGHT_MIN
+from swarmtui.console.panes.too_small import HEIGHT_MIN, WIDTH_MIN
+from tests.console.driver import lines_after, on_cluster, press
 
 WIDTHS, HEIGHTS, MANAGERS = range(40, 251), range(10, 91), range(1, 16)
 BARS = 2  # the header and the key bar
@@ -70,3 +73,34 @@ def test_the_panes_fill_every_height_at_the_widths_where_the_layout_changes() ->
 @pytest.mark.slow
 def test_the_panes_fill_every_size() -> None:
     check_layouts(WIDTHS)
+
+
+def draw_sample(seed: int) -> None:
+    """Draw every pane in both layouts, on a random cluster with random faults, at random sizes."""
+    dice = random.Random(seed)
+    managers = 15 if seed == 0 else dice.choice(MANAGERS)
+    workers = 100 - managers if seed % 4 == 0 else dice.choice((0, 2, 15, 40))
+
+    async def scene(app, cluster, pilot) -> None:
+        await lines_after(app, cluster, pilot, 1)
+        for key in "0123v45":
+            victims = dice.sample(list(cluster.nodes), min(len(cluster.nodes), dice.choice((1, 6))))
+            with contextlib.suppress(ZeroDivisionError):  # no node is left for the tasks
+                cluster.apply_command(dice.choice(("kill", "pause", "partition", "drain", "heal")), *victims)
+            cluster.event("n1", "task", "not UTF-8: \udc90\x1b[2J")
+            cluster.step(1, writes=3)
+            width, height = dice.choice(WIDTHS), dice.choice(HEIGHTS)
+            await pilot.resize_terminal(width, height)
+            screen = await press(app, pilot, key)
+            assert max(map(cell_len, screen.splitlines())) <= width
+            assert ("make the window" in screen) == (width < WIDTH_MIN or height < HEIGHT_MIN)
+            screen.encode()
+
+    on_cluster(scene, managers, workers, (160, 48))
+
+
+@pytest.mark.parametrize(
+    "seed", [pytest.param(seed, marks=pytest.mark.slow if seed < 3 else pytest.mark.soak) for seed in range(24)]
+)
+def test_a_cluster_of_up_to_100_nodes_is_drawn_at_any_size(seed: int) -> None:
+    draw_sample(seed)

@@ -43,6 +43,11 @@ def has_notifications(app: App[Any]) -> bool:
     return bool(app._notifications)
 
 
+def unhandled_error(app: App[Any]) -> Exception | None:
+    """Return the error that ended the application, if any."""
+    return app._exception
+
+
 def remove_empty_toasts(screen: Screen[Any]) -> None:
     """Remove the empty rows that Textual leaves behind when a toast is cleared."""
     for rack in screen.children:

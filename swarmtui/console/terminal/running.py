@@ -1,0 +1,44 @@
+"""Runs an application on the user's terminal, so that neither stray input nor an error leaves a screen of garbage."""
+
+from __future__ import annotations
+
+import contextlib
+import io
+import termios
+
+from rich.console import Console
+from textual.app import App
+from textual.drivers.linux_driver import LinuxDriver
+
+from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
+from swarmtui.console.terminal.textual_internals import unhandled_error
+
+
+class TolerantDriver(LinuxDriver):
+    """Ignores input that is not UTF-8, such as an old-style mouse report. Textual's own driver ends on it."""
+
+    def run_input_thread(self) -> None:
+        while True:
+            try:
+                return super().run_input_thread()
+            except UnicodeDecodeError:
+                # The rest of a report or of pasted text must not be taken for keys.
+                with contextlib.suppress(termios.error):
+                    termios.tcflush(self.fileno, termios.TCIFLUSH)
+
+
+def run_on_terminal(app: App[int]) -> None:
+    """Run the application until it exits. An unexpected error is raised once the terminal has been restored."""
+    if app.driver_class is LinuxDriver:
+        app.driver_class = TolerantDriver
+    # Textual would print the error itself: several screens, with local variables that may hold secrets.
+    printed = io.StringIO()
+    app.error_console = Console(file=printed)
+    send_sighup_on_terminal_loss()
+    app.run()
+    if (error := unhandled_error(app)) is not None:
+        raise error
+    if printed.getvalue():  # its input thread reports a failure only as text
+        error = RuntimeError("the terminal could not be read")
+        error.add_note(printed.getvalue())
+        raise error

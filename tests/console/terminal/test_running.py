@@ -1,0 +1,88 @@
+"""An application on a real terminal survives stray bytes, and restores the terminal before an error is reported."""
+
+from __future__ import annotations
+
+import os
+import pty
+import select
+import subprocess
+import sys
+import termios
+from collections.abc import Iterator
+from contextlib import suppress
+
+import pytest
+
+from tests.waiting import wait_for
+
+pytestmark = pytest.mark.slow
+
+PROGRAM = """
+import os
+os.login_tty(0)
+from textual.app import App
+from textual.widgets import Static
+from swarmtui.console.terminal.running import run_on_terminal
+
+class Page(Static):
+    def render(self):
+        return ["waiting", "pressed"][self.app.page]
+
+class Pages(App):
+    page = 0
+    def compose(self):
+        yield Page()
+    def on_key(self, event):
+        self.page = {"p": 1, "x": 2}[event.key]
+        self.query_one(Page).refresh()
+
+try:
+    run_on_terminal(Pages())
+except IndexError:
+    print("the caller reports it")
+"""
+LEAVE_ALTERNATE_SCREEN = b"\x1b[?1049l"
+
+
+class Terminal:
+    def __init__(self, descriptor: int) -> None:
+        self.descriptor, self.output = descriptor, b""
+
+    def type_until(self, keys: bytes, text: bytes) -> None:
+        def has_appeared() -> bool:
+            os.write(self.descriptor, keys)
+            with suppress(OSError):  # the program has exited
+                while select.select([self.descriptor], [], [], 0.05)[0] and (data := os.read(self.descriptor, 65536)):
+                    self.output += data
+            return text in self.output
+
+        wait_for(f"{text!r} on the terminal", has_appeared)
+
+
+@pytest.fixture
+def terminal() -> Iterator[Terminal]:
+    main, side = pty.openpty()
+    termios.tcsetwinsize(side, (24, 80))
+    process = subprocess.Popen([sys.executable, "-c", PROGRAM], stdin=side, env={**os.environ, "TERM": "xterm"})
+    try:
+        terminal = Terminal(main)
+        terminal.type_until(b"", b"waiting")
+        yield terminal
+    finally:
+        process.kill()
+        process.wait()
+        os.close(side)
+        os.close(main)
+
+
+def test_bytes_that_are_not_utf_8_are_ignored(terminal: Terminal) -> None:
+    os.write(terminal.descriptor, b"\x1b[MC\x900")
+    terminal.type_until(b"p", b"pressed")  # repeated, because a key that is read with the stray byte is dropped too
+
+
+def test_an_error_while_drawing_restores_the_terminal_and_prints_nothing(terminal: Terminal) -> None:
+    os.write(terminal.descriptor, b"x")
+    terminal.type_until(b"", b"the caller reports it")
+    assert b"IndexError" not in terminal.output
+    assert LEAVE_ALTERNATE_SCREEN in terminal.output
+    assert termios.tcgetattr(terminal.descriptor)[3] & termios.ECHO
