@@ -14,6 +14,7 @@ from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, text_w
 from swarmtui.console.layouts import TALL
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
+from swarmtui.console.panes.broken_nodes import broken_counts, broken_first, broken_state, is_broken
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.node_cards import availability_spans, build_card, side_caption, task_spans
 from swarmtui.console.panes.node_table import node_table
@@ -41,6 +42,8 @@ class NodeStrip(FramedPane, can_focus=True):
         self.chosen = ""
         self.top = 0  # the position of the table's first visible node
         self._selects_leader = True  # whether to select the leader once one is known
+        self._shows_chosen = True  # whether the table scrolls to the selection, rather than staying on broken nodes
+        self._broken: frozenset[str] = frozenset()
         self._names: tuple[str, ...] = ()  # in display order
         self._places: dict[str, Region] = {}
         self._cursor_line: int | None = None
@@ -57,6 +60,10 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def show(self, view: View) -> None:
         self._names = tuple(node.name for node in view.picture.nodes)
+        broken = frozenset(node.name for node in view.picture.nodes if is_broken(node))
+        if broken != self._broken:
+            self._shows_chosen = not broken or (self._shows_chosen and broken < self._broken)
+            self._broken, self.top = broken, self.top if self._shows_chosen else 0
         if self._selects_leader and view.picture.leadership.name:
             self.chosen = view.picture.leadership.name
             self._selects_leader = False
@@ -79,13 +86,16 @@ class NodeStrip(FramedPane, can_focus=True):
         picture = view.picture
         self._places, self._cursor_line = {}, None
         if height == 1:
-            return [self._draw_line("nodes", picture.nodes, picture, width, 0, with_tasks=False)]
+            nodes = self._order_nodes(picture, fit=width // CARD_WIDTH_MIN)
+            return [self._draw_line("nodes", nodes, picture, width, 0, with_tasks=False)]
         sides = _nodes_with_cards(picture, width)
         return self._draw_cards(sides, picture, width, height) if sides else self._draw_table(picture, width, height)
 
     def _draw_cards(self, sides: Sequence[Sequence[NodeRow]], picture: Picture, width: int, height: int) -> list[Line]:
         names = [node.name for side in sides for node in side]
         workers = [node for node in picture.nodes if node.name not in names]
+        if len(workers) > width // CARD_WIDTH_MIN:
+            workers = broken_first(workers)
         self._names = (*names, *(node.name for node in workers))
         card_width, columns = place_cards(list(map(len, sides)), width)
         spare = max(0, height - CARD_ROWS - 1 - bool(workers))
@@ -107,16 +117,25 @@ class NodeStrip(FramedPane, can_focus=True):
             else lines
         )
 
+    def _order_nodes(self, picture: Picture, fit: int) -> Sequence[NodeRow]:
+        """Return the nodes in display order. They keep their places as long as all of them `fit`."""
+        nodes = picture.nodes if len(picture.nodes) <= fit else broken_first(picture.nodes)
+        self._names = tuple(node.name for node in nodes)
+        return nodes
+
     def _draw_table(self, picture: Picture, width: int, height: int) -> list[Line]:
         rows, count = max(1, height - TABLE_EDGES), len(self._names)
-        if self.chosen:
+        nodes = self._order_nodes(picture, fit=rows)
+        if self.chosen and self._shows_chosen:
             at = self._names.index(self.chosen)
             self.top = max(min(self.top, at), at - rows + 1)
         self.top = max(0, min(self.top, count - rows))
-        shown = picture.nodes[self.top : self.top + rows]
+        shown = nodes[self.top : self.top + rows]
         self._places = {node.name: Region(0, y, width, 1) for y, node in enumerate(shown, 2)}
-        self._cursor_line = self._places[self.chosen].y if self.chosen else None
+        self._cursor_line = self._places[self.chosen].y if self.chosen in self._places else None
         detail = [(f" {self.top + 1}–{self.top + rows} of {count} ", "quiet")] if count > rows else []
+        if count > rows and (summary := ", ".join(broken_counts(nodes).values())):
+            detail.insert(0, (f" {summary};", "bad"))
         return self.draw_framed(
             node_table(shown, picture, width - 3, self._highlighted_name), (width, height), "Nodes", 0, detail
         )
@@ -128,8 +147,10 @@ class NodeStrip(FramedPane, can_focus=True):
         pen = Pen(width).write(f" {title} ", "quiet")
         room = pen.room // len(nodes) if with_tasks else 0
         entries = [_node_spans(node, picture, room, is_selected=self._is_highlighted(node)) for node in nodes]
+        if len(nodes) > width // CARD_WIDTH_MIN and any(map(is_broken, nodes)):
+            entries = _grouped_entries(nodes, entries)
         at = next((at for at, node in enumerate(nodes) if node.name == self.chosen), 0)
-        first = at if sum(map(line_width, entries[: at + 1])) > pen.room - len(" +99") else 0
+        first = at if self._shows_chosen and sum(map(line_width, entries[: at + 1])) > pen.room - len(" +99") else 0
         for position in range(first, len(nodes)):
             left, length = len(nodes) - position, line_width(entries[position])
             if position > first and length + len(f" +{left}") * (left > 1) > pen.room:
@@ -143,7 +164,7 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def choose(self, name: str) -> None:
         """Select a node, and stop selecting the leader automatically."""
-        self._selects_leader = False
+        self._selects_leader, self._shows_chosen = False, True
         if name in self._names and name != self.chosen:
             self.chosen = name
             self.redraw()
@@ -175,6 +196,18 @@ def _nodes_with_cards(picture: Picture, width: int) -> list[list[NodeRow]]:
             if place_cards([len(nodes)], width)[0] >= least:  # as if unpartitioned, to keep the layout stable
                 return [found for side in picture.sides if (found := [node for node in nodes if node.name in side])]
     return []
+
+
+def _grouped_entries(nodes: Sequence[NodeRow], entries: Sequence[list[Span]]) -> list[list[Span]]:
+    """Name each state once, before the nodes that are in it, so that more broken nodes fit on the line."""
+    counts, grouped, previous = broken_counts(nodes), [], None
+    for node, entry in zip(nodes, entries, strict=True):
+        state = broken_state(node)
+        heading = (f"  {counts[state]}:", "bad") if state else ("   others:", "quiet")
+        _, name, *details = entry
+        grouped.append([*[heading] * (state != previous), name, *([] if state else details)])
+        previous = state
+    return grouped
 
 
 def _node_spans(node: NodeRow, picture: Picture, room: int, *, is_selected: bool) -> list[Span]:
