@@ -22,7 +22,7 @@ from swarmtui.console.drawing.styles import nearest_of_256
 from swarmtui.parsing.suggestions import did_you_mean
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.parsing.text_files import decode_text, invalid_utf8_message
-from swarmtui.parsing.toml import line_of, read_toml
+from swarmtui.parsing.toml import key_lines, line_of, read_toml
 from swarmtui.parsing.user_files import read_user_file
 
 DEFAULT_THEME = "dark"
@@ -83,7 +83,7 @@ def parse_theme(name: str, text: str) -> Theme:
         raise BrokenTheme(f"theme {name}: {error}") from None
 
     def error_at(key: str, what: str) -> BrokenTheme:
-        line = line_of(text, key)
+        line = line_of(key_lines(text), key)
         return BrokenTheme(f"theme {name}{f', line {line}' if line else ''}: {what}")
 
     variables = data.pop("variables", {})

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeVar
 
 import tomli_w
@@ -22,7 +22,7 @@ from swarmtui.parsing.tables import (
     as_text,
     typo_hint,
 )
-from swarmtui.parsing.toml import line_of, read_toml
+from swarmtui.parsing.toml import key_lines, line_of, read_toml
 from swarmtui.project.cluster_file import ERRORS_MAX, ClusterFile, parse_cluster_file
 from swarmtui.util.screen_text import one_line
 
@@ -57,15 +57,15 @@ def parse_lesson(text: str, name: str, check_command: CheckCommand) -> Lesson:
     """Parse and validate a lesson. Raises InvalidClusterFile."""
     values, problems = read_toml(text), Problems()
     numbers = iter(range(1, len(text) + 1))
-    numbered = _STEP_HEADER.sub(lambda _: f"[step.{next(numbers)}]", text)  # for the line numbers in errors
+    lines = key_lines(_STEP_HEADER.sub(lambda _: f"[step.{next(numbers)}]", text))  # each step gets its own key
     lesson = None
     with problems.collecting():
         top = Table(values, "", LESSON_KEYS, problems)
-        lesson = _Reader(_read_cluster(top), numbered, check_command).read_lesson(top, name)
+        lesson = _Reader(_read_cluster(top), lines, check_command).read_lesson(top, name)
     if lesson is not None and not problems.found:
         return lesson
     placed = [
-        InvalidClusterFile(one.key, one.message, one.valid, line=line_of(numbered, one.key))
+        InvalidClusterFile(one.key, one.message, one.valid, line=line_of(lines, one.key))
         for problem in problems.first_per_key()
         for one in (problem, *problem.others)
     ]
@@ -85,8 +85,8 @@ def _read_cluster(document: Table) -> ClusterFile:
 class _Reader:
     """Reads a lesson, tracking which names are defined at each step."""
 
-    def __init__(self, cluster: ClusterFile, numbered: str, check_command: CheckCommand) -> None:
-        self._read_cluster, self._numbered, self._check_command = cluster, numbered, check_command
+    def __init__(self, cluster: ClusterFile, lines: Mapping[tuple[str, ...], int], check_command: CheckCommand) -> None:
+        self._read_cluster, self._lines, self._check_command = cluster, lines, check_command
         self._names = variable_names(cluster)
         self._has_grown = False  # whether a `swarm join` has added nodes that the file does not list
 
@@ -112,9 +112,7 @@ class _Reader:
         )
 
     def _read_commands(self, document: Table, key: str, default: tuple[str, ...]) -> Step:
-        return Step(
-            run=document.read(key, _list_reader(self._read_command), default), line=line_of(self._numbered, key)
-        )
+        return Step(run=document.read(key, _list_reader(self._read_command), default), line=line_of(self._lines, key))
 
     def _read_steps(self, document: Table) -> tuple[Step, ...]:
         steps = document.raw("step")
@@ -140,7 +138,7 @@ class _Reader:
             read=table.read("read", self._check_variable_name, ""),
             filter=table.read("filter", self._check_text, ""),
             pane=table.read("pane", _parse_pane, ""),
-            line=line_of(self._numbered, table.path),
+            line=line_of(self._lines, table.path),
         )
 
     def _check_variable_name(self, value: Any) -> str:

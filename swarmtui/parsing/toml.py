@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 import tomllib
+from collections.abc import Mapping
 from typing import Any
 
 from swarmtui.parsing.located import Located, Source, locate
@@ -119,9 +120,11 @@ _KEY = re.compile(rf"\s*({_PATH})\s*=")
 _INDEX = re.compile(r"\[\d+\]")
 
 
-def line_of(text: str, key: str) -> int:
-    """Return the line of a key such as `services.web.ports`, or of its nearest parent table, or else 0."""
-    lines = key_lines(text)
+def line_of(lines: Mapping[tuple[str, ...], int], key: str) -> int:
+    """Return the line of a key such as `services.web.ports`, or of its nearest parent table, or else 0.
+
+    `lines` comes from `key_lines`, which scans the whole text and so should be called once.
+    """
     wanted = tuple(_INDEX.sub("", key).lower().split("."))
     return next((lines[wanted[:depth]] for depth in range(len(wanted), 0, -1) if wanted[:depth] in lines), 0)
 

@@ -10,9 +10,11 @@ import pytest
 
 from swarmtui.cli.lesson import check_command
 from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged_lessons
+from swarmtui.lessons import lesson_file
 from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.lessons.variables import Condition, fill_placeholders
 from swarmtui.parsing.tables import InvalidClusterFile
+from swarmtui.parsing.toml import key_lines
 
 BEGINNING = """title = "Mine"
 goal = "See it."
@@ -109,3 +111,11 @@ def test_lesson_show_prints_the_variable_placeholders(tmp_path):
 
 def test_variables_and_templates_are_not_treated_as_placeholders():
     assert fill_placeholders("{term} ${HOME} {{.Task.Slot}}", {"term": "2"}) == "2 ${HOME} {{.Task.Slot}}"
+
+
+def test_the_file_is_scanned_for_lines_once_however_many_errors_it_has(monkeypatch):
+    scans = []
+    monkeypatch.setattr(lesson_file, "key_lines", lambda text: scans.append(text) or key_lines(text))
+    with pytest.raises(InvalidClusterFile) as refusal:
+        parse_lesson(BEGINNING + "".join(f"k{number} = 1\n" for number in range(50)), "mine", check_command)
+    assert (len(scans), refusal.value.line) == (1, 9)

@@ -15,7 +15,7 @@ from textual.keys import Keys
 
 from swarmtui.console.keys.table import KEYS, Key
 from swarmtui.parsing.tables import typo_hint
-from swarmtui.parsing.toml import line_of
+from swarmtui.parsing.toml import key_lines, line_of
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.util.screen_text import one_line
 
@@ -73,12 +73,12 @@ def load_custom_keys() -> tuple[list[CustomKey], list[str]]:
 
 def parse_custom_keys(text: str) -> tuple[list[CustomKey], list[str]]:
     """Return the valid bindings and a message for each invalid one. Raises ValueError for invalid TOML."""
-    keys, problems = [], []
+    keys, problems, lines = [], [], key_lines(text)
     for name, value in tomllib.loads(text).items():
         try:
             keys.append(_parse_binding(name, value))
         except ValueError as error:
-            line = line_of(text, name)
+            line = line_of(lines, name)
             problems.append(f"{FILE_NAME}{f', line {line}' if line else ''}: {error}")
     return keys, problems
 
