@@ -22,11 +22,16 @@ from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import NOT_CONNECTED, Backend
 from swarmtui.console.layouts import RAFT
-from swarmtui.console.lesson_picture import arrange_lesson, hide_health_warnings
+from swarmtui.console.lesson_picture import (
+    arrange_lesson,
+    hide_earlier_votes,
+    hide_health_warnings,
+    show_timers_to_scale,
+)
 from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.live.trio_host import TrioStopped
 from swarmtui.console.panes.lesson_panel import LessonPanel
-from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
+from swarmtui.console.terminal.running import run_on_terminal
 from swarmtui.console.view import View
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import run_captured
@@ -108,11 +113,10 @@ class LessonApp(ConsoleApp):
 
     def view(self) -> View:
         view = super().view()
-        return (
-            view
-            if self.main_screen.status.shows_health
-            else attrs.evolve(view, picture=hide_health_warnings(view.picture))
-        )
+        picture = show_timers_to_scale(view.picture)
+        if not self.main_screen.status.shows_health:
+            picture = hide_earlier_votes(hide_health_warnings(picture), self.state.model.incidents.opened_at)
+        return attrs.evolve(view, picture=picture)
 
     def _hide_distractions(self) -> None:
         """Hide what is irrelevant to the lesson, until its last page invites the student to experiment."""
@@ -206,7 +210,6 @@ class LessonApp(ConsoleApp):
 def show_lesson(app: LessonApp, share: Share | None) -> int | None:
     """Run the application and return its exit code, or None if the lesson should restart."""
     app.share = share
-    send_sighup_on_terminal_loss()
-    app.run()
+    run_on_terminal(app)
     signal.alarm(0)  # cancel the forced exit, because the cluster must still be deleted
     return None if app.wants_restart else app.return_code or 0

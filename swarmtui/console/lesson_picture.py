@@ -42,6 +42,22 @@ def arrange_lesson(needs: Needs, *, shows_story: bool) -> Regions:
     return stack_panes(Region(0, 0, needs.width, needs.height), [(NODES, nodes), *heights])[0]
 
 
+def show_timers_to_scale(picture: Picture) -> Picture:
+    """Return the picture with one scale for all election timers, so that the shortest bar runs out first."""
+    longest_s = max((node.timer[1] for node in picture.nodes if node.timer), default=0.0)
+    nodes = (attrs.evolve(node, timer=(node.timer[0], longest_s)) if node.timer else node for node in picture.nodes)
+    return attrs.evolve(picture, nodes=tuple(nodes))
+
+
+def hide_earlier_votes(picture: Picture, opened_at: float) -> Picture:
+    """Return the picture without the votes of an election that nobody saw. They would read as votes on an entry."""
+    if all(led_at >= opened_at for _, _, led_at in picture.leaders[-1:]):
+        return picture
+    term = picture.leaders[-1][1]
+    nodes = (attrs.evolve(node, votes=frozenset()) if node.term == term else node for node in picture.nodes)
+    return attrs.evolve(picture, nodes=tuple(nodes))
+
+
 def hide_health_warnings(picture: Picture) -> Picture:
     """Return the picture without warnings: managers show their self-reported roles, and the health is unknown."""
     nodes = tuple(

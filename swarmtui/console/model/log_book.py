@@ -242,8 +242,10 @@ class LogBook:
         """Yield the index, term and text of the known entries that `rows` would show."""
         order, commit = _leader_first(nodes, leader), self._highest_commit
         logs = [self.nodes[name] for name in order if name in self.nodes]
+        # An uncommitted entry that the leader lacks will be overwritten, so it is not the cluster's newest.
+        proposers = [self.nodes[leader]] if leader in self.nodes else logs
         for index in range(top, max(0, top - count), -1):
-            for log in logs:
+            for log in logs if index <= commit else proposers:
                 if entry := log.committed_entry(index) if index <= commit else log.lines.get(index):
                     yield index, entry[0], entry[2]
                     break
