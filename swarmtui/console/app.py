@@ -104,7 +104,7 @@ class ConsoleApp(ShareableApp):
         layout = initial_layout(manifest, state.directory) if state.model.can.shows_raft else Layout.SWARM
         self.main_screen = ClusterScreen(layout)
         self.main_screen.shows_hint = not (self.IS_LESSON or self.IS_REPLAY)
-        self.theme_switcher = ThemeSwitcher(self, self.echo_command)
+        self.theme_switcher = ThemeSwitcher(self)
         self.screen_diff = ScreenDiff()
         self._paint_interval_s = paint_interval_s
         self._on_first_frame = on_first_frame

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
@@ -14,11 +13,10 @@ from swarmtui.console.theming import DEFAULT_THEME, Themes, has_256_colours, in_
 
 
 class ThemeSwitcher:
-    """Manages one application's themes. Invalid files are reported and skipped. `echo` displays the new choice."""
+    """Manages one application's themes. Invalid files are reported and skipped."""
 
-    def __init__(self, app: App[int], echo: Callable[[str], None]) -> None:
+    def __init__(self, app: App[int]) -> None:
         self._app = app
-        self._echo = echo
         self._themes = Themes((), ())
 
     @property
@@ -70,7 +68,8 @@ class ThemeSwitcher:
         if self._app.theme == name:
             self._app.refresh_css(animate=False)
         self._app.theme = name
-        self._echo(f"theme {name}")
+        if not self._themes.problems:  # their warning matters more, and there is room for one notification
+            self._app.notify(f"the theme is now {name}", timeout=2)
         _save_choice(name)
 
 

@@ -171,12 +171,12 @@ class SessionRouter:
         port, self._port = self._port, None
         if port is not None:
             for key in port.sessions:
-                self._send_to_session(key, SessionEnded(key.session, "the leader changed", self._leader))
+                self._send_to_session(key, SessionEnded(key.session, "the leader stepped down", self._leader))
 
     def on_leader_changed(self, leader_id: str) -> None:
         if leader_id != self._leader:
             self._leader = leader_id
-            self._end_relays("the leader changed")
+            self._end_relays("the leader changed" if leader_id else "lost contact with the leader")
 
     def on_disconnected(self, peer_id: str) -> None:
         """End the sessions that depended on the connection to this peer."""

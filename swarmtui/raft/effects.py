@@ -196,6 +196,9 @@ class Compact:
     forgotten: list[Entry] = attrs.field(factory=list, repr=False, eq=False)
 
 
+_WHAT_TEXTS = {"gap": "restarted its timers after a pause, so that it blames no peer for the silence"}
+"""Texts for the names of `Narrate` that say too little by themselves."""
+
 _OPERAND_TEXTS = {
     "after": "after index {}",
     "asked": "for term {}",
@@ -233,7 +236,7 @@ class Narrate:
 
     def __str__(self) -> str:
         details = (_OPERAND_TEXTS.get(key, key + " {}").format(value) for key, value in self.operands.items())
-        line = " ".join((self.what, *details))
+        line = " ".join((_WHAT_TEXTS.get(self.what, self.what), *details))
         return line if self.why is None else f"{line}: {self.why}"
 
 

@@ -88,6 +88,14 @@ async def test_relayed_sessions_end_when_the_leader_changes():
     assert ended.leader_id == "another"
 
 
+async def test_a_follower_that_loses_its_leader_does_not_say_that_the_leader_changed():
+    wired = RecordedSessions()
+    wired.sessions.on_leader_changed(LEADER)
+    wired.sessions.on_agent_message(HERE, register(HERE))
+    wired.sessions.on_leader_changed("")
+    assert [ended.reason for ended in wired.to_agent] == ["lost contact with the leader"]
+
+
 async def test_messages_from_a_deposed_leader_are_dropped():
     wired = RecordedSessions()
     wired.sessions.on_leader_changed(LEADER)

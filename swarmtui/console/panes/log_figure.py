@@ -188,7 +188,7 @@ def _describe_newest_entries(book: LogBook, picture: Picture, end: int, width: i
     lines: list[Line] = []
     for run in runs:
         (index, term, text), is_longer = run[0], run[-1][0] == end - WORDS_DEPTH + 1
-        more = f" (+{'many' if is_longer else len(run) - 1} similar)" if len(run) > 1 else ""
+        more = "" if len(run) == 1 else " (and more like it)" if is_longer else f" (+{len(run) - 1} similar)"
         pen = Pen(width).write(f"{index:>{len(str(end))}} ", term_ink(term))
         words, room, indent = one_line(without_condition(text)), max(1, pen.room - len(more)), pen.column
         if len(words) > room and len(lines) + 1 < count:  # a second row, because the reason comes last

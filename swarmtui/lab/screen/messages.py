@@ -68,7 +68,7 @@ def _event_row(event: Event, width: int) -> Row:
     row = _message_row(message, width)
     if event.kind is Kind.LOST:
         cause = f"({event.text})" if row.detail else ""
-        return attrs.evolve(row, text=f"lost {row.text}", detail=cause, ink="quiet", lost=True)
+        return attrs.evolve(row, text=f"lost: {row.text}", detail=cause, ink="quiet", lost=True)
     return row
 
 
