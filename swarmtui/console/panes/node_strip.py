@@ -86,7 +86,7 @@ class NodeStrip(FramedPane, can_focus=True):
         picture = view.picture
         self._places, self._cursor_line = {}, None
         if height == 1:
-            nodes = self._order_nodes(picture, fit=width // CARD_WIDTH_MIN)
+            nodes = self._order_nodes(picture, is_crowded=_line_hides_trouble(picture.nodes, picture, width))
             return [self._draw_line("nodes", nodes, picture, width, 0, with_tasks=False)]
         sides = _nodes_with_cards(picture, width)
         return self._draw_cards(sides, picture, width, height) if sides else self._draw_table(picture, width, height)
@@ -94,7 +94,7 @@ class NodeStrip(FramedPane, can_focus=True):
     def _draw_cards(self, sides: Sequence[Sequence[NodeRow]], picture: Picture, width: int, height: int) -> list[Line]:
         names = [node.name for side in sides for node in side]
         workers = [node for node in picture.nodes if node.name not in names]
-        if len(workers) > width // CARD_WIDTH_MIN:
+        if _line_hides_trouble(workers, picture, width):
             workers = broken_first(workers)
         self._names = (*names, *(node.name for node in workers))
         card_width, columns = place_cards(list(map(len, sides)), width)
@@ -117,15 +117,15 @@ class NodeStrip(FramedPane, can_focus=True):
             else lines
         )
 
-    def _order_nodes(self, picture: Picture, fit: int) -> Sequence[NodeRow]:
-        """Return the nodes in display order. They keep their places as long as all of them `fit`."""
-        nodes = picture.nodes if len(picture.nodes) <= fit else broken_first(picture.nodes)
+    def _order_nodes(self, picture: Picture, *, is_crowded: bool) -> Sequence[NodeRow]:
+        """Return the nodes in display order. They keep their places as long as all of them fit."""
+        nodes = broken_first(picture.nodes) if is_crowded else picture.nodes
         self._names = tuple(node.name for node in nodes)
         return nodes
 
     def _draw_table(self, picture: Picture, width: int, height: int) -> list[Line]:
         rows, count = max(1, height - TABLE_EDGES), len(self._names)
-        nodes = self._order_nodes(picture, fit=rows)
+        nodes = self._order_nodes(picture, is_crowded=count > rows)
         if self.chosen and self._shows_chosen:
             at = self._names.index(self.chosen)
             self.top = max(min(self.top, at), at - rows + 1)
@@ -147,7 +147,7 @@ class NodeStrip(FramedPane, can_focus=True):
         pen = Pen(width).write(f" {title} ", "quiet")
         room = pen.room // len(nodes) if with_tasks else 0
         entries = [_node_spans(node, picture, room, is_selected=self._is_highlighted(node)) for node in nodes]
-        if len(nodes) > width // CARD_WIDTH_MIN and any(map(is_broken, nodes)):
+        if _line_hides_trouble(nodes, picture, width):
             entries = _grouped_entries(nodes, entries)
         at = next((at for at, node in enumerate(nodes) if node.name == self.chosen), 0)
         first = at if self._shows_chosen and sum(map(line_width, entries[: at + 1])) > pen.room - len(" +99") else 0
@@ -196,6 +196,12 @@ def _nodes_with_cards(picture: Picture, width: int) -> list[list[NodeRow]]:
             if place_cards([len(nodes)], width)[0] >= least:  # as if unpartitioned, to keep the layout stable
                 return [found for side in picture.sides if (found := [node for node in nodes if node.name in side])]
     return []
+
+
+def _line_hides_trouble(nodes: Sequence[NodeRow], picture: Picture, width: int) -> bool:
+    """Whether some of the nodes are broken, and one line has no room for all of them."""
+    entries = (_node_spans(node, picture, 0, is_selected=False) for node in nodes)
+    return any(map(is_broken, nodes)) and sum(map(line_width, entries)) > width - len(" workers  ▸ ")
 
 
 def _grouped_entries(nodes: Sequence[NodeRow], entries: Sequence[list[Span]]) -> list[list[Span]]:

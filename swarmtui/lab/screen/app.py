@@ -112,7 +112,7 @@ class LabApp(ShareableApp):
         super().__init__()
         self.lab = View(run)
         self.speaks_ascii = needs_ascii()
-        self.theme_switcher = ThemeSwitcher(self, self.show_notice)
+        self.theme_switcher = ThemeSwitcher(self)
         self.saved: dict[Path, str] = {}
 
     def get_theme_variable_defaults(self) -> dict[str, str]:
