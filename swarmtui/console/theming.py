@@ -45,7 +45,7 @@ VARIABLE_DEFAULTS: Mapping[str, str] = {
     "term-1": "#4aa8ff",
     "term-2": "#3fd0d4",
     "term-3": "#dd6bf5",
-    "term-4": "#a08cff",
+    "term-4": "#808cff",
     "term-5": "#00d4ff",
     **{
         f"service-{number}": colour

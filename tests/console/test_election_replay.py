@@ -29,6 +29,7 @@ def test_an_election_is_told_in_a_few_steps():
         narrated("n3", "pre-vote refused", LIVING, 6, to="n2"),
         narrated("n3", "pre-vote granted", term=6, to="n2"),
         became("n3", Role.FOLLOWER, CLOSED, term=6),
+        narrated("n2", "pre-vote asked again", CLOSED, 6),
         became("n4", Role.FOLLOWER, CLOSED, term=6),
         narrated("n4", "pre-vote granted", term=6, to="n2"),
         became("n2", Role.CANDIDATE, CLOSED),
@@ -51,7 +52,7 @@ def test_an_election_is_told_in_a_few_steps():
         "n2 committed the first entry of term 7: writes work",
     ]
     assert [step.time for step in steps] == sorted(step.time for step in steps)
-    assert election_steps(events[1:12]) == []
+    assert election_steps(events[1:13]) == []
 
 
 def test_a_long_election_keeps_its_first_step_and_its_end():

@@ -1,6 +1,6 @@
 """Record the README's animation on the real demo cluster, in real time: `python -m tests.docs.animation`.
 
-It takes about two minutes, and needs port 8080.
+It takes about two and a half minutes, and needs port 8080.
 """
 
 from __future__ import annotations

@@ -33,8 +33,8 @@ PROJECT = {
     "mailer.py": (
         "import os, time\n"
         "for mail in range(1, 9):\n"
-        "    time.sleep(1)\n"
         "    print(f'mail {mail} queued', flush=True)\n"
+        "    time.sleep(1)\n"
         "raise SystemExit(os.getenv('SMTP_HOST', 'SMTP_HOST is not set'))\n"
     ),
 }

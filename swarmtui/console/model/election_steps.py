@@ -14,9 +14,9 @@ from swarmtui.explain.elections import describe_reason, new_role
 from swarmtui.explain.explanation import join_names, natural_order
 from swarmtui.objects.events import Event
 
-STEPS_MAX = 12  # without a quorum, nodes ask again and again
+STEPS_MAX = 12  # split votes can repeat any number of times
 BEFORE_S = 0.001
-FAULT_AGE_MAX_S = 30.0  # an older fault is not part of the election's story
+AGE_MAX_S = 30.0  # an older fault or attempt is not part of the election's story
 
 
 @attrs.frozen
@@ -36,12 +36,12 @@ def election_steps(events: Iterable[Event]) -> list[Step]:
         return []
     win, earlier = wins[-1], wins[-2] if len(wins) > 1 else None
     since = [event for event in ordered if (earlier.time if earlier else 0) < event.time <= win.time]
-    campaign = _campaign(since, win)
+    campaign = _campaign(since, win, earlier.term if earlier else 0)
     commits = (one for one in ordered if one.data.get("milestone") == "leading" and one.term == win.term)
     steps = _merge_alike([*campaign, *commits])
     del steps[1 : 1 - STEPS_MAX]
     began = campaign[0].time
-    faults = [event for event in since if event.kind == "fault" and event.time > began - FAULT_AGE_MAX_S]
+    faults = [event for event in since if event.kind == "fault" and event.time > began - AGE_MAX_S]
     # A fault is reported once it is in effect, which can be after the first node has noticed it.
     opening = [Step(min(fault.time, began - BEFORE_S), (), fault.text) for fault in faults[-1:]]
     if earlier is not None and not any(new_role(one) and one.node == earlier.node for one in since if one.time < began):
@@ -50,16 +50,22 @@ def election_steps(events: Iterable[Event]) -> list[Step]:
     return [*opening, *steps]
 
 
-def _campaign(events: Sequence[Event], win: Event) -> list[Event]:
-    """Return the events that led to the win, without the end of the election before and attempts long ago."""
-    told = [event for event in events if event.kind == "election" and _predicate(event)]
-    asked = [event.time for event in told if event.node == win.node and _starts_asking(event)]
-    return [
-        event
-        for event in told
-        if event.time >= max(asked, default=win.time) - FAULT_AGE_MAX_S
-        and (event.term >= win.term or event.data.get("what") != "vote granted")
-    ]
+def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event]:
+    """Return the events that led to the win, after the one in `last_term`. A repeated pre-vote is told only once."""
+    asked = [event.time for event in events if event.node == win.node and _starts_asking(event)]
+    oldest = max(asked, default=win.time) - AGE_MAX_S
+    told: list[Event] = []
+    askers: set[tuple[str, int]] = set()
+    for event in events:
+        is_late_vote = event.term <= last_term and event.data.get("what") == "vote granted"
+        if event.kind != "election" or event.time < oldest or is_late_vote or not _predicate(event):
+            continue
+        if _starts_asking(event):
+            if (event.node, event.term) in askers:
+                continue
+            askers.add((event.node, event.term))
+        told.append(event)
+    return told
 
 
 def _starts_asking(event: Event) -> bool:
