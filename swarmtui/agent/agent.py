@@ -49,7 +49,7 @@ WARNINGS_MAX = 1000  # the most distinct warnings that are logged between restar
 
 WRITE_BEHIND_S = 1.0  # delay before the last assignment's index is saved; a new term is saved at once
 HOLDS_TIMEOUT_S, HOLDS_POLL_S = 30.0, 0.01
-LAST_REPORT_S = 1.0  # how long a stopping node waits for its last report to be acknowledged
+LAST_REPORT_S = 1.0  # how long a stopping node, or a call that pauses a task, waits for its report to be stored
 LAST_REMOVAL_S = 1.0  # how long a stopping node waits for its containers to be removed
 
 
@@ -145,6 +145,9 @@ class Agent:
         name = self._display_name(runner.task)
         text = f"{action} {name} on {self._node.name}, as requested"
         self._narrate("fault", text, object=task_id, data={"signal": wanted.value, "task": name})
+        if wanted in (TaskAction.PAUSE, TaskAction.RESUME) and self._leader_session.is_open:
+            with trio.move_on_after(LAST_REPORT_S):  # so that the caller's next read shows the change
+                await self._leader_session.wait_until_acknowledged()
         return ""
 
     async def enter_task(self, task_id: str, attach: bool) -> TaskSurroundings:
@@ -368,10 +371,10 @@ class Agent:
         before = self._reports.statuses.get(task.id, status)
         self._reports.put(task.id, status)
         self._leader_session.wake()
-        has_just_passed = status.passed_monitor and not before.passed_monitor
+        is_amended = (status.passed_monitor, status.paused_at) != (before.passed_monitor, before.paused_at)
         if status.state is TaskState.READY and status.error:
             self._narrate("task", f"{self._display_name(task)} on {self._node.name} {status.error}", object=task.id)
-        if (status.state is TaskState.RUNNING and not has_just_passed) or status.state.is_terminal:
+        if (status.state is TaskState.RUNNING and not is_amended) or status.state.is_terminal:
             where = f" (pid {status.pid}{f', port {status.port}' if status.port else ''})"
             detail = f": {status.error}" if status.error else where if status.state is TaskState.RUNNING else ""
             text = f"{self._display_name(task)} {status.message} on {self._node.name}{detail}"

@@ -84,11 +84,16 @@ class LeaderSession:
         """Restart the timeout for the leader's messages, because this process was suspended or paused."""
         self._received_at = NODE_CLOCK.now()
 
+    async def wait_until_acknowledged(self) -> None:
+        """Wait until the leader has stored all reports."""
+        while not self._reports.is_all_acknowledged:
+            if self._settled.is_set():
+                self._settled = trio.Event()
+            await self._settled.wait()
+
     async def leave(self, reason: str) -> None:
         """Wait until all reports are acknowledged, then tell the leader that the node stops, and end the session."""
-        while not self._reports.is_all_acknowledged:
-            self._settled = trio.Event()
-            await self._settled.wait()
+        await self.wait_until_acknowledged()
         self._leaving = reason
         self._woken.set()
         await self._left.wait()

@@ -23,6 +23,7 @@ import logging
 import math
 import time
 from collections.abc import Awaitable, Callable, Mapping
+from typing import Any
 
 import attrs
 import trio
@@ -90,6 +91,7 @@ class TaskRunner:
         self._nursery: trio.Nursery | None = None
         self._paused = False
         self._is_stopping = False
+        self._is_ended_by_user = False
         self._unhealthy = ""  # the health check error that caused the task to be stopped, if any
         self._healthy_from = math.inf  # on trio's clock
         self._last_passed_at = 0.0  # when the health check last passed
@@ -111,10 +113,22 @@ class TaskRunner:
         if self._workload is None or self._nursery is None:
             raise TaskFailed(f"{self.task.name} is not running: it is {self.status.state.word.lower()}")
         self._set_paused(action is not TaskAction.RESUME)  # A stop or kill also suspends health checks.
+        self._is_ended_by_user = self._is_ended_by_user or action in (TaskAction.STOP, TaskAction.KILL)
         if action is TaskAction.STOP:
             self._nursery.start_soon(self._stop, self._workload)
         else:
             await self._workload.apply_action(action)
+        self._report_pause(action is TaskAction.PAUSE)
+
+    def _report_pause(self, is_paused: bool) -> None:
+        if is_paused != bool(self.status.paused_at) and not self.status.state.is_terminal:
+            self._amend_status(paused_at=time.time() if is_paused else 0.0)
+
+    def _amend_status(self, **changes: Any) -> None:
+        # The store requires a later timestamp. Add the minimum, because it is displayed as the task's start time.
+        timestamp = math.nextafter(self.status.timestamp, math.inf)
+        self.status = attrs.evolve(self.status, timestamp=timestamp, **changes)
+        self._report(self.task, self.status)
 
     async def run(self) -> None:
         """Run the task until all its processes have exited. Cancelling does not kill them; the launcher does."""
@@ -249,10 +263,7 @@ class TaskRunner:
                 healthy_steps = 0
             elif was_healthy and self._is_healthy():
                 healthy_steps += 1
-        # The store requires a later timestamp. Add the minimum, because it is displayed as the task's start time.
-        timestamp = math.nextafter(self.status.timestamp, math.inf)
-        self.status = attrs.evolve(self.status, timestamp=timestamp, passed_monitor=True)
-        self._report(self.task, self.status)
+        self._amend_status(passed_monitor=True)
 
     def _is_healthy(self) -> bool:
         return self.status.state is TaskState.RUNNING and not (
@@ -374,6 +385,8 @@ class TaskRunner:
             detail=self._mask_secrets(detail),
             exit_code=exit_code,
             health="",
+            paused_at=0.0,
+            ended_by_user=self._is_ended_by_user,
             healthy_s=max(0.0, healthy_to - self._healthy_from),
         )
         with trio.CancelScope(shield=True):

@@ -1,16 +1,14 @@
 """Waits until services are healthy, and reports the last output of those that are not.
 
-A replica is healthy when its task has the service's current spec, runs on a node that is running, passes its health
-check and listens on its port. A task without a health check must have run for a second, as for `depends_on`.
+`health.readiness` judges the records. In addition, a new task must listen on its port.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 
-import attrs
 import trio
 
 from swarmtui.client.errors import ClientError, NoCluster, NoHost, NotHealthy, Refused, TryAgain
@@ -18,60 +16,16 @@ from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S, is_port_listening, silent_tasks
 from swarmtui.client.tasks import Tasks
 from swarmtui.client.waiting import POLL_INTERVAL_S
-from swarmtui.objects.counting import completed_slot_count, down_nodes, replica_counts
-from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
-from swarmtui.objects.jobs import run_progress
-from swarmtui.objects.matching import matches_spec
+from swarmtui.health.readiness import Snapshot, is_younger, why_unhealthy
+from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import Consistency
 
 OUTPUT_LINES = 20  # per service, in an error message
 OUTPUT_TIMEOUT_S = 3.0  # for reading that output; a paused node never answers
-
-
-@attrs.frozen
-class Snapshot:
-    """The cluster's state at one time. `off` has the IDs of the nodes that the host reports as not running."""
-
-    nodes: Mapping[str, Node]
-    tasks: Sequence[Task]
-    off: Collection[str]
-    now: float  # seconds since the epoch
-
-
-def why_unhealthy(service: Service, snapshot: Snapshot) -> str:
-    """Return why the service is unhealthy, or "" if it is healthy according to the records."""
-    if service.stopped:
-        return f"{service.name} is stopped"
-    own = [task for task in snapshot.tasks if task.service_id == service.id]
-    if service.is_job:
-        run = run_progress(service, own)
-        return "" if run.is_complete else f"{service.name}: {run}" + (f": {run.error}" if run.error else "")
-    current = [task for task in own if matches_spec(task, service, snapshot.nodes.get(task.node_id))]
-    completed = completed_slot_count(current)
-    healthy = completed + sum(_is_healthy(task, snapshot) for task in current)
-    wanted = replicas_of(service.mode)
-    if wanted is None:  # a global service has no tasks at first
-        wanted = max(1, completed + replica_counts(service, own, snapshot.off)[1])
-    if healthy < wanted:
-        last = max((task.status for task in own if task.status.error), key=lambda one: one.timestamp, default=None)
-        return f"{service.name} has {healthy} of {wanted} healthy tasks" + (f": {last.error}" if last else "")
-    running = [task for task in own if task.status.state is TaskState.RUNNING and task.node_id not in snapshot.off]
-    return f"{service.name} has tasks that are still stopping" if len(running) > wanted else ""
-
-
-def _is_healthy(task: Task, snapshot: Snapshot) -> bool:
-    runs = task.status.state is task.desired_state is TaskState.RUNNING and task.node_id not in snapshot.off
-    is_checked = enabled_health_check(task.spec.container_spec) is not None
-    is_steady = is_checked or not _is_younger(task, HEALTHY_AFTER_S, snapshot)
-    return runs and is_steady and not is_unhealthy(task)
-
-
-def _is_younger(task: Task, age_s: float, snapshot: Snapshot) -> bool:
-    return 0 <= snapshot.now - task.status.timestamp < age_s  # the clock may have been set back
 
 
 async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s: float) -> None:
@@ -105,7 +59,7 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
     if found := {service.name: why for service in services if (why := why_unhealthy(service, snapshot))}:
         return found
     # Some programs never listen on their port, so wait only for recently started tasks.
-    new = [task for task in snapshot.tasks if _is_younger(task, LISTEN_TIMEOUT_S, snapshot)]
+    new = [task for task in snapshot.tasks if is_younger(task, LISTEN_TIMEOUT_S, snapshot)]
     silent = await silent_tasks(
         [(one, [t for t in new if t.service_id == one.id]) for one in services], is_port_listening
     )

@@ -213,8 +213,8 @@ class Nodes:
         report = await self._leader_report()
         if learning := next((peer for peer in _learners(report) if peer.node_id == node_id), None):
             return f"it is catching up, {learning.catch_up}"
-        if status.faults:
-            return f"active faults: {', '.join(status.faults)}; clear them with swarmtui heal"
+        if faults := [fault.text for fault in (await self._cluster.host.report()).faults] if status.faults else []:
+            return f"active faults: {', '.join(faults)}; clear them with swarmtui heal"
         return ""
 
     async def _why_still_manager(self, node_id: str) -> str:

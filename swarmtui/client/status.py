@@ -16,6 +16,7 @@ import trio
 from swarmtui.client.errors import ClientError, NoQuorum, NotReached
 from swarmtui.health.assessment import Quorum as Quorum  # the public classes are re-exported
 from swarmtui.health.assessment import QuorumAssessment, assess_quorum
+from swarmtui.health.faults import faults_of_poll
 from swarmtui.health.status import ClusterStatus as ClusterStatus
 from swarmtui.health.status import NodeStatus as NodeStatus
 from swarmtui.health.status import ServiceStatus as ServiceStatus
@@ -146,6 +147,8 @@ def _build_status(responses: _Responses, objects: Records | None, assessment: Qu
     tasks = [record for record in records if isinstance(record, Task)]
     services = [record for record in records if isinstance(record, Service)]
     down = down_nodes(stored.values())
+    halted = {id for id, power in powers.items() if power.power is not Power.RUNNING}
+    paused = {id for id, power in powers.items() if power.power is Power.PAUSED}
 
     def status_of_node(node: NodeEntry) -> NodeStatus:
         report, power = responses.reports.get(node.name), powers.get(node.id)
@@ -161,9 +164,11 @@ def _build_status(responses: _Responses, objects: Records | None, assessment: Qu
         quorum=assessment.quorum,
         stale=objects is None or objects.stale,
         nodes=tuple(status_of_node(node) for node in manifest.nodes),
-        services=tuple(service_status(service, tasks, down) for service in sorted(services, key=lambda one: one.name)),
-        tasks=task_counts(tasks, down),
-        faults=tuple(fault.text for fault in host.faults) if host is not None else (),
+        services=tuple(
+            service_status(service, tasks, down, halted) for service in sorted(services, key=lambda one: one.name)
+        ),
+        tasks=task_counts(tasks, down | (halted - paused), paused),
+        faults=tuple(fault.command for fault in faults_of_poll(host, tasks, stored.values())),
         ports=tuple(_describe_port_problem(port) for port in host.published if port.trouble)
         if host is not None
         else (),
@@ -193,6 +198,7 @@ def _node_status(
         status=str(stored.status.state) if stored else "unknown",
         disk=report.disk if report else "",
         why=power.text if power is not None and power.power in (Power.EXITED, Power.REFUSED) else "",
+        pre_vote=state == "candidate" and report is not None and report.raft_role == "pre-candidate",
     )
 
 
@@ -207,7 +213,7 @@ def _node_state(
         return _POWERED_OFF[power.power]
     if report is not None:
         role = report.raft_role or "worker"
-        return "candidate" if role == "pre-candidate" else role
+        return "candidate" if role == "pre-candidate" else role  # the released value; see `pre_vote`
     if node_id in responses.refused:
         return "down" if responses.host is None else "unknown"
     if node_id in assessment.heard:

@@ -7,5 +7,9 @@ Callers bring the facts, which they get by polling, from event streams or from a
     quorum         how many managers may still fail
     convergence    how far a service is from its desired state; `slot_progress` describes one of its slots
     troubles       what is wrong with a service
+    obstacles      which failing dependency keeps a service from starting
+    readiness      whether a service is ready for use
+    faults         the injected faults that are in force
+    partitions     which managers can reach each other, now or after a partition
     headline       all of that in a word or two
 """

@@ -7,8 +7,11 @@ from collections.abc import Collection, Iterable, Sequence
 
 import attrs
 
+from swarmtui.health.faults import NODE_STATES, ActiveFault
 from swarmtui.health.quorum import Quorum, QuorumHealth
-from swarmtui.health.troubles import Trouble
+from swarmtui.health.troubles import Kind, Trouble
+
+_FAULT_WORDS = {"partition": "PARTITIONED", "cut": "LINK CUT", "link": "BAD LINK", "pace": "SLOW MOTION"}
 
 
 @attrs.frozen
@@ -29,7 +32,9 @@ class Replicas:
 class Cause(enum.Enum):
     QUORUM = enum.auto()
     TROUBLE = enum.auto()
+    PAUSED_TASK = enum.auto()
     MISSING_TASKS = enum.auto()
+    FAULT = enum.auto()  # a fault is active although nothing else is wrong
 
 
 @attrs.frozen
@@ -44,16 +49,30 @@ class Headline:
         return f"{self.subject} {self.word}".lstrip()
 
 
-def headline(quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Replicas]) -> Headline:
-    """Summarise the worst problem. Worst first: blocked writes, service troubles, missing managers, missing tasks."""
+def headline(
+    quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Replicas], faults: Sequence[ActiveFault] = ()
+) -> Headline:
+    """Summarise the worst problem: blocked writes, service troubles, missing managers, missing tasks, other faults."""
     if troubles and quorum.health.takes_writes:
         kind = troubles[0].kind
         names = {trouble.service for trouble in troubles if trouble.kind is kind}
-        return Headline(Cause.TROUBLE, kind.value.upper(), _name_or_count(names))
+        cause = Cause.PAUSED_TASK if kind is Kind.TASK_PAUSED else Cause.TROUBLE
+        return Headline(cause, kind.value.upper(), _name_or_count(names))
     if quorum.health is QuorumHealth.HEALTHY and (short := [one for one in replicas if one.lacks_tasks]):
         word = f"{short[0].running}/{short[0].wanted}" if len(short) == 1 else "INCOMPLETE"
         return Headline(Cause.MISSING_TASKS, word, _name_or_count([one.service for one in short]))
+    if quorum.health is QuorumHealth.HEALTHY and faults:
+        return _fault_headline(faults)
     return Headline(Cause.QUORUM, quorum.health_label)
+
+
+def _fault_headline(faults: Sequence[ActiveFault]) -> Headline:
+    if len(faults) > 1:
+        return Headline(Cause.FAULT, f"{len(faults)} FAULTS")
+    (fault,) = faults
+    if fault.kind in NODE_STATES:
+        return Headline(Cause.FAULT, NODE_STATES[fault.kind].upper(), fault.task or " ".join(fault.nodes))
+    return Headline(Cause.FAULT, _FAULT_WORDS.get(fault.kind, "1 FAULT"))
 
 
 def _name_or_count(names: Collection[str]) -> str:

@@ -7,20 +7,18 @@ The callers count the voters: `health.assessment` by polling them, and the conso
 from __future__ import annotations
 
 import enum
-from typing import TYPE_CHECKING
 
 import attrs
 
 from swarmtui.objects.membership import majority
 
-if TYPE_CHECKING:
-    from swarmtui.health.status import ClusterStatus
+PRE_VOTE = "pre-vote"  # the one name of the state that Raft's core calls `pre-candidate`
 
 
 class QuorumHealth(enum.Enum):
     UNKNOWN = "UNKNOWN"  # too few managers respond
     HEALTHY = "HEALTHY"
-    MAY_FAIL = "MAY FAIL"  # shown with its number: `1 MAY FAIL`
+    MAY_FAIL = "DEGRADED"  # some managers are down, and more may fail
     AT_RISK = "AT RISK"
     NO_LEADER = "NO LEADER"  # enough voters are up, but there is no leader or candidate yet
     ELECTING = "ELECTING"
@@ -71,8 +69,6 @@ class Quorum:
 
     @property
     def health_label(self) -> str:
-        if self.health is QuorumHealth.MAY_FAIL:
-            return f"{self.may_fail} MAY FAIL"
         return str(self.health.value)
 
     @property
@@ -86,9 +82,3 @@ class Quorum:
         if self.health.stops_writes:
             return start + "no writes"
         return start + ("one more failure stops writes" if not self.may_fail else f"{self.may_fail} may fail")
-
-
-def quorum_from_status(status: ClusterStatus) -> Quorum:
-    counted = status.quorum
-    has_candidate = any(node.state == "candidate" for node in status.nodes)
-    return Quorum(counted.voters, counted.reachable, counted.held, counted.known, has_candidate)

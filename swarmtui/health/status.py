@@ -6,8 +6,10 @@ from collections.abc import Collection
 
 import attrs
 
+from swarmtui.health import quorum
 from swarmtui.health.assessment import Quorum
-from swarmtui.objects.counting import completed_slot_count, replica_counts
+from swarmtui.health.quorum import PRE_VOTE
+from swarmtui.objects.counting import completed_slot_count, count_replicas
 from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Service, Task
 
@@ -31,6 +33,12 @@ class NodeStatus:
     status: str
     disk: str = ""
     why: str = ""  # why the node is not running, according to the host
+    pre_vote: bool = False  # the `candidate` only asks whether it would win, and has not raised its term
+
+    @property
+    def state_name(self) -> str:
+        """The state as people read it. A candidate has raised its term (Raft paper, 5.2); a pre-vote has not."""
+        return PRE_VOTE if self.pre_vote else self.state
 
 
 @attrs.frozen
@@ -60,9 +68,19 @@ class ClusterStatus:
     ports: tuple[str, ...] = ()
 
 
-def service_status(service: Service, tasks: Collection[Task], down: Collection[str]) -> ServiceStatus:
+def service_status(
+    service: Service, tasks: Collection[Task], down: Collection[str], halted: Collection[str] = ()
+) -> ServiceStatus:
+    """Count a service's tasks. See `count_replicas` for `down` and `halted`."""
     own = [task for task in tasks if task.service_id == service.id]
+    counts = count_replicas(service, own, down, halted)
     if service.is_job:
-        run, counts = run_progress(service, own), replica_counts(service, own, down)
+        run = run_progress(service, own)
         return ServiceStatus(service.name, *counts, service.stopped, run.completed, describe_job(service, run))
-    return ServiceStatus(service.name, *replica_counts(service, own, down), service.stopped, completed_slot_count(own))
+    return ServiceStatus(service.name, *counts, service.stopped, completed_slot_count(own))
+
+
+def quorum_from_status(status: ClusterStatus) -> quorum.Quorum:
+    counted = status.quorum
+    has_candidate = any(node.state == "candidate" for node in status.nodes)
+    return quorum.Quorum(counted.voters, counted.reachable, counted.held, counted.known, has_candidate)

@@ -1,4 +1,4 @@
-"""Determines a service's health for `up`, `status`, `service ls` and the console.
+"""Determines a service's health for `up`, `status`, `service ls`, the console and `wait_healthy`.
 
     update paused  an update was paused because its tasks failed
     crashing       its tasks keep exiting and being restarted (`objects.crashing`)
@@ -7,6 +7,7 @@
     unhealthy      a task fails its health check and is not restarted
     stuck          some tasks fit on no node
     failed         tasks failed and are not restarted
+    paused         the user has paused a task
     rolled back    an update failed and was reverted; reported only to a command that waits for that update
 
 A service that is still starting, or is stopped, has no trouble.
@@ -22,12 +23,22 @@ from collections.abc import Iterable, Sequence
 import attrs
 
 from swarmtui.health.convergence import Convergence, compute_convergence, paused_update_advice
-from swarmtui.objects.crashing import CrashLoop, crash_loop, failure_hint, list_exits
-from swarmtui.objects.health import is_unhealthy
+from swarmtui.objects.crashing import (
+    EXITS_MIN,
+    WINDOW_S,
+    CrashLoop,
+    TaskExit,
+    crash_loop,
+    failure_hint,
+    list_exits,
+)
+from swarmtui.objects.health import is_paused, is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update, is_automatic_rollback
 from swarmtui.wire.host_calls import HostReport, PublishedPort
+
+RECOVERED_AFTER_S = 10.0  # the shortest run that ends a crash loop
 
 _ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")  # a Docker message that names a failed task but no cause
 
@@ -45,6 +56,7 @@ class Kind(enum.Enum):
     UNHEALTHY = "unhealthy"
     STUCK = "stuck"
     FAILED = "failed"
+    TASK_PAUSED = "paused"
     ROLLED_BACK = "rolled back"
 
 
@@ -87,6 +99,13 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
             failure_hint(service, tasks) if has_crashed else f"its restart policy is no; use: swarmtui start {name}"
         )
         return Trouble(name, Kind.FAILED, f"{name}: {convergence.failure_summary}", advice)
+    if paused := [task for task in tasks if is_paused(task)]:
+        text = (
+            f"{name} is paused"
+            if len(paused) >= convergence.wanted
+            else f"{name}: {len(paused)} of {convergence.wanted} paused"
+        )
+        return Trouble(name, Kind.TASK_PAUSED, text, f"resume it with: swarmtui resume {name}")
     return None
 
 
@@ -106,8 +125,21 @@ def find_rollback_since(service: Service, since: float) -> Trouble | None:
 
 
 def find_crash_loop(service: Service, tasks: Iterable[Task], now: float) -> CrashLoop | None:
-    """Return the service's crash loop, if any. Successful exits count too."""
-    return crash_loop(list_exits(service, tasks), now)
+    """Return the service's crash loop, unless it has none or has recovered from it. Successful exits count too."""
+    tasks = list(tasks)
+    exits = list_exits(service, tasks)
+    loop = crash_loop(exits, now)
+    return None if loop is None or _has_recovered(tasks, exits, now) else loop
+
+
+def _has_recovered(tasks: Sequence[Task], exits: Sequence[TaskExit], now: float) -> bool:
+    """Whether all tasks have run clearly longer since the last exit than those that crashed did."""
+    latest = sorted(exits, key=lambda end: end.at)[-EXITS_MIN:]
+    proof_s = min(WINDOW_S, max(RECOVERED_AFTER_S, 2 * max(end.healthy_s for end in latest)))
+    current = [task.status for task in tasks if task.desired_state <= TaskState.RUNNING]
+    if not current or any(status.state is not TaskState.RUNNING for status in current):
+        return False
+    return now - max(latest[-1].at, *(status.timestamp for status in current)) >= proof_s
 
 
 def explain_delay(service: Service, tasks: Iterable[Task], convergence: Convergence) -> str:

@@ -379,6 +379,6 @@ class NodeControl:
 def _format_result(verb: str, ended: Sequence[str], refused: Sequence[str]) -> Done:
     """Format the response to `heal` or `undo`: the faults that ended, and the nodes that failed to start."""
     if not (ended or refused):
-        return Done("nothing is broken")
+        return Done(f"nothing to be {verb}")
     summary = f"{verb}: {', '.join(ended)}" if ended else f"nothing was {verb}"
     return Done("; ".join([summary, *sorted(refused)]), summary=summary)

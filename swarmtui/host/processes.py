@@ -7,7 +7,7 @@ A node's processes are its descendants, plus processes that left the tree but ha
 from __future__ import annotations
 
 import signal
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 
 import psutil
 import trio
@@ -66,12 +66,25 @@ async def freeze(node: psutil.Process, marked: Marked) -> list[psutil.Process]:
     return stopped
 
 
-async def thaw(node: psutil.Process, marked: Marked) -> None:
-    """Send SIGCONT to the tasks, then the launcher, then the node."""
+def paused_alone(node: psutil.Process) -> list[psutil.Process]:
+    """Return the node's processes that are stopped although it runs, as those of a paused task are."""
+    return [] if _is_stopped(node) else list(filter(_is_stopped, descendants(node)))
+
+
+def _is_stopped(process: psutil.Process) -> bool:
+    try:
+        return bool(process.status() == psutil.STATUS_STOPPED)
+    except UNREADABLE:
+        return False
+
+
+async def thaw(node: psutil.Process, marked: Marked, keep: Collection[psutil.Process] = ()) -> None:
+    """Send SIGCONT to the tasks, then the launcher, then the node. The processes in `keep` stay stopped."""
     found = descendants(node)
     strays = [process for process in await run_in_thread(marked) if process not in found]
     for process in [*reversed(strays), *reversed(found), node]:
-        send_signal(process, signal.SIGCONT)
+        if process not in keep:
+            send_signal(process, signal.SIGCONT)
 
 
 async def crash(node: psutil.Process) -> None:

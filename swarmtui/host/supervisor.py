@@ -103,6 +103,7 @@ class NodeSupervisor:
         self._run: NodeRun | None = None
         self._log_trouble = ""
         self._restarts = 0  # consecutive restarts after disk failures
+        self._paused_alone: Sequence[psutil.Process] = ()  # what was already stopped when the node was paused
         self._lock = trio.Lock()
         self._nursery: trio.Nursery | None = None
 
@@ -186,11 +187,13 @@ class NodeSupervisor:
         """Send SIGSTOP to the node and all its tasks."""
         async with self._lock:
             run = self._require_running()
+            if self._power is not Power.PAUSED:
+                self._paused_alone = processes.paused_alone(run.root)
             self._set_power(Power.PAUSED, "")  # before SIGSTOP, so that published ports stop forwarding to it
             await processes.freeze(run.root, self._marked_processes)
 
     async def resume(self) -> None:
-        """Send SIGCONT to the node and its tasks, even if it was another program that paused them."""
+        """Send SIGCONT to the node and its tasks, even if another program paused it. A task paused alone stays so."""
         async with self._lock:
             await self._resume(self._require_running())
 
@@ -314,7 +317,8 @@ class NodeSupervisor:
         return self._run
 
     async def _resume(self, run: NodeRun) -> None:
-        await processes.thaw(run.root, self._marked_processes)
+        keep = self._paused_alone if self._power is Power.PAUSED else processes.paused_alone(run.root)
+        await processes.thaw(run.root, self._marked_processes, keep)
         if self._power is Power.PAUSED:
             self._set_power(Power.RUNNING, "")
 

@@ -290,7 +290,7 @@ class ManagerSide:
         names = {member.id: member.name for member in self.consensus.status().configuration.members}
         leader = names.get(effect.leader, effect.leader)
         if effect.role is Role.PRE_CANDIDATE:
-            text = f"{self.node.name} pre-candidate for term {effect.term + 1}"
+            text = f"{self.node.name} starts a pre-vote for term {effect.term + 1}"
         else:
             text = f"{self.node.name} {effect.role} of term {effect.term}"
         if effect.leader and effect.leader != self.node.id:

@@ -9,12 +9,14 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable
 
+from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import desired_task_count, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedJobMode, ReplicatedMode
 from swarmtui.objects.states import NodeState, RestartCondition, TaskState
 
 LOST = "lost"  # a live task on a node that is down
+PAUSED = "paused"  # a task that the user has paused, alone or with its node
 STOPPING = "stopping"  # a running task that should stop
 
 
@@ -36,6 +38,19 @@ def replica_counts(service: Service, tasks: Iterable[Task], down_ids: Collection
     if isinstance(service.mode, ReplicatedMode):
         return running, service.mode.replicas
     return running, sum(not task.status.state.is_terminal for task in wanted_tasks)
+
+
+def count_replicas(
+    service: Service, tasks: Collection[Task], down: Collection[str], halted: Collection[str]
+) -> tuple[int, int]:
+    """Return the numbers of running and wanted tasks. A paused task does not run.
+
+    `down` has the IDs of the nodes that the managers have marked down. `halted` nodes are known to be dead or paused,
+    which the managers notice later or, without a quorum, never. Their tasks are still wanted, but do not run.
+    """
+    running, _ = replica_counts(service, (task for task in tasks if not is_paused(task)), {*down, *halted})
+    _, wanted = replica_counts(service, tasks, down)
+    return running, wanted
 
 
 def docker_replica_counts(service: Service, tasks: Iterable[Task], down_ids: Collection[str] = ()) -> tuple[int, int]:
@@ -82,15 +97,19 @@ def completed_slot_count(tasks: Iterable[Task]) -> int:
     )
 
 
-def task_counts(tasks: Iterable[Task], down_ids: Collection[str] = ()) -> dict[str, int]:
-    """Count tasks by lowercase state name, with the additional states `lost` and `stopping`."""
-    return dict(sorted(Counter(_state_name(task, down_ids) for task in tasks).items()))
+def task_counts(
+    tasks: Iterable[Task], down_ids: Collection[str] = (), paused_ids: Collection[str] = ()
+) -> dict[str, int]:
+    """Count tasks by lowercase state name, with the additional states `lost`, `paused` and `stopping`."""
+    return dict(sorted(Counter(_state_name(task, down_ids, paused_ids) for task in tasks).items()))
 
 
-def _state_name(task: Task, down_ids: Collection[str]) -> str:
+def _state_name(task: Task, down_ids: Collection[str], paused_ids: Collection[str]) -> str:
     state = task.status.state
     if not state.is_terminal and task.node_id in down_ids:
         return LOST
+    if task.status.paused_at or (state is TaskState.RUNNING and task.node_id in paused_ids):
+        return PAUSED
     if state is TaskState.RUNNING and task.desired_state > TaskState.RUNNING:
         return STOPPING
     return state.name.lower()

@@ -37,6 +37,7 @@ class TaskExit:
     restarted: bool = True
     healthy_s: float = 0.0
     ran: bool = True
+    by_user: bool = False  # the user killed or stopped the task, so it does not count towards a loop
 
 
 @attrs.frozen
@@ -65,7 +66,14 @@ def unrequested_exit(task: Task) -> TaskExit | None:
     if status.state is TaskState.COMPLETE and task.job_iteration:
         return None
     if status.state is TaskState.COMPLETE and task.spec.restart_policy.condition is RestartCondition.ANY:
-        return TaskExit(task.id, status.timestamp, status.error, failed=False, healthy_s=status.healthy_s)
+        return TaskExit(
+            task.id,
+            status.timestamp,
+            status.error,
+            failed=False,
+            healthy_s=status.healthy_s,
+            by_user=status.ended_by_user,
+        )
     if status.state not in (TaskState.FAILED, TaskState.REJECTED) or was_lost_in_restart(status):
         return None
     restarted = task.spec.restart_policy.condition is not RestartCondition.NONE
@@ -76,6 +84,7 @@ def unrequested_exit(task: Task) -> TaskExit | None:
         restarted=restarted,
         healthy_s=status.healthy_s,
         ran=_was_started(status),
+        by_user=status.ended_by_user,
     )
 
 
@@ -115,7 +124,8 @@ def _predates_update(task: Task, service: Service) -> bool:
 
 def crash_loop(exits: Iterable[TaskExit], now: float) -> CrashLoop | None:
     """Return the crash loop that these exits form, or None. Exits in the future, after a clock change, are ignored."""
-    recent = sorted((end for end in exits if end.restarted and end.at - now <= WINDOW_S), key=lambda end: end.at)
+    crashes = (end for end in exits if end.restarted and not end.by_user)
+    recent = sorted((end for end in crashes if end.at - now <= WINDOW_S), key=lambda end: end.at)
     if len(recent) < EXITS_MIN or now - recent[-1].at > QUIET_S:
         return None
     first = len(recent)

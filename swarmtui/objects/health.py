@@ -11,7 +11,7 @@ from swarmtui.objects.causes import cause_of
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig
-from swarmtui.objects.states import TaskCause
+from swarmtui.objects.states import TaskCause, TaskState
 
 HEALTHY_AFTER_S = 1.0
 """A task without a health check counts as healthy once it has run for this long."""
@@ -73,6 +73,11 @@ def merge_health_checks(of_service: HealthConfig | None, of_image: HealthConfig 
 def is_unhealthy(task: Task) -> bool:
     """Whether the task is unhealthy but still running."""
     return not task.status.state.is_terminal and cause_of(task.status) in (TaskCause.CHECK_FAILED, TaskCause.OUTAGE)
+
+
+def is_paused(task: Task) -> bool:
+    """Whether the user has paused a task that should run. The managers leave such a task alone."""
+    return bool(task.status.paused_at) and task.desired_state <= TaskState.RUNNING
 
 
 def fails_health_check(task: Task) -> bool:

@@ -233,6 +233,8 @@ class TaskStatus:
     # A `TaskCause` and its detail; read them with `objects.causes`. It is text, so that a later release can add causes.
     cause: str = ""
     detail: str = ""
+    paused_at: float = 0.0  # when the user paused the task, in epoch seconds; 0 unless it is paused now
+    ended_by_user: bool = False  # whether the user killed or stopped it, which is a fault and not a crash
 
 
 NOT_STARTED = "could not be started"  # the message of a task that failed before its program ran

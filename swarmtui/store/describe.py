@@ -158,7 +158,9 @@ def _describe_advance(operation: Advance, store: Store | None) -> str:
     if status is not None and operation.node_id and status.state is TaskState.ASSIGNED:
         lines.append(f"task {name} assigned to {_node_name(operation.node_id, store)}")
     elif status is not None:
-        lines.append(f"task {name} {status.state.name.lower()}{_colon_suffix(status.error)}")
+        lines.append(
+            f"task {name} {'paused' if status.paused_at else status.state.name.lower()}{_colon_suffix(status.error)}"
+        )
     if desired is not None:
         verb = _DESIRED_STATE_VERBS.get(desired)
         lines.append(f"{verb} task {name}" if verb else f"task {name} to be {desired.name.lower()}")

@@ -453,6 +453,7 @@ async def test_signal_task_pauses_resumes_and_kills_a_task(tmp_path: Path) -> No
         assert w.executor.workloads["t1"].actions == ["start", "pause", "resume", "kill"]
         status = await w.session.until_state("t1", TaskState.FAILED)
         assert status.error == "task: non-zero exit (137): killed by SIGKILL"
+        assert status.ended_by_user
 
 
 def test_a_damaged_fence_file_gives_an_error_with_its_path(tmp_path: Path) -> None:

@@ -61,3 +61,13 @@ async def test_time_while_the_node_is_frozen_does_not_count(
     autojump_clock.jump(60)
     assert not await has_passed_after(harness, 1)
     assert await has_passed_after(harness, 3)
+
+
+async def test_a_pause_is_reported_and_keeps_the_start_time(
+    harness: RunnerHarness, autojump_clock: trio.testing.MockClock
+) -> None:
+    for action in (TaskAction.PAUSE, TaskAction.PAUSE, TaskAction.RESUME):
+        await harness.runner.apply_action(action)
+    started, paused, resumed = harness.reports[-3:]
+    assert (started.paused_at, paused.paused_at > 0, resumed.paused_at) == (0, True, 0)
+    assert started.timestamp < paused.timestamp < resumed.timestamp < started.timestamp + 1e-5

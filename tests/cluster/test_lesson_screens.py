@@ -46,7 +46,7 @@ CLAIMS = {
     },
     "lose-quorum": {
         "committed by n1 and n2": ["colour=blue: acknowledged", "n1: blue +n2: blue ", "✗ n3 .* · ", LAST_MAJORITY],
-        "stepped down": ["NO QUORUM", "║ asks for votes", "△ n1 "],
+        "stepped down": ["NO QUORUM", "║ △ pre-vote", "△ n1 "],
         "The answer is 2": ["web.1 +n4 +● running", "web.2 +n4 +● running"],
         r"(n\d) leads term (\d+)": ["{0} leads term {1}"],
     },

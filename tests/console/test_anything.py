@@ -11,11 +11,11 @@ from hypothesis import strategies as st
 from swarmtui.console.actions.risk import predict
 from swarmtui.console.drawing.ink import Pen, fit_to_width
 from swarmtui.console.keys.commands import Invocation
-from swarmtui.console.model.faults import largest_side_size
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.lanes import Lane, lane_cells
 from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.health.partitions import largest_side_size
 from swarmtui.health.quorum import Quorum, QuorumHealth
 from swarmtui.objects.membership import majority
 from swarmtui.wire.node_calls import LogLine, LogLines
@@ -77,7 +77,7 @@ def test_the_health_label_agrees_with_the_quorum_sentence(voters: int, up: int, 
     text = f"{quorum.health_label} {quorum.description}"
     assert ("no writes" in text) == (quorum.up < quorum.needed or not held)
     if quorum.health is QuorumHealth.MAY_FAIL:
-        assert text.startswith(f"{quorum.may_fail} MAY FAIL ")
+        assert text.startswith("DEGRADED ")
         assert text.endswith(f" {quorum.may_fail} may fail")
 
 

@@ -259,15 +259,16 @@ def test_a_global_service_names_every_dead_node(observed) -> None:
     assert observed.picture().service("agent").text == "lost with n1 n2 n3"
 
 
-def test_a_card_describes_a_pre_vote_in_plain_words(observed) -> None:
+def test_a_pre_vote_has_one_name_on_every_card_and_being_cut_off_is_a_note(observed) -> None:
     observed.cluster.apply_command("partition", "n2")
     picture = observed.picture()
     node = attrs.evolve(picture.node("n2"), condition=NodeCondition.PRE_CANDIDATE)
-    assert build_card(node, picture, (10, 2), is_selected=False).role == "△ cut off"
+    card = build_card(node, picture, (10, 2), is_selected=False)
+    assert (card.role, card.note) == ("△ pre-vote", ("cut off", "bad"))
     roles = [
         build_card(attrs.evolve(node, cut_off=False), picture, (room, 2), is_selected=False).role for room in (16, 11)
     ]
-    assert roles == ["△ asks for votes", "△ needs votes"]
+    assert roles == ["△ pre-vote", "△ pre-vote"]
 
 
 def test_the_keys_always_offer_explain_and_no_drain_of_a_dead_node(ui) -> None:

@@ -11,10 +11,10 @@ import pytest
 import swarmtui.console.model
 from swarmtui.console.actions.risk import predict
 from swarmtui.console.keys.commands import Invocation
-from swarmtui.console.model.faults import largest_side_size
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost
 from swarmtui.console.model.picture import Connection
+from swarmtui.health.partitions import largest_side_size
 from swarmtui.health.quorum import Quorum, QuorumHealth
 from swarmtui.objects.older_wording import abbreviate
 from swarmtui.objects.records import Service, UpdateStatus
@@ -36,13 +36,13 @@ def test_the_model_imports_no_ui_async_or_io_library() -> None:
     ("voters", "up", "held", "word", "sentence"),
     [
         (5, 5, True, "HEALTHY", "5 of 5 up, 3 needed: 2 may fail"),
-        (5, 4, True, "1 MAY FAIL", "4 of 5 up, 3 needed: 1 may fail"),
+        (5, 4, True, "DEGRADED", "4 of 5 up, 3 needed: 1 may fail"),
         (5, 3, True, "AT RISK", "3 of 5 up, 3 needed: one more failure stops writes"),
         (5, 4, False, "NO LEADER", "4 of 5 up, 3 needed: no writes"),
         (5, 2, False, "NO QUORUM", "2 of 5 up, 3 needed: no writes"),
         (3, 3, True, "HEALTHY", "3 of 3 up, 2 needed: 1 may fail"),
         (3, 2, True, "AT RISK", "2 of 3 up, 2 needed: one more failure stops writes"),
-        (7, 5, True, "1 MAY FAIL", "5 of 7 up, 4 needed: 1 may fail"),
+        (7, 5, True, "DEGRADED", "5 of 7 up, 4 needed: 1 may fail"),
         (1, 1, True, "HEALTHY", "1 of 1 up, 1 needed: one more failure stops writes"),
     ],
 )

@@ -63,7 +63,7 @@ async def test_healing_one_node_of_a_partition_reports_what_remains(shared: Mach
     again = await shared.command(Heal(("n2",)))
     assert again == "nothing to heal for n2 (still active: partition n1 / n2 / n3, healed: n2)"
     assert await shared.command(Heal()) == "healed: partition n1 / n2 / n3, healed: n2"
-    assert await shared.command(Heal(("n2",))) == "nothing is broken"
+    assert await shared.command(Heal(("n2",))) == "nothing to be healed"
 
 
 @pytest.mark.parametrize(("order", "word"), [(Heal(), "healed"), (Undo(), "undone")])

@@ -12,7 +12,9 @@ from typing import TYPE_CHECKING
 import attrs
 
 from swarmtui.client.targets import LIVE_MANAGER_STATES, Names
-from swarmtui.health.quorum import QuorumHealth, quorum_from_status
+from swarmtui.health.partitions import complete_sides, largest_side_size, voters_on_side
+from swarmtui.health.quorum import QuorumHealth
+from swarmtui.health.status import quorum_from_status
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node, Service, Task
@@ -81,8 +83,8 @@ def predict_node_loss(
     up = _live_voters(view)
     lost = [name for name in names if name in up]
     before = _count_reachable_managers(view)
-    largest_before = _largest_group_size(up, view.cuts)
-    after = max(0, before - largest_before + _largest_group_size(up.difference(lost), view.cuts))
+    largest_before = largest_side_size(up, view.cuts)
+    after = max(0, before - largest_before + largest_side_size(up.difference(lost), view.cuts))
     on_nodes = _tasks_on_nodes(view, names)
     endings = _services_losing_all_tasks(view, on_nodes | set(task_ids))
     if pauses:  # the managers do not replace a paused task on a healthy node
@@ -144,16 +146,11 @@ def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:
     Unlisted nodes join the last group or, if there is only one group, form a second one.
     """
     up = _live_voters(view)
-    sides = [set(group) for group in groups]
-    rest = {node.name for node in view.status.nodes}.difference(*sides)
-    if len(sides) == 1:
-        sides.append(rest)
-    else:
-        sides[-1] |= rest
-    largest = max(sides, key=lambda side: _largest_group_size(side & up, view.cuts))
+    sides = complete_sides(groups, [node.name for node in view.status.nodes])
+    largest = max(sides, key=lambda side: voters_on_side(side, up, view.cuts))
     before = _count_reachable_managers(view)
-    after = min(before, _largest_group_size(largest & up, view.cuts))
-    return _build_effect(view, before, after, sorted(up - largest), "it is healed", ())
+    after = min(before, voters_on_side(largest, up, view.cuts))
+    return _build_effect(view, before, after, sorted(up.difference(largest)), "it is healed", ())
 
 
 def predict_link_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
@@ -161,7 +158,7 @@ def predict_link_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
     up = _live_voters(view)
     cut = frozenset(map(frozenset, pairs))
     before = _count_reachable_managers(view)
-    after = min(before, _largest_group_size(up, view.cuts | cut))
+    after = min(before, largest_side_size(up, view.cuts | cut))
     touched = sorted(name for pair in cut for name in pair if name in up)
     return _build_effect(view, before, after, touched, "it is healed", ())
 
@@ -224,12 +221,7 @@ def _build_effect(
 def _count_reachable_managers(view: View) -> int:
     """Count the managers that a write can reach. The count in `status` also includes partitioned managers."""
     reachable = view.status.quorum.reachable
-    return min(reachable, _largest_group_size(_live_voters(view), view.cuts)) if view.cuts else reachable
-
-
-def _largest_group_size(names: Collection[str], cuts: Collection[frozenset[str]]) -> int:
-    """Return the size of the largest group that consists of one manager and the managers that it can reach."""
-    return max((sum(frozenset((name, other)) not in cuts for other in names) for name in names), default=0)
+    return min(reachable, largest_side_size(_live_voters(view), view.cuts)) if view.cuts else reachable
 
 
 def _describe_last_task_losses(endings: Sequence[Ending]) -> str:

@@ -18,8 +18,8 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.commands.query.views import fetch_view
+from swarmtui.health.partitions import cut_pairs
 from swarmtui.util.errors import ExpectedError
-from swarmtui.wire.host_calls import HostReport
 
 PREDICTION_TIMEOUT_S = 3.0  # node commands must work even if the cluster does not respond
 
@@ -58,16 +58,10 @@ async def _fetch_and_predict(context: Context, command: Command, arguments: Argu
     with trio.move_on_after(PREDICTION_TIMEOUT_S):
         try:
             view = await fetch_view(context, "node", "service", "task")
-            view = attrs.evolve(view, cuts=disconnected_node_pairs(await context.cluster.host.report(), context.wall()))
+            host = await context.cluster.host.report()
+            names = {node.node_id: node.name for node in host.nodes}
+            view = attrs.evolve(view, cuts=cut_pairs(host.links, names, context.wall()))
         except ExpectedError:
             return Effect()
         return predict_effect(command, view, arguments)
     return Effect()
-
-
-def disconnected_node_pairs(report: HostReport, now: float) -> frozenset[frozenset[str]]:
-    """Return the pairs of node names whose link is cut in at least one direction."""
-    names = {node.node_id: node.name for node in report.nodes}
-    cuts = ((id, fault) for id, faults in report.links.items() for fault in faults if fault.cut_in or fault.cut_out)
-    active = ((id, fault) for id, fault in cuts if fault.until is None or fault.until > now)
-    return frozenset(frozenset((names[id], names[fault.peer_id])) for id, fault in active)

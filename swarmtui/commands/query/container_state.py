@@ -13,6 +13,7 @@ class ContainerState(enum.StrEnum):
     CREATED = "created"
     RESTARTING = "restarting"  # waiting to replace a task that exited
     RUNNING = "running"  # whether or not it is healthy
+    PAUSED = "paused"
     EXITED = "exited"
     DEAD = "dead"  # its node is down
 
@@ -23,6 +24,8 @@ def container_state(task: Task, down_nodes: Collection[str]) -> ContainerState:
         return ContainerState.EXITED
     if task.node_id in down_nodes:
         return ContainerState.DEAD
+    if status.paused_at:
+        return ContainerState.PAUSED
     if status.state is TaskState.RUNNING or status.pid or status.container_id:
         return ContainerState.RUNNING
     return ContainerState.RESTARTING if task.restarts else ContainerState.CREATED

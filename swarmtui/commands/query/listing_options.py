@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import TypeVar
 
+import attrs
+
 from swarmtui.commands.framework.command import Arguments, Context, flag, option
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Failure
@@ -14,8 +16,9 @@ from swarmtui.commands.query.listings import task_display_name, task_listing
 from swarmtui.commands.query.views import Tables
 from swarmtui.health.troubles import find_crash_loop
 from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
-from swarmtui.objects.records import Task
+from swarmtui.objects.records import Service, Task
 
 T = TypeVar("T")
 
@@ -45,12 +48,22 @@ def show_tasks(context: Context, arguments: Arguments, tables: Tables, tasks: It
     resolve = not arguments.get(NO_RESOLVE)
     wanted = filter_tasks(arguments, tables, list(tasks))
     now, by_service = context.wall(), tables.tasks_by_service()
-    loops = {service.id: find_crash_loop(service, by_service[service.id], now) for service in tables.services}
-    crashing = {id: loop.text(now) for id, loop in loops.items() if loop is not None}
+    crashing: dict[str, str] = {}
+    for service in tables.services:
+        crashing |= _crash_loops_by_slot(service, by_service[service.id], now)
     known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
-    reasons = {task.id: why_not_running(task, known) or crashing.get(task.service_id, "") for task in wanted}
+    reasons = {task.id: why_not_running(task, known) or crashing.get(task.name, "") for task in wanted}
     shown = tables.row_format(context, arguments)
     context.out.show(task_listing(wanted, tables.nodes, shown, resolve=resolve, reasons=reasons))
+
+
+def _crash_loops_by_slot(service: Service, tasks: Sequence[Task], now: float) -> dict[str, str]:
+    """Describe the service's crash loop for each slot that is part of it, with that slot's own error."""
+    if (loop := find_crash_loop(service, tasks, now)) is None:
+        return {}
+    slots = {task.id: task.name for task in tasks}
+    exits = sorted((end for end in list_exits(service, tasks) if end.at >= loop.since), key=lambda end: end.at)
+    return {slots[end.task_id]: attrs.evolve(loop, why=end.why).text(now) for end in exits}
 
 
 def look_up_all(words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], list[str]]:

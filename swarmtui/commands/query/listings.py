@@ -14,7 +14,7 @@ import attrs
 from swarmtui.client.targets import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.docker_text import format_ports, short_id, time_ago
 from swarmtui.commands.framework.output import Column, Listing, Row
-from swarmtui.commands.query.container_state import container_state
+from swarmtui.commands.query.container_state import ContainerState, container_state
 from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_ports
 from swarmtui.objects.counting import completed_slot_count, docker_replica_counts, down_nodes, without_removed_slots
 from swarmtui.objects.jobs import describe_job, run_progress
@@ -194,6 +194,8 @@ def task_listing(
             **row_format.stale_marker_fields,
         }
         cells = {"Name": f" \\_ {values['Name']}"} if name == previous else {}
+        if container_state(task, down) is ContainerState.PAUSED:  # Docker's task states have no word for it
+            cells["CurrentState"] = f"Paused {time_ago(task.status.paused_at, row_format.now)}"
         if not task.status.error and task.desired_state <= TaskState.RUNNING and (reason := reasons.get(task.id)):
             cells["Error"] = reason
         rows.append(Row(values, cells))

@@ -8,9 +8,11 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
+from swarmtui.health.faults import ActiveFault, paused_tasks, resume_advice
 from swarmtui.health.headline import Replicas, headline
-from swarmtui.health.quorum import QuorumHealth, quorum_from_status
-from swarmtui.health.troubles import Trouble
+from swarmtui.health.quorum import QuorumHealth
+from swarmtui.health.status import quorum_from_status
+from swarmtui.health.troubles import Kind, Trouble
 
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus, NodeStatus, ServiceStatus
@@ -28,12 +30,12 @@ def status_json(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> dict
     return values
 
 
-def headline_text(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> str:
+def headline_text(status: ClusterStatus, troubles: Sequence[Trouble] = (), faults: Sequence[ActiveFault] = ()) -> str:
     quorum = quorum_from_status(status)
     if quorum.health is QuorumHealth.UNKNOWN:
         return "NOT KNOWN"  # scripts rely on this spelling
     replicas = (Replicas(one.name, one.running, one.wanted, one.completed, bool(one.job)) for one in status.services)
-    return str(headline(quorum, troubles, replicas))
+    return str(headline(quorum, troubles, replicas, faults))
 
 
 def format_status(
@@ -41,6 +43,7 @@ def format_status(
     advice: str = "",
     troubles: Sequence[Trouble] = (),
     waiting: Sequence[str] = (),
+    faults: Sequence[ActiveFault] = (),
     *,
     is_local: bool = True,
 ) -> str:
@@ -49,12 +52,12 @@ def format_status(
     leader = f", leader {status.leader}" if status.leader else ", no leader" if quorum.known else ""
     term = f", term {status.term}" if is_local else ""
     lines = [
-        f"{status.name}: {headline_text(status, troubles)}{leader}{term}",
+        f"{status.name}: {headline_text(status, troubles, faults)}{leader}{term}",
         f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_describe_writes(status)}",
     ]
     is_plain = is_local and quorum.voters == 1 and quorum.held  # hide Raft details for a single manager
     if is_plain:
-        lines = [f"{status.name}: {headline_text(status, troubles)}"]
+        lines = [f"{status.name}: {headline_text(status, troubles, faults)}"]
     if status.stale:
         lines.append("stale: showing the last known state, which may be out of date")
     lines += [f"NOTE: {node.disk}" for node in status.nodes if node.disk]
@@ -64,7 +67,7 @@ def format_status(
         lines += [f"NOTE: {node.name}: {node.why}" for node in status.nodes if node.why]
     hidden = RAFT_HEADINGS if is_plain else () if is_local else LOCAL_HEADINGS
     shown = [heading not in hidden for heading in HEADINGS]
-    rows = [list(compress(row, shown)) for row in (HEADINGS, *map(_node_row, status.nodes))]
+    rows = [list(compress(row, shown)) for row in (HEADINGS, *(_node_row(node, status.stale) for node in status.nodes))]
     widths = [max(len(row[column]) for row in rows) for column in range(sum(shown))]
     lines.append("")
     lines += ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
@@ -73,13 +76,16 @@ def format_status(
     if status.services:
         words = ", ".join(map(_describe_service, status.services))
         lines.append(f"services: {words}")
-    lines += [f"  {line}" for line in (*troubles, *waiting)]
+    lines += [f"  {line}" for line in (*(one for one in troubles if one.kind is not Kind.TASK_PAUSED), *waiting)]
     lines.append(f"tasks: {tasks}")
     lines += [f"fault: {fault}" for fault in status.faults]
+    paused = paused_tasks(faults)
     if advice:
         lines.append(advice)
-    elif status.faults:
+    elif len(status.faults) > len(paused):
         lines.append("heal them with: swarmtui heal")
+    if paused:
+        lines.append(resume_advice(paused))
     return "\n".join(lines)
 
 
@@ -106,13 +112,14 @@ def _describe_writes(status: ClusterStatus) -> str:
     return f"{quorum.may_fail} may fail" if quorum.may_fail else "one more failure stops writes"
 
 
-def _node_row(node: NodeStatus) -> tuple[str, ...]:
+def _node_row(node: NodeStatus, is_stale: bool) -> tuple[str, ...]:
+    is_unrecorded = is_stale and node.state in ("down", "stopped")  # no leader is there to mark the node down
     return (
         node.name,
         node.role,
-        node.state,
+        node.state_name,
         *(("-" if value is None else str(value)) for value in (node.term, node.commit, node.last)),
         node.availability,
-        node.status,
+        "down" if is_unrecorded else node.status,
         str(node.pid or "-"),
     )

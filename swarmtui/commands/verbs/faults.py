@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 
 import attrs
+import trio
 
 from swarmtui.client.errors import ClientError
 from swarmtui.client.targets import argument_for, ends_by_argument, refers_to_node, resolve_heal_target, resolve_sides
@@ -24,15 +26,18 @@ from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsa
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.quorum_advice import recovery_advice
 from swarmtui.commands.query.targets import as_command_errors, resolve_node
-from swarmtui.commands.query.views import fetch, fetch_view
+from swarmtui.commands.query.views import fetch, fetch_view, tables_from_records
+from swarmtui.health.faults import faults_of_poll, paused_tasks, resume_advice
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.traffic import End, EndKind
 from swarmtui.parsing.tables import typo_hint
-from swarmtui.wire.node_calls import DELAY_MS_MAX
+from swarmtui.util.errors import ExpectedError
+from swarmtui.wire.node_calls import DELAY_MS_MAX, Consistency
 
 LINK_SETTINGS = ("delay", "jitter", "loss")
 GROUP_SEPARATOR = "/"
 REPORT_TIMEOUT_S = 5.0
+PAUSED_TASKS_TIMEOUT_S = 1.0
 
 
 def _parse_positive_duration(text: str) -> float:
@@ -219,10 +224,21 @@ async def run_heal(context: Context, arguments: Arguments) -> None:
     if answer.summary != answer.text and (advice := await recovery_advice(context.cluster)):
         text = f"{answer.summary}; {advice}"
     context.out.show(Line(text, "Text"))
+    await _report_paused_tasks(context)
 
 
 async def run_undo(context: Context, arguments: Arguments) -> None:
     context.out.show(Line(await context.cluster.host.undo() or "undone", "Text"))
+    await _report_paused_tasks(context)
+
+
+async def _report_paused_tasks(context: Context) -> None:
+    """Say which tasks stay paused. The managers may be coming back only now, so do not wait for them."""
+    with trio.move_on_after(PAUSED_TASKS_TIMEOUT_S), suppress(ExpectedError):
+        records = await context.cluster.records("task", "node", consistency=Consistency.STALE)
+        tables = tables_from_records(records)
+        if paused := paused_tasks(faults_of_poll(await context.cluster.host.report(), tables.tasks, tables.nodes)):
+            context.out.show(Note(resume_advice(paused)))
 
 
 ONE_WAY = flag("--one-way", "From A to B only")

@@ -12,6 +12,7 @@ from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row
 from swarmtui.commands.query.targets import resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view
+from swarmtui.health.quorum import PRE_VOTE
 from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.util.errors import ExpectedError
@@ -113,9 +114,8 @@ def _state_row(name: str, report: NodeReport | None, peer: PeerReport | None, na
         "catch_up": catch_up or None,
         "disk": report.disk or None,
     }
-    return Row(
-        values, {"heard": " ".join(heard), "role": f"{report.raft_role} ({catch_up})" if catch_up else report.raft_role}
-    )
+    role = PRE_VOTE if report.raft_role == "pre-candidate" else report.raft_role
+    return Row(values, {"heard": " ".join(heard), "role": f"{role} ({catch_up})" if catch_up else role})
 
 
 async def run_log(context: Context, arguments: Arguments) -> None:

@@ -10,6 +10,7 @@ from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.commands.query.troubles import find_service_troubles
 from swarmtui.commands.query.views import Tables, tables_from_records
+from swarmtui.health.faults import faults_of_poll
 from swarmtui.objects.causes import cause_of
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.states import TaskCause
@@ -25,7 +26,8 @@ async def run_status(context: Context, arguments: Arguments) -> None:
     tables = tables_from_records(records) if records is not None else Tables(0, False)
     troubles = find_service_troubles(tables, host, context.wall())
     waiting = _describe_waiting_services(tables, context.wall()) if status.quorum.held else ()
-    text = format_status(status, advice, troubles, waiting) + _upgrade_note(host)
+    faults = faults_of_poll(host, tables.tasks, tables.nodes)
+    text = format_status(status, advice, troubles, waiting, faults) + _upgrade_note(host)
     context.out.show(Document(status_json(status, troubles), text))
 
 

@@ -1,7 +1,7 @@
 """Implements the wait of `up`, which ends when the cluster is healthy or part of it has definitely failed.
 
 The cluster is healthy when every node is ready, every task is running and stable, and every published port is
-listening. A task is stable after STEADY_S, because even a program that exits at once is briefly running. A one-shot
+listening. A task is stable after HEALTHY_AFTER_S, because even a program that exits at once runs briefly. A one-shot
 service that others depend on, such as a migration, must have completed.
 
 The wait ends early if a service fails for good, is in a crash loop, or cannot bind its port. Only the services of the
@@ -30,7 +30,6 @@ from swarmtui.commands.waiting.dependencies import is_any_service_running, unfin
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.commands.waiting.services import STEADY_S
 from swarmtui.commands.waiting.startup import (
     OFF,
     explain_lost_node,
@@ -50,9 +49,9 @@ from swarmtui.health.troubles import (
     port_troubles,
     worst_first,
 )
-from swarmtui.objects.crashing import list_exits
+from swarmtui.objects.crashing import crash_loop, list_exits
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
-from swarmtui.objects.health import enabled_health_check
+from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
 from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
@@ -61,7 +60,6 @@ from swarmtui.wire.host_calls import HostReport, NodePower
 
 PORT_TAKEN_TIMEOUT_S = 1.5  # the port's holder may be exiting, and the host retries every second
 PROGRAM_FINDS_PORT_TAKEN = "already in use"  # how the system, and so a program's last output, words EADDRINUSE
-RECOVERED_AFTER_S = 10.0  # time without an exit before an earlier crash counts as over
 
 
 _Exits = Mapping[str, Mapping[str, float]]  # service name -> task ID -> time of the exit
@@ -200,8 +198,7 @@ class HealthWait:
             return HealthOutcome(lost_nodes, fatal)
         waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not away.get(name)])
         recoverable = [one for one in troubles if one.kind in (Kind.CRASHING, Kind.NOT_STARTING)]
-        crashed = [one for one in recoverable if one.kind is Kind.CRASHING]
-        unproven = (one.service for one in crashed if not self._has_stopped_crashing(one.service))
+        unproven = (one.service for one in recoverable if one.kind is Kind.CRASHING)
         waiting += [f"{name} crashed recently and is being monitored" for name in unproven]
         if waiting:
             self._healthy_since = None
@@ -221,8 +218,10 @@ class HealthWait:
             if task.status.state is TaskState.COMPLETE and task.status.error and task.status.timestamp >= self._began:
                 context.out.show(Note(f"{task.name} exited: {task.status.error}"))
         self._show_nonfatal_notes([one for one in every if not self._is_awaited(one.service)], report)
-        for one in crashed:
-            context.out.show(Note(f"{one.service} crashed recently but is running now"))
+        for one in states:
+            loop = crash_loop(list_exits(one.service, one.tasks), now)
+            if loop is not None and loop.failed and loop.ran and one.convergence.wanted:
+                context.out.show(Note(f"{one.service.name} crashed recently but is running now"))
         return HealthOutcome(lost_nodes, lasting)
 
     def _is_awaited(self, service: Service) -> bool:
@@ -254,9 +253,6 @@ class HealthWait:
             earlier = (self._earlier_exits or {}).get(trouble.service, {})
             return not self._exits[trouble.service].keys() <= earlier.keys()
         return trouble.kind in (Kind.PAUSED, Kind.UNREACHABLE, Kind.UNHEALTHY)
-
-    def _has_stopped_crashing(self, name: str) -> bool:
-        return self._context.wall() - max(self._exits[name].values()) >= RECOVERED_AFTER_S
 
     def _lasting_port_troubles(self, troubles: Sequence[Trouble]) -> list[Trouble]:
         now = trio.current_time()
@@ -296,7 +292,7 @@ class HealthWait:
         return []
 
     def _is_stable(self, states: Sequence[_ServiceState]) -> bool:
-        """Whether everything has been running for STEADY_S. Tasks with a health check are stable at once.
+        """Whether everything has been running for HEALTHY_AFTER_S. Tasks with a health check are stable at once.
 
         The time is measured on both the wall clock and the monotonic clock, because the wall clock can be set back.
         """
@@ -306,7 +302,7 @@ class HealthWait:
         running = (task for one in states for task in one.tasks if task.status.state is TaskState.RUNNING)
         runs = [task.status for task in running if enabled_health_check(task.spec.container_spec) is None]
         ages = [wall - status.timestamp for status in runs]
-        return now - self._healthy_since >= STEADY_S or all(age >= STEADY_S for age in ages)
+        return now - self._healthy_since >= HEALTHY_AFTER_S or all(age >= HEALTHY_AFTER_S for age in ages)
 
     def _show_progress(self, nodes: ProgressLine, states: Sequence[_ServiceState], troubles: Sequence[Trouble]) -> None:
         lines = {one.service.name: self._progress_line(one) for one in states if not one.service.stopped}

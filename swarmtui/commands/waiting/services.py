@@ -24,7 +24,7 @@ from swarmtui.health.convergence import Convergence, compute_convergence
 from swarmtui.health.troubles import paused_update_trouble
 from swarmtui.objects.crashing import crash_loop, failure_hint, list_exits
 from swarmtui.objects.dependencies import Condition, make_lookup, why_not_running
-from swarmtui.objects.health import enabled_health_check, fails_health_check
+from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, fails_health_check
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
@@ -32,14 +32,13 @@ from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import active_update_config, current_update, is_automatic_rollback, is_plain_restart
 
-STEADY_S = 1.0
 EMPTY_GLOBAL_S = 2.0  # a global service that has no task after this long matches no node
 
 
 async def wait_for_services(
     context: Context, service_ids: Sequence[str], *, quiet: bool = False, until_updated: bool = False
 ) -> None:
-    """Show progress until each service has been running as specified for STEADY_S, or has exited for good.
+    """Show progress until each service has run as specified for HEALTHY_AFTER_S, or has exited for good.
 
     With `until_updated`, also wait until the managers finish the update. Cancelling the wait does not affect the
     cluster. Raises CommandFailed if tasks fail for good or in a loop, if an update is paused or rolled back, or if
@@ -179,7 +178,7 @@ class _ServiceWait:
         self._steady_since = self._steady_since or now
         # Tasks that have passed a health check are stable at once.
         is_checked = enabled_health_check(service.spec.task_template.container_spec) is not None
-        steady_s = 0.0 if is_checked or not convergence.wanted else STEADY_S
+        steady_s = 0.0 if is_checked or not convergence.wanted else HEALTHY_AFTER_S
         return now - self._steady_since >= steady_s and not self._awaits_update
 
     def fail_if_stalled(self, service: Service, convergence: Convergence, wait_reason: str) -> None:

@@ -18,6 +18,8 @@ from swarmtui.console.keys.commands import Invocation, Target
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
+from swarmtui.health.assessment import Quorum
+from swarmtui.health.status import ClusterStatus, NodeStatus
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.objects.records import Node, Service, Task
 
@@ -65,15 +67,12 @@ def resolve_log_targets(words: Sequence[str], model: Model, picture: Picture) ->
 
 def view_for_prediction(model: Model, picture: Picture) -> View:
     """Convert the console's state to the `View` that the commands use to predict their effect."""
-    from swarmtui.client.status import ClusterStatus, NodeStatus, Quorum  # keeps start-up fast
-
-    quorum, leadership = picture.quorum, picture.leadership
+    quorum, leadership, live_voters = picture.quorum, picture.leadership, picture.live_voters
 
     def node_status(node: NodeRow) -> NodeStatus:
         state = _STATES.get(node.condition, "down" if node.condition.is_dead else "unknown")
-        if node.name in picture.voters and node.name not in picture.reachable:
-            # A voter behind a partition is already lost to the quorum, so do not report it as running.
-            state = state if not node.condition.is_responding else "unknown"
+        if node.name in picture.voters and node.condition.is_responding and node.name not in live_voters:
+            state = "unknown"
         role = "manager" if node.is_manager else "worker"
         return NodeStatus(
             name=node.name,
@@ -103,4 +102,4 @@ def view_for_prediction(model: Model, picture: Picture) -> View:
         faults=(),
     )
     stored = model.records.records_of
-    return View(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held)
+    return View(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held, cuts=picture.cuts)

@@ -11,10 +11,11 @@ from typing import TYPE_CHECKING
 
 import attrs
 
-from swarmtui.console.model.faults import complete_sides
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceState, TaskRow
+from swarmtui.health.faults import paused_tasks, resume_advice
+from swarmtui.health.partitions import complete_sides, voters_on_side
 from swarmtui.objects.states import Availability
 
 if TYPE_CHECKING:
@@ -72,9 +73,10 @@ def expand_short_form(words: Sequence[str]) -> tuple[str, ...]:
 def invocation_for(action: str, target: Target | None, picture: Picture) -> Invocation | NotApplicable:
     """Return the command that a key such as K or R runs, given the target's current state."""
     if action in ("undo", "heal"):
-        if not picture.faults and picture.host_answers:
-            return NotApplicable("no faults to heal")
-        return Invocation((action,))
+        if picture.can_heal or not picture.host_answers:
+            return Invocation((action,))
+        paused = paused_tasks(picture.faults)
+        return NotApplicable(resume_advice(paused) if paused else "no faults to heal")
     if target is None:
         return NotApplicable("")
     word = target_argument(target, picture)
@@ -90,6 +92,8 @@ def invocation_for(action: str, target: Target | None, picture: Picture) -> Invo
         return NotApplicable("only a node can be drained")
     if action == "role":
         return NotApplicable("only a node can be promoted or demoted")
+    if action == "pause" and is_paused_alone(target, picture):
+        return Invocation(("resume", word))
     service = picture.service(target.name) if target.kind == "service" else None
     if action == "restart" and service is not None and service.state is ServiceState.STOPPED:
         return Invocation(("start", word))
@@ -97,6 +101,14 @@ def invocation_for(action: str, target: Target | None, picture: Picture) -> Invo
     if task is not None and task.state.is_terminal:
         return _exited_task_invocation(action, task, picture)
     return Invocation((action, word))
+
+
+def is_paused_alone(target: Target, picture: Picture) -> bool:
+    """Whether the target is a task that was paused without its node, or a service that has such a task."""
+    if target.kind == "service":
+        return any(task.is_paused_alone for task in picture.tasks_by_service.get(target.name, ()))
+    task = picture.task(target.id) if target.kind == "task" else None
+    return task is not None and task.is_paused_alone
 
 
 def _exited_task_invocation(action: str, task: TaskRow, picture: Picture) -> Invocation | NotApplicable:
@@ -219,9 +231,6 @@ UNDO = {
 
 def describe_partition_side(side: Sequence[str], picture: Picture) -> str:
     """Describe one side of a partition: `n1 n2: 2 of 5 managers, 3 needed: no writes`."""
-    managers = [node.name for node in picture.managers]
-    up = [node.name for node in picture.managers if node.condition.is_responding]
-    here = [name for name in side if name in up]
-    needed = picture.quorum.needed
-    verdict = "writes continue" if len(here) >= needed else "no writes"
-    return f"{' '.join(side)}: {len(here)} of {len(managers)} managers, {needed} needed: {verdict}"
+    usable, needed = voters_on_side(side, picture.live_voters, picture.cuts), picture.quorum.needed
+    verdict = "writes continue" if usable >= needed else "no writes"
+    return f"{' '.join(side)}: {usable} of {picture.quorum.voters} managers, {needed} needed: {verdict}"

@@ -7,6 +7,8 @@ from collections.abc import Mapping
 
 import attrs
 
+from swarmtui.health.quorum import PRE_VOTE
+
 
 class NodeCondition(enum.Enum):
     """The state that is displayed for a node. The members listed before ASKING apply to responding nodes."""
@@ -79,7 +81,7 @@ LOOKS: Mapping[NodeCondition, Look] = {
     NodeCondition.LEADER: Look("◆", "LEADER", "leader"),
     NodeCondition.DOUBTED: Look("◆", "LEADER?", "candidate"),
     NodeCondition.FOLLOWER: Look("○", "follower", "follower"),
-    NodeCondition.PRE_CANDIDATE: Look("△", "pre-vote", "candidate"),
+    NodeCondition.PRE_CANDIDATE: Look("△", PRE_VOTE, "candidate"),
     NodeCondition.CANDIDATE: Look("▲", "candidate", "candidate"),
     NodeCondition.LEARNER: Look("◇", "learner", "follower"),
     NodeCondition.WORKER: Look("□", "worker", "follower"),

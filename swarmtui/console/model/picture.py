@@ -15,6 +15,7 @@ from swarmtui.console.model.observations import SwarmSeen, TaskUsage
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.model.traffic_marks import TrafficMark
 from swarmtui.explain.facts import Facts
+from swarmtui.health.faults import ActiveFault
 from swarmtui.health.headline import Headline, headline
 from swarmtui.health.quorum import Quorum
 from swarmtui.health.troubles import worst_first
@@ -52,22 +53,6 @@ class NodeRow:
     tasks: tuple[TaskRow, ...]
     lane: Changes
     record: Node | None
-
-
-@attrs.frozen
-class FaultRow:
-    """An injected fault that is in effect."""
-
-    id: int
-    kind: str
-    glyph: str
-    text: str
-    since: float
-    until: float | None
-    nodes: tuple[str, ...]  # empty for a fault between services
-    stops_timers: bool = False
-    held: int = 0  # how many connections between tasks the fault blocks
-    warnings: tuple[str, ...] = ()  # each says which traffic escapes the fault and how to fix that
 
 
 @attrs.frozen
@@ -127,10 +112,11 @@ class Picture:
     nodes: tuple[NodeRow, ...]
     voters: tuple[str, ...]
     reachable: frozenset[str]  # the voters that the leader reaches; without a leader, all that respond
+    cuts: frozenset[frozenset[str]]  # the pairs of nodes whose link is cut
     has_records: bool  # whether the services and tasks have been received
     services: tuple[ServiceRow, ...]
     tasks: tuple[TaskRow, ...]
-    faults: tuple[FaultRow, ...]
+    faults: tuple[ActiveFault, ...]  # newest first
     traffic_marks: Mapping[str, TrafficMark]  # network fault labels, by task ID
     host_answers: bool
     host_reason: str
@@ -169,10 +155,22 @@ class Picture:
         return any(fault.warnings for fault in self.faults)
 
     @property
+    def can_heal(self) -> bool:
+        """Whether `heal` and `undo` have a fault to end. They leave a paused task paused."""
+        return any(not fault.task for fault in self.faults)
+
+    @property
+    def live_voters(self) -> frozenset[str]:
+        """The voters that a prediction can count on. `cuts` says which of them reach each other."""
+        responding = (node for node in self.nodes if node.name in self.voters and node.condition.is_responding)
+        # A voter that is out of reach without a cut, as on a lossy link, is already lost to the quorum.
+        return frozenset(node.name for node in responding if node.name in self.reachable or node.cut_off)
+
+    @property
     def managers(self) -> tuple[NodeRow, ...]:
         return tuple(node for node in self.nodes if node.is_manager)
 
     @property
     def headline(self) -> Headline:
         troubles = worst_first(service.trouble for service in self.services if service.trouble)
-        return headline(self.quorum, troubles, (service.replicas for service in self.services))
+        return headline(self.quorum, troubles, (service.replicas for service in self.services), self.faults)

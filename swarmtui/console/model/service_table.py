@@ -19,6 +19,7 @@ from swarmtui.console.model.services import (
     service_row,
     task_rows,
 )
+from swarmtui.health.faults import ActiveFault, list_faults
 from swarmtui.health.headline import Replicas
 from swarmtui.health.troubles import (
     Kind,
@@ -28,14 +29,15 @@ from swarmtui.health.troubles import (
     diagnose_services,
     find_crash_loop,
 )
-from swarmtui.objects.causes import with_brief_exit
-from swarmtui.objects.counting import completed_slot_count, down_nodes, replica_counts
+from swarmtui.objects.causes import brief_error
+from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes
 from swarmtui.objects.crashing import TaskExit, crash_loop, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
+from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import Run, describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.updates import with_brief_message
-from swarmtui.wire.host_calls import HostReport
+from swarmtui.wire.host_calls import FaultReport, HostReport
 
 
 @attrs.frozen
@@ -65,6 +67,10 @@ class _Entry:
         return task_rows(self.tasks, inks, self.context.names, self.context.outages, self.paths, self.waits)
 
     @cached_property
+    def paused_tasks(self) -> tuple[Task, ...]:
+        return tuple(filter(is_paused, self.tasks))
+
+    @cached_property
     def _standing(self) -> Standing:
         assert self.service is not None
         return compute_standings([self.service], self.tasks, self.context.nodes)[0]
@@ -76,11 +82,8 @@ class _Entry:
     @cached_property
     def _base_row(self) -> ServiceRow:
         (service, own, convergence), nodes, outages = self._standing, self.context.nodes, self.context.outages
-        down = down_nodes(nodes)
-        halted = down | {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
-        # Exclude tasks on nodes that the console knows to be dead, because the managers notice later.
-        running, _wanted = replica_counts(service, own, halted)
-        _running, wanted = replica_counts(service, own, down)
+        halted = {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
+        running, wanted = count_replicas(service, own, down_nodes(nodes), halted)
         completed = 0 if service.is_job else completed_slot_count(own)
         replicas = Replicas(service.name, running, wanted, completed, service.is_job)
         row = service_row(service, replicas, list(self.task_rows), self.ink)
@@ -145,6 +148,17 @@ class ServiceTable:
                 found[task.node].append(task)
         return {node: tuple(tasks) for node, tasks in found.items()}
 
+    @cached_property
+    def _paused_tasks(self) -> tuple[Task, ...]:
+        return tuple(task for entry in self._entries.values() for task in entry.paused_tasks)
+
+    def active_faults(self, reports: Sequence[FaultReport]) -> tuple[ActiveFault, ...]:
+        """Return the host's faults and the paused tasks, newest first."""
+        names, died = self.context.names, self.context.outages.died
+        dead = {task.node_id for task in self._paused_tasks if names.get(task.node_id) in died}
+        faults = list_faults(reports, self._paused_tasks, names, dead)
+        return tuple(sorted(faults, key=lambda fault: (fault.since, fault.id), reverse=True))
+
     def rows(self, host: HostReport | None, now: float) -> tuple[ServiceRow, ...]:
         """Return the service rows. Every frame calls this, because a crash loop can expire with time alone."""
         return tuple(entry.row(host, now) for entry in self._entries.values() if entry.service is not None)
@@ -154,13 +168,16 @@ def _with_brief_errors(text: str, service: Service, tasks: Sequence[Task]) -> st
     """Replace the update's message and the tasks' errors that `text` quotes with their brief forms."""
     text = with_brief_message(text, service.update_status)
     for status in {task.status.error: task.status for task in tasks if task.status.error}.values():
-        text = with_brief_exit(text, status)
+        text = text.replace(status.error, brief_error(status))
     return text
 
 
 def _add_trouble_to_row(
     row: ServiceRow, service: Service, tasks: Sequence[Task], trouble: Trouble | None, now: float
 ) -> ServiceRow:
+    if trouble is not None and trouble.kind is Kind.TASK_PAUSED:
+        # A task that died with its node is still recorded as paused.
+        return attrs.evolve(row, trouble=trouble, text=trouble.reason) if row.state is ServiceState.PAUSED else row
     if trouble is not None:
         text = trouble.reason
         if service.is_job and trouble.kind is Kind.FAILED:
@@ -175,7 +192,11 @@ def _add_trouble_to_row(
 
 
 def job_row(row: ServiceRow, service: Service, run: Run) -> ServiceRow:
-    state, text = (row.state, row.text) if row.state is ServiceState.STOPPED else _job_state_and_text(row, service, run)
+    state, text = (
+        (row.state, row.text)
+        if row.state in (ServiceState.STOPPED, ServiceState.PAUSED)
+        else _job_state_and_text(row, service, run)
+    )
     return attrs.evolve(row, state=state, text=text)
 
 

@@ -17,6 +17,7 @@ from swarmtui.health.troubles import Trouble
 from swarmtui.objects.addresses import LOOPBACK, slot_port, slot_ports
 from swarmtui.objects.causes import brief_error
 from swarmtui.objects.dependencies import waits_for_volume
+from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.stacks import prefix_of, stack_of
@@ -28,12 +29,12 @@ HISTORY_SHOWN_MAX = 3  # past attempts shown per slot
 
 
 class Override(enum.Enum):
-    """The state to show instead of a task's recorded state, because of its node's condition."""
+    """The state to show instead of a task's recorded state, because of a fault or its node's condition."""
 
     NONE = enum.auto()
     LOST = enum.auto()  # the node is dead
     STOPPED = enum.auto()  # the node was stopped with the whole cluster, by `swarmtui down`
-    PAUSED = enum.auto()  # the node is paused, and so is the task
+    PAUSED = enum.auto()  # the task is paused, alone or with its node
     UNKNOWN = enum.auto()  # the task should stop, but its node is unreachable, so it may still run
 
 
@@ -43,6 +44,7 @@ class ServiceState(enum.Enum):
     STOPPING = enum.auto()
     UPDATING = enum.auto()
     RESTARTING = enum.auto()  # a task exited and its replacement has not started yet
+    PAUSED = enum.auto()  # the user has paused one of its tasks
     STOPPED = enum.auto()  # by `swarmtui stop` or `swarmtui down`
     COMPLETE = enum.auto()  # all tasks have completed
     SCHEDULED = enum.auto()  # a job that waits for its next scheduled run
@@ -85,6 +87,11 @@ class ServiceRow:
         return Replicas(self.name, self.running, self.wanted, self.completed, self.is_job)
 
     @property
+    def is_failing(self) -> bool:
+        """Whether the service has a trouble other than a pause, which is a fault that the user has injected."""
+        return self.trouble is not None and self.state is not ServiceState.PAUSED
+
+    @property
     def is_below_desired(self) -> bool:
         return self.running < self.wanted and self.replicas.lacks_tasks
 
@@ -117,6 +124,7 @@ class TaskRow:
     version: str = ""
     exit_code: int | None = None
     brief_error: str = ""
+    is_paused_alone: bool = False  # paused by a command that named the task or its service, and not its node
 
     @property
     def address(self) -> str:
@@ -197,7 +205,7 @@ class Outages:
             return Override.STOPPED if self.is_down else Override.LOST
         if _is_past(task):
             return Override.UNKNOWN if node in self.unreachable else Override.NONE
-        return Override.PAUSED if node in self.paused else Override.NONE
+        return Override.PAUSED if node in self.paused or is_paused(task) else Override.NONE
 
 
 def task_rows(
@@ -230,6 +238,8 @@ def task_rows(
             since = task.status.timestamp
             if override in (Override.LOST, Override.STOPPED):
                 since = outages.died[node]
+            elif is_paused(task):
+                since = task.status.paused_at
             elif past and TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING:
                 since = 0.0  # the time of the stop request is not recorded
             if (made_of := (task.service_id, task.service_spec_version)) not in versions:
@@ -255,6 +265,7 @@ def task_rows(
                     version=versions[made_of],
                     exit_code=task.status.exit_code,
                     brief_error=brief_error(task.status),
+                    is_paused_alone=override is Override.PAUSED and is_paused(task),
                     waits=waits.get(task.id, ""),
                     waits_for_volume=waits_for_volume(task),
                 )
@@ -303,6 +314,8 @@ def _state_and_text(service: Service, replicas: Replicas, tasks: list[TaskRow]) 
         is_left_out = service.run_state is RunState.LEFT_OUT
         how = "not started by up" if is_left_out else f"stopped with swarmtui stop {service.name}"
         return ServiceState.STOPPED, how
+    if any(task.is_paused_alone for task in tasks):
+        return ServiceState.PAUSED, "paused"
     update = current_update(service)
     if update is not None and not service.wants_none:
         word = "rolling back" if update.state.is_rollback else "updating"

@@ -8,11 +8,11 @@ from functools import cached_property
 
 import attrs
 
-from swarmtui.console.model import faults
 from swarmtui.console.model.node_book import NodeKnowledge
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Connection, Leadership
 from swarmtui.console.model.services import Outages
+from swarmtui.health import partitions
 from swarmtui.health.quorum import Quorum
 from swarmtui.objects.membership import majority, node_of
 from swarmtui.objects.states import NodeState
@@ -218,10 +218,10 @@ class Situation:
         if self.leader is not None:
             return Quorum(len(self.voters), len(self.voters_reached_by(self.leader)), held=True)
         needed = majority(len(self.voters))
-        answering = faults.largest_side_size(
+        answering = partitions.largest_side_size(
             [name for name in self.voters if name in self.responding_nodes], self.cut_pairs
         )
-        living = faults.largest_side_size(
+        living = partitions.largest_side_size(
             [name for name in self.voters if name not in self.dead_or_paused_nodes], self.cut_pairs
         )
         # Report "no quorum" or "no leader" only with evidence: a node that the console cannot reach may be working.
@@ -243,8 +243,7 @@ class Situation:
 
     @cached_property
     def cut_pairs(self) -> frozenset[frozenset[str]]:
-        by_id = faults.cut_pairs(self.links, self.now)
-        return frozenset(frozenset(self.names.get(node_id, node_id) for node_id in pair) for pair in by_id)
+        return partitions.cut_pairs(self.links, self.names, self.now)
 
     @cached_property
     def cut_off_nodes(self) -> frozenset[str]:

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import attrs
+
 from swarmtui.console.drawing.ink import Span, shorten
+from swarmtui.console.model.faults import fault_glyph
 from swarmtui.console.model.picture import Connection, Picture
 from swarmtui.health.headline import Cause
 from swarmtui.health.quorum import QuorumHealth
@@ -16,7 +19,11 @@ HEALTH_LOOKS = {
     QuorumHealth.ELECTING: ("▲", "warn-fill"),
     QuorumHealth.NO_QUORUM: ("✗", "bad-fill"),
 }
-SERVICE_LOOKS = {Cause.TROUBLE: ("✗", "bad-fill"), Cause.MISSING_TASKS: ("◐", "warn-fill")}
+CAUSE_LOOKS = {
+    Cause.TROUBLE: ("✗", "bad-fill"),
+    Cause.PAUSED_TASK: ("‖", "warn-fill"),
+    Cause.MISSING_TASKS: ("◐", "warn-fill"),
+}
 SERVICE_NAME_MAX = 16  # in characters
 
 
@@ -31,6 +38,8 @@ def health_badge(picture: Picture, *, any_node_responds: bool = True) -> Span:
     headline = picture.headline
     if headline.cause is Cause.QUORUM:
         glyph, ink = HEALTH_LOOKS[picture.quorum.health]
-        return f" {glyph} {'DEGRADED' if picture.quorum.health is QuorumHealth.MAY_FAIL else headline.word} ", ink
-    glyph, ink = SERVICE_LOOKS[headline.cause]
-    return f" {glyph} {shorten(headline.subject, SERVICE_NAME_MAX)} {headline.word} ", ink
+        return f" {glyph} {headline.word} ", ink
+    glyph, ink = (
+        (fault_glyph(picture.faults[0]), "warn-fill") if headline.cause is Cause.FAULT else CAUSE_LOOKS[headline.cause]
+    )
+    return f" {glyph} {attrs.evolve(headline, subject=shorten(headline.subject, SERVICE_NAME_MAX))} ", ink

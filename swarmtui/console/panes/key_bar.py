@@ -8,7 +8,7 @@ from textual import events
 
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.ink import Line, one_line, shorten
-from swarmtui.console.keys.commands import Target
+from swarmtui.console.keys.commands import Target, is_paused_alone
 from swarmtui.console.keys.table import KEY_BY_ID, KEYS, ROLE_KEY, Key
 from swarmtui.console.keys.user_keys import CustomKey, shown_key
 from swarmtui.console.model.node_condition import NodeCondition
@@ -17,10 +17,12 @@ from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.list_pane import LEFT_BUTTON
 from swarmtui.console.panes.program_list import uses_its_port
 from swarmtui.console.view import View
+from swarmtui.health.faults import paused_tasks
 from swarmtui.health.troubles import Kind
 from swarmtui.objects.states import Availability
 
 ARROWS = "↑ ↓"
+NAME_WIDTH_MAX = 14
 
 
 def _keys_with_ids(*ids: str) -> tuple[Key, ...]:
@@ -54,6 +56,7 @@ SEARCH_KEYS = _keys_with_ids("text.next", "text.previous")
 ALWAYS = _keys_with_ids("app.command", "app.help", "app.leave")
 EXPLAIN = KEY_BY_ID["view.why"]
 REPLAY = KEY_BY_ID["time.election"]
+PAUSE = KEY_BY_ID["target.pause"]
 HEAL = KEY_BY_ID["fault.heal"]
 
 
@@ -78,11 +81,22 @@ class KeyBar(LineWidget):
         return [key_row(entries, last, width, self._suggested_key(entries, view))]
 
     def _suggested_key(self, entries: Sequence[KeyHint], view: View) -> KeyHint | None:
-        """Return the key to highlight: heal after a fault, or restart for a failed service."""
+        """Return the key to highlight: resume for a paused task, heal after a fault, restart for a failed service."""
         service = view.picture.service(self.target.name) if self.target and self.target.kind == "service" else None
         has_failed = service is not None and service.trouble is not None and service.trouble.kind is Kind.FAILED
-        key = HEAL if view.picture.faults else KEY_BY_ID["target.restart"] if has_failed else None
+        if (resume := self._resume_hint(view)) in entries:
+            return resume
+        key = HEAL if view.picture.can_heal else KEY_BY_ID["target.restart"] if has_failed else None
         return next((entry for entry in entries if key and entry[0] == shown_key(key, self.custom_keys)), None)
+
+    def _resume_hint(self, view: View) -> KeyHint | None:
+        """Return the key that resumes the selection if it is paused, or else the command that resumes a paused task."""
+        paused = paused_tasks(view.picture.faults)
+        if not paused or view.watch:
+            return None
+        if self.target is not None and not self.is_output and is_paused_alone(self.target, view.picture):
+            return self._key_hint(PAUSE, f"resume {shorten(one_line(self.target.name), NAME_WIDTH_MAX)}", view)
+        return self._key_hint(KEY_BY_ID["app.command"], f"resume {one_line(paused[0])}", view)
 
     def on_click(self, event: events.Click) -> None:
         shown = clicked_key(self.spans_before_click(event.x, event.y))
@@ -96,7 +110,9 @@ class KeyBar(LineWidget):
         target = self.target
         if self.is_searching:
             yield from (self._key_hint(key, key.bar, view) for key in SEARCH_KEYS)
-        if view.picture.faults:
+        if resume := self._resume_hint(view):
+            yield resume
+        if view.picture.can_heal:
             yield self._key_hint(HEAL, HEAL.bar, view)
         replay = self._key_hint(REPLAY, REPLAY.bar if self.offers_replay else "", view)
         yield from ((custom.shown, custom.label) for custom in self.custom_keys if custom.built_in is None)
@@ -119,7 +135,7 @@ class KeyBar(LineWidget):
             if key.id == "service.browse":
                 word = key_label(key.id, word, target, view)
             if shown and word and not is_named:
-                word, is_named = f"{word} {shorten(one_line(target.name), 14)}", True
+                word, is_named = f"{word} {shorten(one_line(target.name), NAME_WIDTH_MAX)}", True
             yield shown, word
             if is_named:  # right after the first key for the target; `draw` drops the repetitions
                 yield replay

@@ -22,7 +22,6 @@ STANDINGS = {
     NodeCondition.CANDIDATE: Standing.CANDIDATE,
     NodeCondition.PRE_CANDIDATE: Standing.CANDIDATE,
 }
-ASKING = ("asks for votes", "needs votes")
 RUNS: Span = ("runs", "quiet")
 NOT_RUNNING = {Override.PAUSED: "paused", Override.STOPPED: "stopped"}
 AVAILABILITIES = {Availability.DRAIN: "drained", Availability.PAUSE: "no new tasks"}
@@ -50,7 +49,7 @@ def build_card(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_sel
     return Card(
         name=one_line(node.name),
         standing=standing,
-        role=_role_text(node, standing, picture, room[0]),
+        role=_role_text(node, standing),
         term=node.term if node.is_manager else 0,
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
         votes=tuple(name in node.votes for name in picture.voters) if node.votes else (),
@@ -83,7 +82,8 @@ def _status_note(node: NodeRow, picture: Picture) -> Span | None:
         return ("" if node.since is None else form.format(format_age(picture.now - node.since))), "quiet"
     if node.condition is NodeCondition.DOUBTED:
         return "no quorum", "warn"
-    if node.cut_off and (len(picture.sides) == 1 or not node.is_manager):
+    is_asking = node.condition is NodeCondition.PRE_CANDIDATE  # being cut off is why it asks in vain
+    if node.cut_off and (len(picture.sides) == 1 or not node.is_manager or is_asking):
         return "cut off", "bad"
     votes = node.votes.intersection(picture.voters)  # count only the current voters
     if node.condition is NodeCondition.LEADER and len(votes) < picture.quorum.needed:
@@ -102,14 +102,9 @@ def side_caption(side: Sequence[NodeRow], picture: Picture, width: int) -> str:
     return next((text for text in texts if len(text) <= width and voters), texts[-1])
 
 
-def _role_text(node: NodeRow, standing: Standing, picture: Picture, width: int) -> str:
-    """Return the role line of a card. A pre-candidate is described in plain words, such as `cut off`."""
+def _role_text(node: NodeRow, standing: Standing) -> str:
     look = LOOKS[node.condition]
-    word = look.word
-    if node.condition is NodeCondition.PRE_CANDIDATE:
-        is_behind_wall = node.cut_off and len(picture.sides) > 1
-        word = "cut off" if is_behind_wall else next((text for text in ASKING if len(text) <= width), "no leader")
-    return word if standing is Standing.FOLLOWER else f"{look.glyph} {word}"
+    return look.word if standing is Standing.FOLLOWER else f"{look.glyph} {look.word}"
 
 
 def _card_task_spans(node: NodeRow, picture: Picture, width: int, rows: int) -> tuple[Span, ...]:

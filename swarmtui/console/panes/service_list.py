@@ -28,6 +28,7 @@ STATE_LOOKS = {
     ServiceState.UPDATING: ("◐", "strong"),
     ServiceState.RESTARTING: ("↻", "warn"),
     ServiceState.IN_TROUBLE: ("✗", "bad"),
+    ServiceState.PAUSED: ("‖", "warn"),
     ServiceState.STOPPED: ("■", "quiet"),
     ServiceState.COMPLETE: ("✓", "quiet"),
     ServiceState.SCHEDULED: ("○", "quiet"),
@@ -43,12 +44,12 @@ def service_glyph_and_ink(service: ServiceRow) -> tuple[str, str]:
 
 def has_crashed(service: ServiceRow, picture: Picture) -> bool:
     """Whether a task that failed is not replaced yet. In a crash loop, this also holds between the crashes."""
-    if service.trouble is None and not service.is_below_desired:
+    if not service.is_failing and not service.is_below_desired:
         return False
     started = [task for task in picture.tasks_by_service[service.name] if task.state >= TaskState.STARTING]
     newest = {task.name: task for task in reversed(started)}.values()
     return any(
-        task.state in (TaskState.FAILED, TaskState.REJECTED) for task in (started if service.trouble else newest)
+        task.state in (TaskState.FAILED, TaskState.REJECTED) for task in (started if service.is_failing else newest)
     )
 
 

@@ -36,12 +36,25 @@ class StatusLine(LineWidget):
         trouble = None if self.shows_raft else trouble_badge(view, width)
         pen.write(*trouble or health_badge(picture, any_node_responds=view.answers))
         clauses = _cluster_clauses(picture) if self.shows_raft else _service_clauses(picture)
-        return [header_row(pen.line(), clauses, corner, width)]
+        return [header_row(pen.line(), _with_faults(clauses, picture), corner, width)]
+
+
+def _with_faults(clauses: list[Clause], picture: Picture) -> list[Clause]:
+    """Add the list of faults. It comes first if the badge is about them, and otherwise after the cluster's state."""
+    faults = [fault for fault in picture.faults if fault.kind != "pace"]  # the corner shows slow motion
+    if not faults or picture.connection is not Connection.LIVE:
+        return clauses
+    headline, texts = picture.headline, [one_line(fault.summary) for fault in faults]
+    if [text.lower() for text in texts] == [str(headline).lower()]:
+        return clauses  # the badge says it all
+    newest_and_rest = [f"{texts[0]}, +{len(texts) - 1} more"] if len(texts) > 1 else []
+    listed = _clause(", ".join(texts), *newest_and_rest, f"{len(texts)} fault{'s' * (len(texts) > 1)}", ink="warn")
+    return [listed, *clauses] if headline.cause in (Cause.FAULT, Cause.PAUSED_TASK) else [*clauses, listed]
 
 
 def trouble_badge(view: View, width: int) -> Span | None:
     """Return a badge with the cause if exactly one service is in trouble and the text fits in the header."""
-    troubled = [service for service in view.picture.services if service.trouble]
+    troubled = [service for service in view.picture.services if service.is_failing]
     if len(troubled) != 1 or not view.answers or view.picture.headline.cause is not Cause.TROUBLE:
         return None
     (service,) = troubled

@@ -7,10 +7,12 @@ from collections.abc import Sequence
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten
-from swarmtui.console.model.picture import Banner, Connection, FaultRow, Picture
+from swarmtui.console.model.faults import fault_glyph
+from swarmtui.console.model.picture import Banner, Connection, Picture
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.retelling_rows import retelling_rows
 from swarmtui.console.view import View
+from swarmtui.health.faults import ActiveFault
 from swarmtui.util.durations import clock_text, format_age
 
 FRAMED_ROWS_MIN = 4
@@ -77,7 +79,7 @@ class Story(FramedPane):
         return banner.since > self._dismissed_since or (view.time is not None and view.time.is_past)
 
     def _trouble_rows(self, picture: Picture, width: int, room: int) -> list[Line]:
-        troubled = [service for service in picture.services if service.trouble and self.shows_trouble]
+        troubled = [service for service in picture.services if service.is_failing and self.shows_trouble]
         if room <= 0:
             return []
         most = min(room, NOTICE_ROWS_MAX)
@@ -116,7 +118,7 @@ def _connection_notice(view: View) -> tuple[str, str, list[str]]:
     return "?", "quiet", ["connecting", picture.connection_reason or "no node has responded yet"]
 
 
-def _active_faults(picture: Picture, banner: Banner | None) -> list[FaultRow]:
+def _active_faults(picture: Picture, banner: Banner | None) -> list[ActiveFault]:
     """Return the active faults that the cards and the banner do not fully describe."""
     told = () if banner is None else banner.faults
     return [
@@ -134,11 +136,15 @@ def _active_faults(picture: Picture, banner: Banner | None) -> list[FaultRow]:
 
 
 def _has_fault_row(banner: Banner, picture: Picture) -> bool:
-    """Whether the banner only names a fault between services that is still active, and so has a row of its own."""
-    return any(fault.id in banner.faults and not fault.nodes for fault in picture.faults)
+    """Whether the banner only names a fault of services or tasks that is still active, and so has a row of its own."""
+    return any(
+        (fault.id in banner.faults and not fault.nodes)
+        or (fault.task and banner.cause == fault.text and banner.since >= fault.since)
+        for fault in picture.faults
+    )
 
 
-def _fault_rows(faults: Sequence[FaultRow], view: View, width: int, room: int) -> list[Line]:
+def _fault_rows(faults: Sequence[ActiveFault], view: View, width: int, room: int) -> list[Line]:
     lines: list[Line] = []
     for position, fault in enumerate(faults[: max(0, room)], 1):
         spare = room - len(lines) - 1 - (len(faults) - position)
@@ -150,13 +156,17 @@ def _fault_rows(faults: Sequence[FaultRow], view: View, width: int, room: int) -
     return lines
 
 
-def _fault_row(fault: FaultRow, view: View, width: int, unshown_warnings: int) -> Line:
+def _fault_row(fault: ActiveFault, view: View, width: int, unshown_warnings: int) -> Line:
     notes = [(f"; {fault.held} connection{'s' * (fault.held > 1)} held", "quiet")] if fault.held else []
+    if fault.task:
+        notes.append((f"; select it and press P, or type :resume {one_line(fault.task)}", "quiet"))
     if fault.until:
         notes.append((f"; ends in {format_age(fault.until - view.now)}", "quiet"))
     if unshown_warnings:
         notes.append((f"; +{unshown_warnings} warning{'s' * (unshown_warnings > 1)} (enter)", "warn"))
-    pen = Pen(width).write(f" {clock_text(fault.since, utc=view.utc)}  ", "quiet").write(f"{fault.glyph} ", "warn")
+    pen = (
+        Pen(width).write(f" {clock_text(fault.since, utc=view.utc)}  ", "quiet").write(f"{fault_glyph(fault)} ", "warn")
+    )
     return (
         pen.write(shorten(one_line(fault.text), max(16, pen.room - line_width(notes))), "strong")
         .write_spans(notes)

@@ -317,7 +317,7 @@ async def test_tables_say_why_a_service_crashes(run_command, cluster, web):
     assert note == Note(f"{CRASHING}; see: swarmtui logs web")
     assert len((await run_command("service ls -q")).items) == 1
     (listing,) = (await run_command("ps web")).items
-    assert {row.cells["Error"] for row in listing.rows} == {CRASHING.removeprefix("web is ")}
+    assert [row.cells.get("Error") for row in listing.rows] == [CRASHING.removeprefix("web is "), None]
     assert {row.values["Error"] for row in listing.rows} == {""}  # scripts get each task's own error
 
 

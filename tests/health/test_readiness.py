@@ -5,7 +5,9 @@ from collections.abc import Collection
 import attrs
 import pytest
 
-from swarmtui.client.health import Snapshot, why_unhealthy
+from swarmtui.health.convergence import compute_convergence
+from swarmtui.health.readiness import Snapshot, why_unhealthy
+from swarmtui.health.troubles import diagnose_service
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, GlobalMode, HealthConfig, ReplicatedMode, ServiceSpec, TaskSpec
 from swarmtui.objects.states import TaskState
@@ -67,3 +69,38 @@ def test_a_global_service_needs_all_its_tasks_and_at_least_one() -> None:
     assert why(service=service) == "web has 0 of 1 healthy tasks"
     assert why(task(1), task(2, TaskState.STARTING), service=service) == "web has 1 of 2 healthy tasks"
     assert why(task(1), task(2), service=service) == ""
+
+
+def with_status(task: Task, **fields) -> Task:
+    return attrs.evolve(task, status=attrs.evolve(task.status, **fields))
+
+
+def crashes(*, last_s: float, healthy_s: float, state: TaskState = TaskState.FAILED, **fields) -> list[Task]:
+    """Return three tasks of slot 2 that each exited after `healthy_s`, the last one `last_s` ago."""
+    ages = (last_s + number * (healthy_s + 1) for number in range(3))
+    ended = (task(2, state, age_s=age, error="boom", id=f"old{age}", desired_state=TaskState.SHUTDOWN) for age in ages)
+    return [with_status(one, healthy_s=healthy_s, **fields) for one in ended]
+
+
+def test_a_paused_task_is_not_healthy() -> None:
+    assert why(task(1), with_status(task(2), paused_at=NOW)) == "web has 1 of 2 healthy tasks: 1 of 2 paused"
+
+
+@pytest.mark.parametrize(
+    ("healthy_s", "runs_s", "is_over"),
+    [(2, 2, False), (2, 9, False), (2, 10, True), (12, 13, False), (12, 24, True), (15, 30, True)],
+)
+def test_a_crash_loop_lasts_until_a_task_has_run_clearly_longer_than_those_that_crashed(healthy_s, runs_s, is_over):
+    tasks = [task(1, age_s=99), task(2, age_s=runs_s), *crashes(last_s=runs_s + 5, healthy_s=healthy_s)]
+    trouble = diagnose_service(WEB, tasks, compute_convergence(WEB, tasks, ()), NOW)
+    assert (trouble is None) == is_over
+    assert why(*tasks) == ("" if trouble is None else trouble.text)
+
+
+def test_a_program_that_keeps_exiting_with_0_is_not_healthy() -> None:
+    ended = crashes(last_s=6, healthy_s=5, state=TaskState.COMPLETE)
+    assert why(task(1), task(2), *ended).startswith("web is exiting repeatedly")
+
+
+def test_tasks_that_the_user_killed_make_no_crash_loop() -> None:
+    assert why(task(1), task(2), *crashes(last_s=6, healthy_s=2, ended_by_user=True)) == ""

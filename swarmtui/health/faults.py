@@ -1,0 +1,99 @@
+"""Lists the injected faults that are in force, for `status`, `heal` and the console.
+
+The host reports the faults of nodes, links and pace, which `heal` ends. A paused task is recorded in the task's own
+status, and only `resume` ends that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+import attrs
+
+from swarmtui.objects.health import is_paused
+from swarmtui.objects.records import Node, Task
+from swarmtui.objects.traffic import TrafficRule
+from swarmtui.util.natural_order import natural_sort_key
+from swarmtui.wire.host_calls import FaultReport, HostReport, Power
+
+PAUSE = "pause"
+NODE_STATES = {"kill": "killed", PAUSE: "paused", "stop": "stopped"}  # by the kind of fault
+
+
+@attrs.frozen
+class ActiveFault:
+    """An injected fault. `command` would cause it, as in `kill n1`. `id` is the host's, or 0 for a paused task."""
+
+    id: int
+    kind: str
+    command: str
+    since: float
+    until: float | None = None
+    nodes: tuple[str, ...] = ()  # empty for a paused task, and for a fault between services
+    stops_timers: bool = False
+    held: int = 0  # how many connections between tasks the fault blocks
+    warnings: tuple[str, ...] = ()  # each says which traffic escapes the fault and how to fix that
+    task: str = ""  # the name of the paused task
+    traffic: TrafficRule | None = None
+
+    @property
+    def text(self) -> str:
+        """The fault's effect (`n1 killed`) where that reads better than its command."""
+        if self.kind in NODE_STATES:
+            return f"{self.task or ' '.join(self.nodes)} {NODE_STATES[self.kind]}"
+        return self.command
+
+    @property
+    def summary(self) -> str:
+        """Like `text`, but a cut is put in words, for a reader who does not know the command."""
+        if self.kind != "cut" or self.traffic is None or self.traffic.healed:
+            return self.text
+        source, target = (" ".join(map(str, side)) for side in self.traffic.sides)
+        return (
+            f"no link from {source} to {target}" if self.traffic.one_way else f"no link between {source} and {target}"
+        )
+
+
+def list_faults(
+    reports: Iterable[FaultReport], tasks: Iterable[Task], node_names: Mapping[str, str], dead: Collection[str]
+) -> tuple[ActiveFault, ...]:
+    """Return the host's faults, oldest first, and then the paused tasks. `dead` has the IDs of the dead nodes."""
+    of_host = (
+        ActiveFault(
+            one.id,
+            one.kind,
+            one.text,
+            one.since,
+            one.until,
+            one.nodes,
+            one.stops_timers,
+            one.held,
+            one.warnings,
+            traffic=one.traffic,
+        )
+        for one in reports
+    )
+    paused = {
+        task.name_on(node_names.get(task.node_id, "")): task.status.paused_at
+        for task in tasks
+        if is_paused(task) and task.node_id not in dead
+    }
+    names = sorted(paused, key=natural_sort_key)
+    return (*of_host, *(ActiveFault(0, PAUSE, f"{PAUSE} {name}", paused[name], task=name) for name in names))
+
+
+def faults_of_poll(host: HostReport | None, tasks: Iterable[Task], nodes: Iterable[Node]) -> tuple[ActiveFault, ...]:
+    """Like `list_faults`, from one report of the host, if it answered, and one read of the records."""
+    powers = host.nodes if host is not None else ()
+    dead = {node.node_id for node in powers if node.power not in (Power.RUNNING, Power.PAUSED)}
+    return list_faults(host.faults if host is not None else (), tasks, {node.id: node.name for node in nodes}, dead)
+
+
+def paused_tasks(faults: Iterable[ActiveFault]) -> list[str]:
+    return [fault.task for fault in faults if fault.task]
+
+
+def resume_advice(names: Sequence[str]) -> str:
+    """Say that these tasks stay paused, and name the command that resumes them."""
+    stays, them = ("stays", "it") if len(names) == 1 else ("stay", "them")
+    return f"{', '.join(names)} {stays} paused; resume {them} with: swarmtui resume {' '.join(names)}"

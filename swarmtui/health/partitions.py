@@ -1,0 +1,50 @@
+"""Counts the managers that can still reach each other, now or after a partition.
+
+A one-way cut counts as two-way, because calls need both ways.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+
+from swarmtui.wire.node_calls import LinkFault
+
+Cuts = Collection[frozenset[str]]
+"""The pairs of nodes whose link is cut."""
+
+
+def cut_pairs(
+    links: Mapping[str, tuple[LinkFault, ...]], names: Mapping[str, str], now: float
+) -> frozenset[frozenset[str]]:
+    """Return the pairs of node names whose link is cut. `links` and `names` are keyed by node ID."""
+    cuts = ((id, fault) for id, faults in links.items() for fault in faults if fault.cut_out or fault.cut_in)
+    pairs = ((id, fault.peer_id) for id, fault in cuts if fault.until is None or fault.until > now)
+    return frozenset(frozenset(names.get(id, id) for id in pair) for pair in pairs)
+
+
+def complete_sides(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tuple[tuple[str, ...], ...]:
+    """Complete the groups of a partition as the `partition` command does.
+
+    Nodes that are not named join the last group, or form the second group if only one is given.
+    """
+    named = [tuple(group) for group in groups if group]
+    if not named:
+        return ()
+    mentioned = {name for group in named for name in group}
+    rest = tuple(name for name in nodes if name not in mentioned)
+    if not rest:
+        return tuple(named)
+    if len(named) == 1:
+        return (*named, rest)
+    return (*named[:-1], named[-1] + rest)
+
+
+def largest_side_size(alive: Iterable[str], cuts: Cuts) -> int:
+    """Return the largest number of live voters that any one of them can reach, including itself."""
+    living = list(alive)
+    return max((sum(1 for other in living if frozenset((one, other)) not in cuts) for one in living), default=0)
+
+
+def voters_on_side(side: Iterable[str], live_voters: Collection[str], cuts: Cuts) -> int:
+    """Return how many voters one side of a new partition could use. The existing cuts stay, because faults stack."""
+    return largest_side_size((name for name in side if name in live_voters), cuts)

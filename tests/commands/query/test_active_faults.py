@@ -1,0 +1,60 @@
+"""How `status`, `ps` and `heal` show paused tasks, other faults and a pre-vote."""
+
+from __future__ import annotations
+
+import attrs
+import pytest
+
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.query.status_text import format_status, status_json
+from swarmtui.health.faults import list_faults
+from swarmtui.objects.operations import Advance
+from swarmtui.objects.records import Service
+from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
+from swarmtui.wire.host_calls import FaultReport
+from tests.commands.fake_answers import NOW
+
+ADVICE = "web.2 stays paused; resume it with: swarmtui resume web.2"
+
+
+@pytest.fixture
+def web(cluster):
+    cluster.add_service(Service(id="web".ljust(25, "0"), spec=ServiceSpec("web", mode=ReplicatedMode(2))))
+    cluster.run_services()
+
+
+@pytest.fixture
+def paused(cluster, web):
+    task = next(task for task in cluster.store.tasks() if task.slot == 2)
+    cluster.write(Advance(task.id, attrs.evolve(task.status, timestamp=NOW - 179, paused_at=NOW - 5)))
+
+
+async def test_status_names_a_paused_task_and_the_command_that_resumes_it(run_command, paused) -> None:
+    (document,) = (await run_command("status")).items
+    assert document.text.startswith("dev: web PAUSED")
+    assert document.text.endswith(ADVICE)
+    assert "swarmtui heal" not in document.text
+
+
+async def test_ps_shows_a_paused_task(run_command, paused) -> None:
+    (row,) = (await run_command("ps --status paused")).items[0].rows
+    assert (row.values["Name"], row.cells["CurrentState"]) == ("web.2", "Paused 5 seconds ago")
+
+
+@pytest.mark.parametrize("line", ["heal", "undo"])
+async def test_heal_leaves_a_task_paused_and_says_so(run_command, cluster, paused, line) -> None:
+    assert (await run_command(line)).items[-1] == Note(ADVICE)
+    assert not cluster.asked
+
+
+async def test_status_is_not_healthy_with_a_cut_between_services(cluster) -> None:
+    faults = list_faults([FaultReport(1, "cut", "cut web db", NOW, None, ())], (), {}, ())
+    assert format_status(await cluster.status(), faults=faults).startswith("dev: LINK CUT, leader n1")
+
+
+async def test_a_pre_vote_is_not_called_a_candidate_except_in_the_released_json_value(cluster) -> None:
+    status = await cluster.status()
+    asking = attrs.evolve(status.nodes[1], state="candidate", pre_vote=True)
+    status = attrs.evolve(status, nodes=(status.nodes[0], asking, *status.nodes[2:]))
+    assert "n2    manager  pre-vote " in format_status(status)
+    assert status_json(status)["nodes"][1]["state"] == "candidate"

@@ -1,0 +1,93 @@
+"""The header, the keys and the dialogs while faults are active."""
+
+from __future__ import annotations
+
+from itertools import combinations
+
+import attrs
+import pytest
+
+from swarmtui.console.actions.risk import predict
+from swarmtui.console.keys.commands import Invocation, NotApplicable, Target, describe_partition_side, invocation_for
+from swarmtui.console.panes.badge import health_badge
+from swarmtui.host.faults import FaultKind, FaultTable
+from tests.console.driver import lines_after
+from tests.console.scenes import project_header
+from tests.console.test_service_faults import CUT, SLOW, inject
+
+
+def pause(cluster, name: str, *, paused: bool = True) -> str:
+    task = next(task for task in cluster.tasks.values() if task.name == name)
+    status = attrs.evolve(task.status, paused_at=cluster.now if paused else 0.0)
+    cluster.tasks[task.id] = attrs.evolve(task, status=status)
+    cluster.emit_records()
+    return task.id
+
+
+@pytest.mark.parametrize(
+    ("add", "badge"),
+    [
+        (lambda table, now: table, (" ● HEALTHY ", "good-fill")),
+        (lambda table, now: table.add_power_fault(FaultKind.KILL, "n7", now), (" ✗ n7 KILLED ", "warn-fill")),
+        (lambda table, now: table.add_traffic_fault(CUT, now), (" ╳ LINK CUT ", "warn-fill")),
+        (lambda table, now: table.add_traffic_fault(SLOW, now), (" ~ BAD LINK ", "warn-fill")),
+        (lambda table, now: table.partition([["n7"]], now), (" ╳ PARTITIONED ", "warn-fill")),
+        (lambda table, now: table.with_pace(5, now), (" ~ SLOW MOTION ", "warn-fill")),
+        (lambda table, now: table.with_pace(5, now).cut("n6", "n7", now), (" ╳ 2 FAULTS ", "warn-fill")),
+    ],
+)
+def test_the_badge_is_green_only_without_faults(observed, add, badge) -> None:
+    cluster = observed.cluster
+    cluster.faults = list(add(FaultTable(tuple(cluster.nodes)), cluster.now).reports())
+    cluster.emit_host_report()
+    assert health_badge(observed.picture()) == badge
+
+
+def test_the_header_lists_a_paused_task_and_a_cut_between_services(observed) -> None:
+    inject(observed.cluster, CUT)
+    observed.cluster.step(1.0)
+    pause(observed.cluster, "ticker.1")
+    assert "‖ ticker PAUSED   ticker.1 paused, no link between web and ticker" in project_header(observed)
+
+
+def test_p_pauses_and_resumes_a_task_or_its_service_and_heal_says_that_it_does_not(observed) -> None:
+    task_id = pause(observed.cluster, "web.2")
+    targets = Target("task", "web.2", task_id), Target("service", "web")
+    picture = observed.picture()
+    assert [invocation_for("pause", one, picture).words for one in targets] == [("resume", "web.2"), ("resume", "web")]
+    assert (picture.service("web").running, picture.service("web").text) == (4, "1 of 5 paused")
+    advice = NotApplicable("web.2 stays paused; resume it with: swarmtui resume web.2")
+    assert invocation_for("heal", None, picture) == invocation_for("undo", None, picture) == advice
+    pause(observed.cluster, "web.2", paused=False)
+    picture = observed.picture()
+    assert [invocation_for("pause", one, picture).words for one in targets] == [("pause", "web.2"), ("pause", "web")]
+    assert picture.faults == ()
+
+
+def test_a_paused_task_that_died_with_its_node_is_no_fault(observed) -> None:
+    node = observed.picture().task(pause(observed.cluster, "web.2")).node
+    observed.cluster.apply_command("kill", node)
+    assert [fault.text for fault in observed.picture().faults] == [f"{node} killed"]
+
+
+def test_the_key_bar_says_how_to_resume(ui) -> None:
+    async def scene(app, cluster, pilot):
+        pause(cluster, "web.2")
+        assert (await lines_after(app, cluster, pilot))[-1].startswith(" : resume web.2 ")
+        await pilot.press("2", "end")
+        assert (await lines_after(app, cluster, pilot))[-1].startswith(" P resume web ")
+
+    ui(scene)
+
+
+@pytest.mark.parametrize("earlier", [(), ("partition", "n2"), ("partition", "n2", "n3"), ("kill", "n4")])
+def test_the_partition_dialog_agrees_with_the_confirmation(observed, earlier) -> None:
+    if earlier:
+        observed.cluster.apply_command(*earlier)
+    picture = observed.picture()
+    usable = {node.name for node in picture.managers} - set(earlier)
+    for side in (side for size in (1, 2, 3) for side in combinations([node.name for node in picture.managers], size)):
+        rest = [node.name for node in picture.nodes if node.name not in side]
+        promises = any("writes continue" in describe_partition_side(one, picture) for one in (side, rest))
+        effect = predict(Invocation(("partition", *side)), observed.model, picture).effect
+        assert promises == (not effect.loses_quorum) == any(len(usable & set(one)) >= 3 for one in (side, rest))
