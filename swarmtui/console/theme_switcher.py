@@ -69,7 +69,7 @@ class ThemeSwitcher:
             self._app.refresh_css(animate=False)
         self._app.theme = name
         if not self._themes.problems:  # their warning matters more, and there is room for one notification
-            self._app.notify(f"the theme is now {name}", timeout=2)
+            self._app.notify(f"the theme is now {name}", timeout=2, markup=False)
         _save_choice(name)
 
 
