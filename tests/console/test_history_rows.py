@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import attrs
+import pytest
 
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import EventSeen, HostSeen, NodeLost
@@ -11,6 +12,7 @@ from swarmtui.console.view import View
 from swarmtui.host.fault_events import fault_events
 from swarmtui.host.faults import FaultKind, FaultTable
 from swarmtui.objects.events import Event
+from swarmtui.wire.host_calls import Power
 from tests.console.test_service_faults import CUT
 from tests.console.test_timeline import stream_of, timeline_of
 
@@ -82,6 +84,22 @@ def test_a_one_way_cut_is_listed_once_with_its_direction(observed) -> None:
     change_faults(observed, whole, whole.cut("n4", "n2", observed.now, one_way=True))
     assert "cut n4 n2 --one-way → n1 still leads" in story(observed)
     assert story(observed).count("n4") == 1
+
+
+@pytest.mark.parametrize("report_comes_first", [False, True])
+def test_healing_does_not_reword_the_row_of_the_fault(observed, report_comes_first: bool) -> None:
+    cluster, table = observed.cluster, FaultTable(tuple(observed.cluster.nodes))
+    for name in ("n1", "n2", "n3"):
+        cluster.nodes[name].power = Power.KILLED
+        before, table = table, table.add_power_fault(FaultKind.KILL, name, observed.now, order="one")
+        change_faults(observed, before, table)
+    for name in ("n1", "n2", "n3"):
+        cluster.nodes[name].power, cluster.nodes[name].raft_role = Power.RUNNING, "follower"
+    if report_comes_first:
+        cluster.faults = []
+        cluster.emit_host_report()
+    change_faults(observed, table, table.heal())
+    assert headings(observed.picture()) == ["n1 n2 n3 killed → no quorum"]
 
 
 def test_a_paused_task_leaves_rows_after_it_resumes(observed) -> None:

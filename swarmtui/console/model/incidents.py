@@ -100,7 +100,9 @@ class Incidents:
             self._apply_changes(changes, state())
 
     def apply_host_report(self, report: HostReport, state: ClusterState) -> None:
-        self._reported_faults = frozenset(fault.id for fault in report.faults)
+        before, self._reported_faults = self._reported_faults, frozenset(fault.id for fault in report.faults)
+        if isinstance(self.current, Incident) and (before - self._reported_faults).intersection(self.current.faults):
+            self.current.closed = True  # what follows is a consequence of the healing, whose event is on its way
         self._apply_changes(self._host.from_report(report, state.now), state)
 
     def _is_news(self, moment: float) -> bool:
