@@ -52,7 +52,7 @@ def explain_subject(subject: Subject, view: View) -> Explanation:
         return explain_event(subject, facts)
     if isinstance(subject, int):
         copies = {
-            name: Copy(*log.lines[subject], *log.commits.get(subject, NO_COMMIT))
+            name: Copy(*log.lines[subject], *log.commits.get(subject, NO_COMMIT), subject in log.without_effect)
             for name, log in view.log.nodes.items()
             if subject in log.lines
         }

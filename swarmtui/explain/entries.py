@@ -20,9 +20,9 @@ CHANGES_SHOWN = 5
 class Copy:
     """One manager's copy of a log entry.
 
-    The last three fields are set if that manager committed the entry as leader. It did so when a majority (`holders`)
-    had the entry at `counted_index` and `counted_term`. That is this entry or a later one, because committing an entry
-    also commits all earlier ones.
+    `holders` is set if that manager committed the entry as leader. It did so when that majority had the entry at
+    `counted_index` and `counted_term`. That is this entry or a later one, because committing an entry also commits all
+    earlier ones.
     """
 
     term: int
@@ -31,6 +31,7 @@ class Copy:
     holders: tuple[str, ...] = ()
     counted_index: int = 0
     counted_term: int = 0
+    without_effect: bool = False
 
 
 def is_truncation(event: Event) -> bool:
@@ -129,7 +130,7 @@ def _describe_uncommitted(entry: Copy, copy_count: int, facts: Facts) -> tuple[s
 def _describe_changes(index: int, entry: Copy, facts: Facts) -> str:
     if entry.kind == "noop":
         return "It is empty and changed nothing."
-    if changed_nothing(entry.text):
+    if entry.without_effect or changed_nothing(entry.text):
         return "It changed nothing: when it was applied, it was a duplicate or its condition no longer held."
     at_index = (event for event in facts.events if event.index == index)
     texts = [event.text for event in at_index if event.data.keys() - {"availability", "brief"} == {"name"}]

@@ -5,6 +5,7 @@
     dispatch, events, manifest                  agent messages, events, and a cluster's initial settings
     matching, updates, jobs, dependencies       when tasks are outdated, replaced, run or held back
     health, crashing, counting                  how a service is doing
+    causes, older_wording                       why a task is in its state; the text of releases that lack a field
     spec_changes, spec_merging                  comparing and merging specs
     notations, quantities, templates            parsing names, durations, sizes and templates
 

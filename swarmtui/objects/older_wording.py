@@ -115,5 +115,8 @@ def changed_nothing(entry_text: str) -> bool:
 
 
 def without_condition(entry_text: str) -> str:
-    """Strip the condition from a compare-and-swap: `put a = 1 if version 7` becomes `put a = 1`."""
+    """Strip the condition from a compare-and-swap: `put a = 1 if version 7` becomes `put a = 1`.
+
+    This only saves room on the screen, so no release has a field for it.
+    """
     return re.sub(r" if version \d+(?=[,;]|$)", "", entry_text)

@@ -201,6 +201,7 @@ class LogLine:
     holders: tuple[str, ...] = ()  # names of the members that had the entry when this node committed it as leader
     counted_index: int = 0  # the index whose replication committed this entry; 0 if unknown
     counted_term: int = 0
+    without_effect: bool = False  # it was a duplicate, or its condition did not hold
 
 
 @attrs.frozen

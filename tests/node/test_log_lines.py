@@ -13,4 +13,6 @@ async def test_a_failed_compare_and_swap_is_shown_as_no_change(sole_leader):
     core, store = consensus.core, consensus.store
     received = [line.text for line in log_lines(core, store, 1, core.log.last, core.log.commit).lines]
     assert received[-2:] == ["put a = 1", "no change: put a = 2 if version 9"]
+    lines = log_lines(core, store, 1, core.log.last, core.log.commit).lines
+    assert [line.index for line in lines if line.without_effect] == [core.log.last]
     assert not received[1].startswith("no change")  # a no-op entry is not marked

@@ -139,7 +139,13 @@ async def _explain_log_entry(context: Context, index: int, facts: Facts) -> Expl
         with trio.move_on_after(RESPONSE_TIMEOUT_S), suppress(ClientError):
             for line in (await context.cluster.ask(name, LogRange(index, index))).lines:
                 copies[name] = Copy(
-                    line.term, line.kind, line.text, line.holders, line.counted_index, line.counted_term
+                    line.term,
+                    line.kind,
+                    line.text,
+                    line.holders,
+                    line.counted_index,
+                    line.counted_term,
+                    line.without_effect,
                 )
 
     async with trio.open_nursery() as nursery:

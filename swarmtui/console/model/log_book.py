@@ -40,18 +40,26 @@ class NodeLog:
     commit: int = 0
     term: int = 0
     lines: dict[int, tuple[int, str, str]] = attrs.field(factory=dict)
+    without_effect: set[int] = attrs.field(factory=set)  # the indexes of the lines that changed nothing
     uncommitted: set[int] = attrs.field(factory=set)
     last_fetched: int = 0  # the highest index fetched
     commits: dict[int, Commit] = attrs.field(factory=dict)  # for the entries that this node committed as leader
     follows: bool = True  # whether another node leads, and so may overwrite this log
 
     def copy(self) -> NodeLog:
-        return attrs.evolve(self, lines=dict(self.lines), uncommitted=set(self.uncommitted), commits=dict(self.commits))
+        return attrs.evolve(
+            self,
+            lines=dict(self.lines),
+            uncommitted=set(self.uncommitted),
+            commits=dict(self.commits),
+            without_effect=set(self.without_effect),
+        )
 
     def forget(self, indexes: Iterable[int]) -> None:
         """Discard entries that may have been overwritten."""
         for index in indexes:
             self.lines.pop(index, None)
+            self.without_effect.discard(index)
             self.commits.pop(index, None)
             self.uncommitted.discard(index)
             self.last_fetched = min(self.last_fetched, index - 1)
@@ -155,6 +163,7 @@ class LogBook:
             if not line.committed and (line.index <= log.commit or line.index > log.last > 0) and line.term != log.term:
                 continue  # a newer status update shows that this entry may have been overwritten
             log.lines[line.index] = (line.term, line.kind, line.text)
+            (log.without_effect.add if line.without_effect else log.without_effect.discard)(line.index)
             if line.holders:
                 log.commits[line.index] = tuple(map(sys.intern, line.holders)), line.counted_index, line.counted_term
             log.last_fetched = max(log.last_fetched, line.index)
@@ -169,6 +178,7 @@ class LogBook:
         if len(log.lines) > KEPT_LINES_MAX + KEPT_MARGIN:
             for index in sorted(log.lines)[: len(log.lines) - KEPT_LINES_MAX]:
                 del log.lines[index]
+                log.without_effect.discard(index)
                 log.commits.pop(index, None)
                 log.uncommitted.discard(index)
 

@@ -15,18 +15,18 @@ def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) 
     held_first, held_last = core.log.base + 1, core.log.last
     start, stop = max(first, held_first, last - LOG_RANGE_MAX + 1), min(last, held_last)
     entries = core.entries(start, stop) if start <= stop else []
-    idle = store.indexes_without_effect(start, stop)
+    skipped = store.indexes_without_effect(start, stop)
+    idle = {entry.index for entry in entries if entry.index in skipped and entry.kind is EntryKind.TRANSACTIONS}
     lines = tuple(
         LogLine(
             entry.index,
             entry.term,
             entry.kind.name.lower(),
-            f"no change: {entry_text(entry, store)}"
-            if entry.index in idle and entry.kind is EntryKind.TRANSACTIONS
-            else entry_text(entry, store),
+            f"no change: {entry_text(entry, store)}" if entry.index in idle else entry_text(entry, store),
             len(entry.data),
             entry.index <= commit,
             *_commit_holders_index_and_term(core, entry.index),
+            without_effect=entry.index in idle,
         )
         for entry in entries
     )
