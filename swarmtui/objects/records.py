@@ -111,8 +111,8 @@ class UpdateStatus:
     the service's version, `placed` the number of slots that had a node, and `slots` the number of outdated slots (0
     until counted). The failure ratio is relative to `slots`.
 
-    `failure` names the task that paused the update or caused the rollback, and how it failed. It is "" for a manual
-    rollback, and None if only `message` can tell.
+    `failure` names the task that paused the update or caused the rollback, and briefly how it failed. It is "" for a
+    manual rollback, and None if only `message` can tell.
     """
 
     state: UpdateState

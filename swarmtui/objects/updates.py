@@ -193,11 +193,11 @@ def apply_resume(service: Service, since: int = 0) -> Service:
     return attrs.evolve(again, update_status=attrs.evolve(again.update_status, since=max(since, service.version)))
 
 
-def apply_rollback(service: Service, wall: float, why: str = "") -> Service:
+def apply_rollback(service: Service, wall: float, why: str = "", brief_why: str = "") -> Service:
     """Apply `rollback`. Raises ValueError if there is no previous spec.
 
     A manual rollback (no `why`) swaps the two specs, so that a second one undoes it. An automatic one discards the
-    failed spec, and `why` is its `UpdateStatus.failure`.
+    failed spec. `why` names the failed task and its error, and `brief_why` is the same for a narrow column.
     """
     before = service.previous_spec
     if before is None:
@@ -219,7 +219,7 @@ def apply_rollback(service: Service, wall: float, why: str = "") -> Service:
     if why and service.file_spec is not None:
         # Revert `file_spec` too. Otherwise the next `up` would take the rollback for a manual change and not retry.
         back = attrs.evolve(back, file_spec=merge_specs(service.spec, service.file_spec, before)[0])
-    return _with_rollback_status(back, why, wall)
+    return _with_rollback_status(back, wall, why, brief_why or why)
 
 
 def apply_force(service: Service, spec: ServiceSpec) -> Service:
@@ -294,11 +294,11 @@ def _with_update_status(service: Service) -> Service:
     return attrs.evolve(service, update_status=status)
 
 
-def _with_rollback_status(service: Service, failure: str = "", wall: float = 0.0) -> Service:
+def _with_rollback_status(service: Service, wall: float = 0.0, why: str = "", failure: str = "") -> Service:
     status = UpdateStatus(
         UpdateState.ROLLBACK_STARTED,
         wall or service.updated_at,
-        message=failure_message(UpdateState.ROLLBACK_STARTED, failure) if failure else MANUAL_ROLLBACK,
+        message=failure_message(UpdateState.ROLLBACK_STARTED, why) if why else MANUAL_ROLLBACK,
         failure=failure,
         tasks=tasks_digest(service.spec),
         since=service.version,

@@ -10,6 +10,7 @@ import attrs
 from swarmtui.manager.orchestrator.slots import Slots
 from swarmtui.manager.orchestrator.update_outcomes import why_failed
 from swarmtui.manager.tasks import task_name
+from swarmtui.objects.causes import with_brief_exit
 from swarmtui.objects.records import Service, Task, UpdateStatus
 from swarmtui.objects.specs import UpdateConfig
 from swarmtui.objects.states import FailureAction, UpdateState
@@ -88,11 +89,12 @@ def pause_or_roll_back(failed: Task, slots: Slots, status: UpdateStatus, config:
     service = slots.service
     name = task_name(failed, slots.node(failed.node_id))
     why = f"{name}: {why_failed(slots, failed)}"
+    brief = with_brief_exit(why, failed.status)
     has_new_version = status.state is UpdateState.UPDATING and not service.restarted
     if config.failure_action is FailureAction.ROLLBACK and has_new_version:
         if service.previous_spec is not None:
-            return apply_rollback(service, slots.moment.wall, why)
-        why += "; there is no previous spec to roll back to"
+            return apply_rollback(service, slots.moment.wall, why, brief)
+        why, brief = (f"{text}; there is no previous spec to roll back to" for text in (why, brief))
     state = PAUSED[status.state]
-    paused = attrs.evolve(status, state=state, message=failure_message(state, why), failure=why)
+    paused = attrs.evolve(status, state=state, message=failure_message(state, why), failure=brief)
     return attrs.evolve(service, update_status=paused)

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import attrs
 import pytest
 
 from swarmtui.commands.deploy.apply_file import Change, plan_change, with_digest_label
+from swarmtui.manager.orchestrator.update_status import pause_or_roll_back
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.quantities import SECOND_NS
-from swarmtui.objects.records import Service
+from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ReplicatedMode, RestartPolicy, UpdateConfig
-from swarmtui.objects.states import FailureAction, RestartCondition, TaskState, UpdateOrder, UpdateState
-from swarmtui.objects.updates import apply_rollback, with_spec
+from swarmtui.objects.states import FailureAction, RestartCondition, TaskCause, TaskState, UpdateOrder, UpdateState
+from swarmtui.objects.updates import apply_rollback, brief_update_message, with_spec
 from tests.manager.minicluster import MiniCluster, Program, make_spec
 from tests.manager.orchestrator.update_helpers import (
     ROLL_BACK,
@@ -33,6 +36,24 @@ def test_a_failed_update_pauses_and_the_other_slots_run_on(cluster: MiniCluster,
     assert status.state is UpdateState.PAUSED
     name = "web.1" if replicas else "web on n1"
     assert status.message == (f"update paused due to failure or early termination of task {name}: exit status 1")
+
+
+@pytest.mark.parametrize(
+    ("action", "words"), [(FailureAction.PAUSE, "update paused"), (FailureAction.ROLLBACK, "update rolled back")]
+)
+def test_a_failed_update_has_the_whole_error_in_its_message_and_a_brief_one_in_its_field(
+    cluster: MiniCluster, action: FailureAction, words: str
+) -> None:
+    start_old_version(cluster)
+    deploy(cluster, "good")
+    cluster.run_until(lambda: web(cluster).update_status is not None)
+    error = "task: non-zero exit (3): boom"
+    ended = TaskStatus(TaskState.FAILED, error=error, exit_code=3, cause=TaskCause.EXITED, detail="boom")
+    failed = Task(id="t", service_id="s", service_name="web", slot=1, status=ended, monitor_s=5.0)
+    slots = SimpleNamespace(service=web(cluster), moment=cluster.moment, node=lambda id: None)
+    status = pause_or_roll_back(failed, slots, status_of(cluster), UpdateConfig(failure_action=action)).update_status
+    assert status.message == f"{words} due to failure or early termination of task web.1: {error}"
+    assert brief_update_message(status) == f"{words}: web.1: exit 3: boom"
 
 
 def test_a_paused_update_resumes_for_a_new_version_but_not_for_scaling(cluster: MiniCluster) -> None:
