@@ -98,14 +98,18 @@ def find_copy_source(directory: Path) -> Path | None:
     """
     manifest = read_manifest(directory)
     facts = read_origin_facts(directory, manifest, registered_directory(manifest.id))
-    origin, last_seen = judge_origin(facts), Path(manifest.home or directory)
+    origin = judge_origin(facts)
     if origin is Origin.UNCERTAIN:
-        moved, copied = (shlex.quote(str(directory / name)) for name in (MOVED_NAME, COPIED_NAME))
-        raise NoCluster(
-            f"cannot tell whether {directory.parent} was moved or copied from {last_seen.parent}; "
-            f"if it was moved, keep its volumes with: touch {moved}; if it is a copy: touch {copied}"
-        )
-    return (facts.rival or last_seen) if origin is Origin.COPY else None
+        raise NoCluster(uncertain_origin_message(directory, manifest))
+    return (facts.rival or Path(manifest.home or directory)) if origin is Origin.COPY else None
+
+
+def uncertain_origin_message(directory: Path, manifest: Manifest) -> str:
+    moved, copied = (shlex.quote(str(directory / name)) for name in (MOVED_NAME, COPIED_NAME))
+    return (
+        f"cannot tell whether {directory.parent} was moved or copied from {Path(manifest.home).parent}; "
+        f"if it was moved, and the volumes are its own: touch {moved}; if it is a copy: touch {copied}"
+    )
 
 
 def describe_copy(directory: Path, original: Path) -> str:

@@ -23,16 +23,18 @@ from swarmtui.datadir.directory_id import directory_id
 from swarmtui.datadir.host_info import is_same_directory, read_info, served_directory
 from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
-from swarmtui.datadir.markers.home import COPIED_NAME, MOVED_NAME, exists_elsewhere, read_home
+from swarmtui.datadir.markers.home import COPIED_NAME, MOVED_NAME, deleted_at, exists_elsewhere, read_home
 from swarmtui.datadir.markers.volume_engines import volume_engines
 from swarmtui.objects.manifest import Manifest
 
 NEIGHBOURS_MAX = 2_000  # the most directories that are searched for a renamed original
+MOVE_S_MAX = 60.0  # from the start of a move between disks until the source is deleted
 CREATION_S_MAX = 0.5  # from a manifest's `created_at` until its directory exists
 
 
 class Origin(enum.Enum):
     ORIGINAL = enum.auto()
+    PROBABLY_MOVED = enum.auto()  # it may start, which makes it the original, but not delete the volumes before that
     COPY = enum.auto()
     UNCERTAIN = enum.auto()
 
@@ -43,6 +45,7 @@ class OriginFacts:
     is_recorded: bool = False  # this is the very directory in which the cluster last started
     declared: Origin | None = None  # what the user said, by creating a file
     original_exists: bool | None = None  # None if nothing shows it either way
+    coexisted_s: float = 0.0  # how long this directory existed before the original was deleted
     has_recorded_name: bool = False  # the project's directory has the name that it had at the last start
     has_engine_volumes: bool = False
 
@@ -54,10 +57,14 @@ def judge_origin(facts: OriginFacts) -> Origin:
         return Origin.ORIGINAL
     if facts.declared is not None:
         return facts.declared
-    if facts.original_exists is not None:
-        return Origin.COPY if facts.original_exists else Origin.ORIGINAL
+    if facts.original_exists:
+        return Origin.COPY
     # Compose shares volumes between directories of the same name too, and the volumes of processes are in `.swarmtui/`.
-    return Origin.ORIGINAL if facts.has_recorded_name or not facts.has_engine_volumes else Origin.UNCERTAIN
+    if facts.has_recorded_name or not facts.has_engine_volumes:
+        return Origin.ORIGINAL
+    # The original may have gone to another disk, and this may be an earlier copy of it.
+    is_like_a_move = facts.original_exists is False and facts.coexisted_s < MOVE_S_MAX
+    return Origin.PROBABLY_MOVED if is_like_a_move else Origin.UNCERTAIN
 
 
 def read_origin_facts(directory: Path, manifest: Manifest, registered: Path | None) -> OriginFacts:
@@ -77,6 +84,7 @@ def read_origin_facts(directory: Path, manifest: Manifest, registered: Path | No
     return OriginFacts(
         declared=next((origin for name, origin in declarations.items() if (directory / name).exists()), None),
         original_exists=_project_survives(directory, [*known, *neighbours]) or exists_elsewhere(manifest.id, directory),
+        coexisted_s=deleted_at(manifest.id) - (own.born_ns / 1e9 if (own := directory_id(directory)) else 0),
         has_recorded_name=not homes or homes[0].parent.name == directory.resolve().parent.name,
         has_engine_volumes=bool(volume_engines(directory)),
     )

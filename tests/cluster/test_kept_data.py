@@ -133,6 +133,35 @@ def test_a_project_takes_its_volumes_back_after_git_clean(project: RealCluster, 
     assert engine.names(f"label=swarmtui.cluster={id}") == []
 
 
+def test_a_volume_that_is_no_longer_bound_leaves_the_directory_alone(project: RealCluster) -> None:
+    enter(project, "unbound")
+    (real := project.directory / "real").mkdir()
+    bound = {"driver_opts": {"type": "none", "o": "bind", "device": "./real"}}
+    for name, volume in (("bound", bound), ("plain", {})):
+        compose(project, {"db": box(volumes=["data:/data"])}, volumes={"data": volume})
+        said = project.run("up", "-d").stderr
+        project.run("exec", "db", "touch", f"/data/{name}")
+        project.run("down")
+    assert "will get its new driver options" in said
+    assert [path.name for path in real.iterdir()] == ["bound"]
+
+
+def test_a_copy_deletes_nothing_after_the_original_went_to_another_disk(
+    project: RealCluster, engine: OwnEngine
+) -> None:
+    enter(project, "left")
+    compose(project, {"db": box(volumes=["data:/data"])}, volumes={"data": {}})
+    project.run("run", "db", "true")
+    original, project.directory = project.directory, project.directory.with_name("experiment")
+    shutil.copytree(original, project.directory)
+    shutil.rmtree(original)
+    project.run("down")
+    assert f"touch {project.data}/copied" in project.run("down", "-v", expect=1).stderr
+    (project.data / "copied").touch()
+    project.run("down", "-v")
+    assert "left_data" in volumes(engine)
+
+
 def test_a_refused_down_changes_nothing(project: RealCluster, engine: OwnEngine) -> None:
     enter(project, "refused")
     compose(project, {"db": box(volumes=["data:/data"])}, volumes={"data": {}})

@@ -257,6 +257,15 @@ def test_a_directory_that_may_be_a_copy_reaches_the_volumes_only_if_compose_woul
                 has_engine_volumes=has_volumes,
             )
         )
-        is_proven = rival is None and (is_recorded or declared is Origin.ORIGINAL or (exists is False and not declared))
-        is_harmless = rival is None and not declared and exists is None and (has_name or not has_volumes)
+        is_proven = rival is None and (is_recorded or declared is Origin.ORIGINAL)
+        is_harmless = rival is None and not declared and not exists and (has_name or not has_volumes)
         assert (origin is Origin.ORIGINAL) == (is_proven or is_harmless)
+        assert origin is not Origin.PROBABLY_MOVED or exists is False
+
+
+def test_a_directory_that_long_existed_beside_the_deleted_original_may_be_a_copy(places: Directories) -> None:
+    record_volume_engine(places["a"], "unix:///engine.sock")
+    places.copy("a", "b")
+    shutil.rmtree(places["a"].parent)
+    assert places.origin("b") is Origin.PROBABLY_MOVED
+    assert judge_origin(attrs.evolve(places.facts("b"), coexisted_s=3600)) is Origin.UNCERTAIN

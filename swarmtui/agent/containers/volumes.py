@@ -153,7 +153,10 @@ def missing_volume_text(name: str) -> str:
 def has_other_driver(volume: Json, entry: Json) -> bool:
     """Whether an existing volume's driver or driver options differ from those in the mount `entry`."""
     wanted = entry.get("VolumeOptions", {}).get("DriverConfig")
-    return bool(wanted) and (wanted["Name"], wanted["Options"]) != (_driver_name(volume), volume.get("Options") or {})
+    if not wanted:  # only a bound directory matters then, and only for a volume that the project defines
+        is_bound = bool(volume_bind_source(_driver_name(volume), volume.get("Options") or {}))
+        return is_bound and "VolumeOptions" in entry
+    return bool((wanted["Name"], wanted["Options"]) != (_driver_name(volume), volume.get("Options") or {}))
 
 
 def _driver_name(volume: Json) -> str:
@@ -231,7 +234,7 @@ async def create_volume(engine: Engine, mount: Mount, entry: Json, env: TaskEnvi
 
 async def _remove_if_outdated(engine: Engine, name: str, entry: Json, manifest: Manifest) -> bool:
     """Remove a volume that points to an old path, as after moving the project. Return whether that was tried."""
-    volume = await engine.volume(name) if "DriverConfig" in entry.get("VolumeOptions", {}) else None
+    volume = await engine.volume(name) if "VolumeOptions" in entry else None
     if not (volume and has_other_driver(volume, entry) and can_recreate(volume, manifest.id)):
         return False
     try:

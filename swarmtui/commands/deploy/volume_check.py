@@ -8,6 +8,7 @@ from pathlib import Path
 from swarmtui.commands.framework.command import Context
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.states import MountType
 
 
 async def find_declared_volume_problems(
@@ -16,7 +17,7 @@ async def find_declared_volume_problems(
     """Return an error for each missing external volume, and warnings about changed driver options."""
     templates = (service.task_template for service in services if service.task_template.is_container)
     used = (mount for template in templates for mount in template.container_spec.mounts)
-    mounts = {(one.source, one.external): one for one in used if one.must_exist or one.driver or one.driver_opts}
+    mounts = {(one.source, one.external): one for one in used if one.type is MountType.VOLUME and one.source}
     if not mounts:
         return [], []
     from swarmtui.commands.deploy.declared_volumes import find_volume_problems  # loads an HTTP client

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, holds_cluster
+from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, holds_cluster, uncertain_origin_message
 from swarmtui.client.errors import NoCluster
 from swarmtui.commands.down.plan import DownFacts, DownOptions, Target
 from swarmtui.commands.framework.command import Context
@@ -18,6 +18,8 @@ from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.project import Selection, select, select_files_of
 from swarmtui.commands.selection.scopes import SCOPES, Scope
 from swarmtui.datadir.cluster_records import ClusterRecord, abandoned_clusters, describe_cluster
+from swarmtui.datadir.directory_identity import Origin, judge_origin, read_origin_facts
+from swarmtui.datadir.user_state import registered_directory
 from swarmtui.project.file_text import is_yaml
 from swarmtui.project.stated_name import compose_name
 
@@ -78,7 +80,7 @@ def _find_abandoned_cluster(context: Context) -> Found | None:
 
 async def read_down_facts(context: Context, found: Found, options: DownOptions) -> DownFacts:
     manifest = found.record.manifest
-    facts = DownFacts(name=manifest.name, target=found.target)
+    facts = DownFacts(name=manifest.name, target=found.target, origin_problem=_origin_problem(context, found))
     if found.target is not Target.ABANDONED:
         identity = read_identity(context, found.directory, manifest, found.selection)
         # A copy has the original's name until its first `up`, and that name leads to no data.
@@ -98,6 +100,14 @@ async def read_down_facts(context: Context, found: Found, options: DownOptions) 
     rules, problem = read_rules(context, selection, manifest, options.profiles)
     volumes = await find_volumes(found.record, found.directory, rules.mounted_by_name)
     return attrs.evolve(facts, rules=rules, volumes=volumes, file_problem=problem)
+
+
+def _origin_problem(context: Context, found: Found) -> str:
+    if found.target is not Target.CLUSTER:
+        return ""
+    manifest = context.machine.manifest(found.directory)  # unlike the record, it has the path of the last start
+    origin = judge_origin(read_origin_facts(found.directory, manifest, registered_directory(manifest.id)))
+    return uncertain_origin_message(found.directory, manifest) if origin is Origin.PROBABLY_MOVED else ""
 
 
 def _compose_advice(context: Context, found: Found) -> str:

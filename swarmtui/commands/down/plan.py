@@ -87,6 +87,7 @@ class DownFacts:
     name: str
     target: Target
     identity: Identity | None = None
+    origin_problem: str = ""  # why the directory may be a copy, although it was probably moved
     compose_advice: str = ""  # what Compose needs in order to find the volumes
     rules: Rules = Rules()
     volumes: tuple[Volume, ...] = ()
@@ -114,7 +115,7 @@ def plan_down(facts: DownFacts, options: DownOptions) -> tuple[Step, ...] | Refu
         Step.REMOVE_LEFTOVERS: facts.target in (Target.DELETED, Target.ABANDONED),
         Step.REMOVE_IMAGES: is_cluster and bool(options.rmi),
         Step.DELETE_DATA: options.volumes,
-        Step.REMEMBER: is_cluster and not options.volumes,
+        Step.REMEMBER: is_cluster and not options.volumes and not facts.origin_problem,
     }
     return tuple(step for step, is_needed in steps.items() if is_needed)
 
@@ -127,6 +128,8 @@ def _refusal(facts: DownFacts, options: DownOptions) -> Refusal | None:
         return Refusal(Reason.STOPPING, f"the deleted cluster {facts.name} has not stopped yet; try again later")
     if not options.volumes:
         return None
+    if facts.origin_problem:
+        return Refusal(Reason.MAYBE_A_COPY, facts.origin_problem)
     if facts.file_problem:
         advice = "nothing was deleted, because the files say which volumes to keep"
         return Refusal(Reason.UNREADABLE, f"{facts.file_problem}\n{advice}")

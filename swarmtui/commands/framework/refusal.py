@@ -13,6 +13,7 @@ class Reason(enum.Enum):
     OTHER_NAME = enum.auto()  # the command states another name than the cluster's
     OTHER_FILES = enum.auto()  # it would delete from a cluster that other files created
     INCLUDED = enum.auto()  # it would stop or delete the project that includes this directory
+    MAYBE_A_COPY = enum.auto()  # the volumes may be those of another directory
     UNREADABLE = enum.auto()  # the files that say what may be deleted cannot be read
     IN_USE = enum.auto()  # something else uses the data
     MISSING = enum.auto()  # an external volume or network does not exist, or the network is different

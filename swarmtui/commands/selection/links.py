@@ -9,8 +9,10 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
+from swarmtui.client.discovery import holds_cluster
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.datadir.host_info import is_same_directory
+from swarmtui.datadir.layout import DIRECTORY_NAME
 
 
 def entered_directory(place: Place) -> Path:
@@ -33,3 +35,13 @@ def entered_project(context: Context, directory: Path) -> Path:
             if is_same_directory(candidate, directory):
                 return candidate
     return directory
+
+
+def earlier_cluster_beside_target(context: Context, file: Path) -> Path | None:
+    """Return the directory of a link's target, if a release before 0.8.0 kept the link's cluster there."""
+    base = file.resolve().parent
+    if not file.is_symlink() or base in (file.parent, *file.parent.parents):
+        return None
+    if os.path.isdir(file.parent / DIRECTORY_NAME) or not holds_cluster(base / DIRECTORY_NAME):
+        return None
+    return None if context.machine.manifest(base / DIRECTORY_NAME).created_by else base

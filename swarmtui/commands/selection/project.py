@@ -28,6 +28,7 @@ from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.selection import files
 from swarmtui.commands.selection.files import PIPED_NAME, STANDARD_INPUT, FoundFiles
+from swarmtui.commands.selection.links import earlier_cluster_beside_target
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.surroundings import Surroundings
 from swarmtui.datadir.cluster_records import is_remainder
@@ -198,7 +199,7 @@ class _Selector:
                 if not os.path.isabs(os.path.expanduser(name)):
                     self._surroundings.working_directory()  # raises if it was deleted
                 paths.append(files.locate_file(name, self._surroundings.entered))
-        if len(paths) == 1 and (earlier := self._earlier_cluster_beside_target(paths[0])):
+        if len(paths) == 1 and (earlier := earlier_cluster_beside_target(self._context, paths[0])):
             return earlier
         bases = {path if path.is_dir() else path.parent for path in paths}
         if len(bases) > 1:
@@ -207,15 +208,6 @@ class _Selector:
                 "write a compose.yaml there with: include: [{path: FILE, project_directory: .}]"
             )
         return bases.pop() if bases else self._surroundings.working_directory()
-
-    def _earlier_cluster_beside_target(self, file: Path) -> Path | None:
-        """Return the directory of a link's target, if a release before 0.8.0 kept the link's cluster there."""
-        base = file.resolve().parent
-        if not file.is_symlink() or base in (file.parent, *file.parent.parents):
-            return None
-        if os.path.isdir(file.parent / DIRECTORY_NAME) or not discovery.holds_cluster(base / DIRECTORY_NAME):
-            return None
-        return None if self._machine.manifest(base / DIRECTORY_NAME).created_by else base
 
     def _named_cluster(self) -> Path:
         """Return the cluster named by -f or -p. If several match, prefer one in or above the working directory."""

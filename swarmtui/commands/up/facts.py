@@ -19,6 +19,7 @@ from swarmtui.commands.machine.deleted_cluster import wait_until_ended
 from swarmtui.commands.machine.machine import permission_advice
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.identity import stated_name
+from swarmtui.commands.selection.links import earlier_cluster_beside_target
 from swarmtui.commands.selection.project import Selection
 from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
 from swarmtui.commands.up.hints import hosts_hint, inactive_venv_note
@@ -71,7 +72,9 @@ async def read_up_facts(context: Context, project: LoadedProject, options: UpOpt
         from swarmtui.commands.up.engine_facts import describe_renamed_writers  # loads an HTTP client
 
         renamed = await describe_renamed_writers(context, project, context.machine.manifest(project.directory))
+    earlier = earlier_cluster_beside_target(context, project.first_path) if project.first_path else None
     hints = (
+        f"this is a new cluster; the one in {earlier} keeps its data, and --cluster selects it" if earlier else "",
         "" if is_running else hosts_hint(services),
         inactive_venv_note(project.base, project.services, context.place.environment),
         unwritable and f"{unwritable}; otherwise its managers will eventually fail",

@@ -61,6 +61,14 @@ def exists_elsewhere(cluster_id: str, directory: Path | None = None) -> bool | N
     return link.st_nlink > 1
 
 
+def deleted_at(cluster_id: str) -> float:
+    """Return when the cluster's own `.swarmtui/` was deleted, if it was, or 0 if that is unknown."""
+    try:
+        return _link_path(cluster_id).stat().st_ctime  # removing the other link changed it
+    except OSError:
+        return 0.0
+
+
 def forget_home(cluster_id: str) -> None:
     with suppress(OSError):
         _link_path(cluster_id).unlink()
