@@ -102,6 +102,7 @@ if TYPE_CHECKING:
         move = _call(HostClient.move)
         pace = _call(HostClient.pace)
         heal = _call(HostClient.heal)
+        heal_and_report = _call(HostClient.heal_and_report)
         undo = _call(HostClient.undo)
         shut_down = _call(HostClient.shut_down)
         observe = _stream(HostClient.observe)

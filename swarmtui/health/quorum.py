@@ -16,7 +16,7 @@ PRE_VOTE = "pre-vote"  # the one name of the state that Raft's core calls `pre-c
 
 
 class QuorumHealth(enum.Enum):
-    UNKNOWN = "UNKNOWN"  # too few managers respond
+    UNKNOWN = "NOT KNOWN"  # too few managers respond
     HEALTHY = "HEALTHY"
     MAY_FAIL = "DEGRADED"  # some managers are down, and more may fail
     AT_RISK = "AT RISK"

@@ -34,7 +34,7 @@ def health_badge(picture: Picture, *, any_node_responds: bool = True) -> Span:
     if picture.swarm and picture.swarm.failure:
         return " ✗ NO LEADER " if picture.swarm.is_leaderless else " ? NO CONNECTION ", "bad-fill"
     if not any_node_responds:
-        return " ? UNKNOWN ", "quiet-fill"
+        return f" ? {QuorumHealth.UNKNOWN.value} ", "quiet-fill"
     headline = picture.headline
     if headline.cause is Cause.QUORUM:
         glyph, ink = HEALTH_LOOKS[picture.quorum.health]
