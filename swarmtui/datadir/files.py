@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import stat
 from pathlib import Path
 
 from swarmtui.storage.files import REAL
@@ -19,6 +20,12 @@ def create_private_file(path: Path, data: bytes) -> None:
         file.write(data)
         file.flush()
         os.fsync(file.fileno())
+
+
+def make_private(directory: Path) -> None:
+    """Take away all access for other users, which a tool such as `git stash --all` gives them. Raises OSError."""
+    if (mode := stat.S_IMODE(directory.stat().st_mode)) & ~PRIVATE_DIRECTORY:
+        directory.chmod(mode & PRIVATE_DIRECTORY)
 
 
 def sync_directories(root: Path) -> None:

@@ -23,6 +23,7 @@ SERVICE = "swarmtui.service"  # the service's name
 PROJECT, DIRECTORY, TEMPORARY = "swarmtui.project", "swarmtui.directory", "swarmtui.temporary"
 
 COMPOSE_PROJECT, COMPOSE_DIRECTORY = "com.docker.compose.project", "com.docker.compose.project.working_dir"
+COMPOSE_ONE_OFF = "com.docker.compose.oneoff"  # "True" on a container of `docker compose run`
 # These labels hold the volume's or network's key in the Compose file.
 COMPOSE_VOLUME, COMPOSE_NETWORK = "com.docker.compose.volume", "com.docker.compose.network"
 # A container has one of these labels if Docker Compose or podman-compose created it.

@@ -61,6 +61,7 @@ class DataUse:
     run: Run
     relation: Relation
     is_running: bool = True
+    is_one_off: bool = False  # a container of `run`, which `down` may not remove
     sharing: Sharing | None = None
     is_composes_volume: bool = False
 
@@ -93,7 +94,7 @@ def judge_use(use: DataUse) -> Verdict:
     if not use.is_running:
         # Nothing can keep `docker compose up` from starting its stopped container beside ours.
         is_composes = use.relation is Relation.SAME_PROJECT and use.run.runner is Runner.COMPOSE
-        return Verdict.WARN if is_composes else Verdict.SHARE
+        return Verdict.WARN if is_composes and not use.is_one_off else Verdict.SHARE
     # A container that `docker run` started on Compose's volume is probably the same database, run by hand.
     is_by_hand = use.is_composes_volume and use.run.runner is Runner.OTHER
     return Verdict.REFUSE if use.relation is Relation.SAME_PROJECT or is_by_hand else Verdict.WARN
@@ -127,6 +128,8 @@ def _describe_user(use: DataUse) -> str:
 
 
 def _how_to_stop(use: DataUse) -> str:
+    if use.is_one_off:
+        return f"stop it with: docker stop {use.container}"
     if use.run.runner is Runner.COMPOSE:
         return f"stop it with: {_compose_down(use.run)}"
     if use.run.runner is Runner.CLUSTER and use.run.directory:

@@ -269,3 +269,9 @@ def test_a_directory_that_long_existed_beside_the_deleted_original_may_be_a_copy
     shutil.rmtree(places["a"].parent)
     assert places.origin("b") is Origin.PROBABLY_MOVED
     assert judge_origin(attrs.evolve(places.facts("b"), coexisted_s=3600)) is Origin.UNCERTAIN
+
+
+def test_a_directory_that_was_put_back_readable_is_private_again_at_its_start(places: Directories) -> None:
+    places["a"].chmod(0o755)
+    places.up("a")
+    assert places["a"].stat().st_mode & 0o777 == 0o700

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import itertools
 
+import attrs
+
 from swarmtui.engine.one_writer import (
     DataUse,
     Relation,
@@ -58,3 +60,12 @@ def test_another_run_of_the_project_is_refused_and_an_unrelated_writer_is_report
         assert bool(warnings) == (conflicts and (not is_rival if is_running else may_restart)), use
         assert all("shop-db-1" in text and "/shop/pgdata" in text for text in (refusal, *warnings) if text)
         assert not refusal or "add ./pgdata to `allow_volumes`" in refusal
+
+
+def test_a_container_of_compose_run_is_stopped_by_name_and_never_restarted() -> None:
+    run = Run(Runner.COMPOSE, project="shop")
+    use = DataUse(
+        data="volume v", key="v", container="db-run", run=run, relation=Relation.SAME_PROJECT, is_one_off=True
+    )
+    assert "stop it with: docker stop db-run;" in refusal_text([use])
+    assert warning_texts([attrs.evolve(use, is_running=False)]) == []

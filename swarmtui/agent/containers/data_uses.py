@@ -24,6 +24,7 @@ from swarmtui.engine.labels import (
     CLUSTER,
     COMPOSE_DIRECTORY,
     COMPOSE_HASHES,
+    COMPOSE_ONE_OFF,
     COMPOSE_PROJECT,
     DIRECTORY,
     PROJECT,
@@ -127,6 +128,7 @@ def _compare(
                 run=theirs,
                 relation=relation,
                 is_running=_may_write(container),
+                is_one_off=_labels(container).get(COMPOSE_ONE_OFF) == "True",
                 sharing=_declared_sharing(own, env, shared) or found,
                 is_composes_volume=own.is_composes_volume,
             )

@@ -22,7 +22,7 @@ from contextlib import contextmanager
 import attrs
 
 from swarmtui.datadir.certificates import certificate_role, read_authority
-from swarmtui.datadir.files import sync_directories
+from swarmtui.datadir.files import make_private, sync_directories
 from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
 from swarmtui.datadir.markers.home import record_home
@@ -121,6 +121,7 @@ def change_role(
 
 def reconcile_manifest(layout: Layout, manifest: Manifest) -> Manifest:
     """Update the manifest from the nodes' own files and the directory's current path, and save it. Raises OSError."""
+    make_private(layout.directory)
     adopted = manifest.with_home(str(layout.directory))
     for entry in manifest.nodes:
         own = read_node_entry(layout.node(entry.name))
