@@ -33,7 +33,7 @@ def status_json(status: ClusterStatus, troubles: Sequence[Trouble] = ()) -> dict
 def headline_text(status: ClusterStatus, troubles: Sequence[Trouble] = (), faults: Sequence[ActiveFault] = ()) -> str:
     quorum = quorum_from_status(status)
     if quorum.health is QuorumHealth.UNKNOWN:
-        return quorum.health.value
+        return str(quorum.health.value)
     replicas = (Replicas(one.name, one.running, one.wanted, one.completed, bool(one.job)) for one in status.services)
     return str(headline(quorum, troubles, replicas, faults))
 
