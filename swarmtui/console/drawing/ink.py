@@ -110,7 +110,7 @@ class Pen:
     def write(self, text: str, ink: str = PLAIN) -> Pen:
         """Write as much of the text as fits."""
         length = len(text) if text.isascii() else cell_len(text)
-        if length > self.room:
+        if self.column + length > self.width:
             text = fit_to_width(text, self.room)
             length = self.room
         if text:

@@ -88,7 +88,8 @@ class Model:
     # ------------------------------------------------------------------------------------------------------- fold
 
     def apply_observation(self, observation: observations.Observation, now: float) -> None:
-        self.incidents.opened_at = min(self.incidents.opened_at, now)
+        if now < self.incidents.opened_at:
+            self.incidents.opened_at = now
         self._dispatch_observation(observation, now)
         if abs(now - self._settled_at) >= SETTLE_S:
             self._record_state(now)
@@ -205,7 +206,7 @@ class Model:
         self.reasons.add_event(event)
         if is_truncation(event):
             self.log.record_truncation(event.node, event.data.get("entries", ()))
-        if event_subtype(event) == "shutdown" and self.host is not None:
+        if event.kind == "host" and event_subtype(event) == "shutdown" and self.host is not None:
             self.down_by = self.host.pid
         condition = CONDITION_OF_RAFT_ROLE.get(str(event.data.get("role"))) if event.kind == "election" else None
         if condition is not None and (known := self._node(event.node)) is not None:

@@ -125,6 +125,11 @@ class LogBook:
         other._deleted, other.term_starts = dict(self._deleted), dict(self.term_starts)
         return other
 
+    def _log_of(self, node: str) -> NodeLog:
+        if node not in self.nodes:  # `setdefault` would build a log for every status update
+            self.nodes[node] = NodeLog()
+        return self.nodes[node]
+
     def update_bounds(
         self, node: str, *, term: int, first: int, last: int, commit: int, truncated_from: int = 0, follows: bool = True
     ) -> None:
@@ -132,7 +137,7 @@ class LogBook:
 
         A non-zero `truncated_from` is the first index that the node is known to have overwritten.
         """
-        log = self.nodes.setdefault(node, NodeLog())
+        log = self._log_of(node)
         has_changed = (log.first, log.last, log.commit, log.term, log.follows) != (first, last, commit, term, follows)
         if truncated_from or has_changed:
             self.version += 1
@@ -157,7 +162,7 @@ class LogBook:
             del self._deleted[key]
 
     def add_entries(self, node: str, answer: LogLines) -> None:
-        log = self.nodes.setdefault(node, NodeLog())
+        log = self._log_of(node)
         self.version += 1
         for line in answer.lines:
             if not line.committed and (line.index <= log.commit or line.index > log.last > 0) and line.term != log.term:

@@ -102,7 +102,7 @@ class NodeKnowledge:
             self.leader_since = None
         elif before is None or before.raft_role != "leader" or before.term != mark.term:
             self.leader_since = self.leader_since or mark.time
-        elif regained := set(mark.heard).difference(before.heard):
+        elif mark.heard != before.heard and (regained := set(mark.heard).difference(before.heard)):
             self.regained_at = {**self.regained_at, **dict.fromkeys(regained, now)}
         self.mark, self.mark_at, self.heard_at = mark, now, now
         if self.link is not LinkState.LINKED:
