@@ -1,4 +1,4 @@
-"""What `down` does. `plan_down` turns the facts into steps or a refusal, and neither reads nor changes anything.
+"""What `down` does. `plan_down` turns the facts into steps or a refusal. It does no I/O.
 
 With --volumes, `why_kept` decides for each volume. In a Compose project, a volume is deleted only if this cluster
 created it and the command's files and profiles use it, which is never more than Compose deletes. For a `cluster.toml`
@@ -17,8 +17,8 @@ from swarmtui.engine.labels import Owner
 
 
 class Target(enum.Enum):
-    CLUSTER = enum.auto()
-    COPY = enum.auto()  # a copied `.swarmtui/`; the volumes in the engine are the original's
+    CLUSTER = enum.auto()  # the directory's own cluster, running or stopped
+    COPY = enum.auto()  # a copied `.swarmtui/`; its processes, and the volumes in the engine, are the original's
     DELETED = enum.auto()  # what the directory's cluster left after `git clean`, or after an earlier `down -v`
     ENDING = enum.auto()  # the same, but its host or a `run` of it is still there
     ABANDONED = enum.auto()  # what a cluster left whose project directory is gone
@@ -34,26 +34,26 @@ class Volume:
     key: str = ""  # its name in the project's files; "" if it is anonymous
     service: str = ""  # whose anonymous volume it is
     is_recorded_as_protected: bool = False  # an earlier file made it `external` or gave it a `name`
-    outside_user: str = ""  # a container of something else that mounts it
+    outside_user: str = ""  # a container outside this cluster that mounts it
 
 
 @attrs.frozen(kw_only=True)
 class Rules:
     """What the command's files and profiles say. The defaults delete no volume."""
 
-    is_full_reset: bool = False
-    protected: frozenset[str] | None = frozenset()  # see `compose.volumes.protected_volumes`; None if unreadable
-    services: frozenset[str] = frozenset()
-    container_volumes: frozenset[str] = frozenset()
+    is_full_reset: bool = False  # not a Compose project, so unused volumes are deleted too
+    protected: frozenset[str] | None = frozenset()  # keys and names with `external` or a `name`; None if unreadable
+    services: frozenset[str] = frozenset()  # the active ones
+    container_volumes: frozenset[str] = frozenset()  # the keys of the volumes that those services use
     process_volumes: frozenset[str] = frozenset()
-    mounted_by_name: frozenset[str] = frozenset()  # the protected volumes that the services use
+    mounted_by_name: frozenset[str] = frozenset()  # the protected volumes that they use, to list them as kept
 
 
 class Kept(enum.Enum):
-    COMPOSES = enum.auto()  # Docker Compose created it
-    PROTECTED = enum.auto()  # it is or was `external`, or has or had a `name`
+    CREATED_BY_COMPOSE = enum.auto()
+    PROTECTED = enum.auto()  # it is or was `external`, has or had a `name`, or something else created it
     UNUSED = enum.auto()  # the command's files and profiles do not use it
-    UNKNOWN = enum.auto()  # the files cannot be read, so it may be either of those
+    UNKNOWN = enum.auto()  # the files cannot be read, so it may be PROTECTED or UNUSED
 
 
 def why_kept(volume: Volume, rules: Rules) -> Kept | None:
@@ -61,13 +61,14 @@ def why_kept(volume: Volume, rules: Rules) -> Kept | None:
     if volume.is_recorded_as_protected or {volume.name, volume.key} & (rules.protected or set()):
         return Kept.PROTECTED
     if volume.owner is not Owner.THIS_CLUSTER:
-        return Kept.COMPOSES if volume.owner is Owner.COMPOSE else Kept.PROTECTED
+        return Kept.CREATED_BY_COMPOSE if volume.owner is Owner.COMPOSE else Kept.PROTECTED
     if rules.protected is None:
-        # A broken cluster.toml must not prevent a reset. Only a named volume in an engine can have become external.
-        return None if rules.is_full_reset and not (volume.engine and volume.key) else Kept.UNKNOWN
-    if rules.is_full_reset or volume.service in rules.services:
-        return None
-    return None if volume.key in (rules.container_volumes if volume.engine else rules.process_volumes) else Kept.UNUSED
+        # A broken cluster.toml must not prevent a reset, but it may have made a container's named volume external.
+        may_be_external = bool(volume.engine and volume.key)
+        return Kept.UNKNOWN if may_be_external or not rules.is_full_reset else None
+    used_keys = rules.container_volumes if volume.engine else rules.process_volumes
+    is_used = volume.key in used_keys or volume.service in rules.services
+    return None if is_used or rules.is_full_reset else Kept.UNUSED
 
 
 @attrs.frozen(kw_only=True)
@@ -82,16 +83,16 @@ class DownOptions:
 
 @attrs.frozen(kw_only=True)
 class DownFacts:
-    """The last three are gathered only for --volumes."""
+    """`rules`, `volumes` and `file_problem` are gathered only for --volumes."""
 
     name: str
     target: Target
     identity: Identity | None = None
-    origin_problem: str = ""  # why the directory may be a copy, although it was probably moved
-    compose_advice: str = ""  # what Compose needs in order to find the volumes
+    origin_problem: str = ""  # set if nothing shows whether the directory was moved or copied
+    compose_advice: str = ""  # a warning to show if Docker Compose would not find the volumes
     rules: Rules = Rules()
     volumes: tuple[Volume, ...] = ()
-    file_problem: str = ""  # why the Compose files cannot be read, unless the command selects its cluster outright
+    file_problem: str = ""  # why the Compose files cannot be read, unless -p or --cluster was given
 
 
 class Step(enum.Enum):
@@ -101,7 +102,7 @@ class Step(enum.Enum):
     REMOVE_LEFTOVERS = enum.auto()  # removes the containers and networks of a deleted cluster
     REMOVE_IMAGES = enum.auto()
     DELETE_DATA = enum.auto()  # deletes the volumes that are not kept, then the cluster's state and output
-    REMEMBER = enum.auto()  # records the cluster, so that its volumes are found after `git clean`
+    REMEMBER = enum.auto()  # records the cluster outside the project, to find its volumes after `git clean`
 
 
 def plan_down(facts: DownFacts, options: DownOptions) -> tuple[Step, ...] | Refusal:

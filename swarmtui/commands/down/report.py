@@ -25,7 +25,7 @@ SIZES_TIMEOUT_S = 10.0  # the engine measures all its volumes, not only ours
 FILES_MAX = 100_000  # files measured per volume; beyond that its size is shown as a lower bound
 _UNITS = ("B", "kB", "MB", "GB", "TB")
 _KEPT = {
-    Kept.COMPOSES: "that Docker Compose created",
+    Kept.CREATED_BY_COMPOSE: "that Docker Compose created",
     Kept.PROTECTED: "that a file has declared `external` or given a `name`",
     Kept.UNUSED: "that these files and profiles do not use",
     Kept.UNKNOWN: "of a project whose files cannot be read",

@@ -1,4 +1,4 @@
-"""What `run` does. `plan_run` turns the facts into steps or a refusal, and neither reads nor changes anything.
+"""What `run` does. `plan_run` turns the facts into steps or a refusal. It does no I/O.
 
 It refuses for the same reasons as `up`, judged for the service and its dependencies before any of them starts.
 """

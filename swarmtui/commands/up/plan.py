@@ -1,7 +1,9 @@
-"""What `up` does. `plan_up` turns the facts into steps or a refusal, and neither reads nor changes anything.
+"""What `up` does. `plan_up` turns the facts into steps or a refusal. It does no I/O, so a refusal changes nothing.
 
-A refusal therefore leaves everything as it was. Every step can be repeated, or run by two commands at once: creation is
-atomic, the host holds a lock, and a service that the other command has created is reused.
+    build and pull images -> `Prepare` -> start or upgrade the host -> `Apply` -> wait until the services are healthy
+
+The host is the cluster's background process, which runs its nodes. Every step can be repeated, or run by two commands
+at once: creation is atomic, the host holds a lock, and a service that the other command has created is reused.
 """
 
 from __future__ import annotations
@@ -44,12 +46,12 @@ class Source(enum.Enum):
 
 @attrs.frozen(kw_only=True)
 class DataFacts:
-    """Whose data the command would start on. `run` decides by these facts too."""
+    """Which cluster's volumes the command would use, and who else uses them. `run` decides by these facts too."""
 
     name: str
     state: State
-    identity: Identity | None = None
-    uses: tuple[DataUse, ...] = ()
+    identity: Identity | None = None  # None if the directory has no cluster whose name could differ
+    uses: tuple[DataUse, ...] = ()  # other containers' mounts of the same volumes and directories
     missing: tuple[str, ...] = ()  # an error for each declared volume or network that cannot be used
 
 
@@ -61,26 +63,26 @@ class UpFacts:
     needs_images: bool = False  # some are built, or have a pull policy
     host_version: str | None = None  # None if no host has answered
     permission_problem: str = ""  # why `.swarmtui/` cannot be written
-    port_problem: str = ""  # which port of a dependency another cluster holds
+    port_problem: str = ""  # another cluster holds the port of a service that others depend on
 
 
 class Prepare(enum.Enum):
-    """The steps before the host starts (`create`)."""
+    """The steps before the host starts, which `create.py` carries out."""
 
     CREATE_CLUSTER = enum.auto()
-    TAKE_BACK_VOLUMES = enum.auto()  # also removes the containers and networks that the deleted cluster left
+    TAKE_BACK_VOLUMES = enum.auto()  # those of the directory's deleted cluster, whose containers it removes
     RECORD_PROJECT = enum.auto()  # writes the marker files that the host, the nodes and later commands read
-    CLAIM_NAMES = enum.auto()  # creates the named volumes, and reports each name of Compose's that is taken
+    CLAIM_NAMES = enum.auto()  # creates the named volumes, and warns if a name that Compose would use is taken
 
 
 class Apply(enum.Enum):
-    """The steps once there is a leader (`apply`). After them, `up` waits until the services are healthy."""
+    """The steps once there is a leader, which `apply.py` carries out."""
 
-    COMPARE_SETTINGS = enum.auto()
-    STOP_REMOVED_SERVICES = enum.auto()
-    REMOVE_ORPHANS = enum.auto()
+    COMPARE_SETTINGS = enum.auto()  # reports where the file's nodes and settings differ from the cluster's
+    STOP_REMOVED_SERVICES = enum.auto()  # services that have left the file must not come back with the cluster
+    REMOVE_ORPHANS = enum.auto()  # deletes those services, for --remove-orphans
     WRITE_SERVICES = enum.auto()  # with --scale, and with new tasks for --force-recreate or a newer image
-    RESTART_CHANGED_PROGRAMS = enum.auto()  # those that this shell's PATH resolves differently
+    RESTART_CHANGED_PROGRAMS = enum.auto()  # processes whose command this shell's PATH resolves differently
     START_IF_ALL_STOPPED = enum.auto()
     START_NAMED_SERVICES = enum.auto()
     REPORT_STOPPED_SERVICES = enum.auto()
@@ -88,7 +90,7 @@ class Apply(enum.Enum):
 
 @attrs.frozen
 class UpPlan:
-    """The steps, in order. The host is started, if it is not running, after `prepare`."""
+    """The steps, in order."""
 
     provides_images: bool  # builds and pulls come first, so that a failed one creates nothing
     prepare: tuple[Prepare, ...]
@@ -108,7 +110,7 @@ def plan_up(facts: UpFacts, options: UpOptions) -> UpPlan | Refusal:
 
 
 def data_refusal(facts: DataFacts) -> Refusal | None:
-    """Apply the rules of one identity and one writer."""
+    """Refuse another project's cluster, data that is still in use, and a missing volume or network."""
     if facts.identity is not None and (refusal := identity_refusal(facts.identity, Intent.CHANGE)):
         return refusal
     if facts.state is State.ENDING:
@@ -131,7 +133,7 @@ def _start_refusal(facts: UpFacts) -> Refusal | None:
 
 
 def version_refusal(name: str, host_version: str | None) -> Refusal | None:
-    """One cluster must never run two versions, because they might apply the log differently."""
+    """Refuse a host that is newer than this command, because they might read the Raft log differently."""
     if host_version is None or rank(host_version) <= rank(__version__):
         return None
     problem = f"{name} runs swarmtui {host_version}, and this is {__version__}"

@@ -127,7 +127,7 @@ async def test_labels_decide_which_volume_is_mounted_and_deleted(
 ) -> None:
     engine: Any = FakeVolumeEngine() if labels is None else FakeVolumeEngine(shop_data=labels)
     assert await mounted(engine, tmp_path, manifest) == await mounted(engine, tmp_path, manifest) == expected
-    assert await after_reset(engine, tmp_path, manifest) == {expected: None if is_deleted else Kept.COMPOSES}
+    assert await after_reset(engine, tmp_path, manifest) == {expected: None if is_deleted else Kept.CREATED_BY_COMPOSE}
 
 
 async def test_a_cluster_keeps_its_volume_when_the_usual_name_becomes_free(tmp_path: Path) -> None:

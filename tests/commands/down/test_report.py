@@ -81,7 +81,7 @@ def test_each_kept_volume_is_listed_with_the_command_that_deletes_it() -> None:
     kept = {
         Volume(name="shop_index", engine="e"): Kept.UNUSED,
         Volume(name="mail"): Kept.UNUSED,
-        Volume(name="shop_data", engine="e"): Kept.COMPOSES,
+        Volume(name="shop_data", engine="e"): Kept.CREATED_BY_COMPOSE,
     }
     composes, unused = describe_kept(kept, Path("/my shop/.swarmtui"), are_found_again=True)
     assert composes.endswith(
