@@ -12,7 +12,7 @@ import pytest
 import swarmtui
 from swarmtui.client import StartFailed
 from tests.cluster.conftest import RealCluster, ended
-from tests.cluster.test_containers import box, compose
+from tests.cluster.test_containers import box, compose, start_command
 from tests.cluster.test_volumes import volumes
 from tests.container_engine import IMAGE, OwnEngine
 
@@ -68,12 +68,14 @@ def test_the_volumes_of_processes_follow_the_same_rules(cluster: RealCluster) ->
     compose(cluster, services, volumes={"data": {}, "index": {}, "mail": {"external": True}}, name="shop")
     cluster.run("up", "-d", "--profile", "search")
     cluster.run("kv", "put", "key", "value")
+    cluster.run("raft", "snapshot", "save", "backup")
     for name in ("data", "index", "mail"):
         (cluster.data / "volumes" / name / "row").touch()
     compose(cluster, services, volumes={"data": {}, "index": {}, "mail": {}}, name="shop")
 
     assert f"rm -r {cluster.data}/volumes/index" in cluster.run("down", "-v").stderr
     assert "swarmtui -p shop COMMAND" in cluster.run("up", "-d", "-p", "test", expect=1).stderr
+    assert "has left volumes in" in cluster.run("up", "-d", "--restore", "backup", expect=1).stderr
     cluster.run("up", "-d")
     assert cluster.run("kv", "ls", "-q").stdout == ""
     assert sorted(path.parent.name for path in cluster.data.glob("volumes/*/row")) == ["index", "mail"]
@@ -91,6 +93,20 @@ def test_a_plain_down_keeps_the_volumes_of_a_file_that_compose_would_not_read(cl
     assert [path.name for path in cluster.data.glob("volumes/*")] == ["prod"]
     cluster.run(*with_prod, "down", "-v")
     assert not cluster.data.exists()
+
+
+def test_a_run_keeps_its_volume_and_a_similar_name_is_another_volume(cluster: RealCluster) -> None:
+    services = {
+        "job": {"command": "cat", "volumes": ["pg-data:/data"]},
+        "other": {"command": "true", "volumes": ["pg_data:/data"], "profiles": ["other"]},
+    }
+    compose(cluster, services, volumes={"pg-data": {}, "pg_data": {}})
+    cluster.run("run", "other")
+    with start_command(cluster, "run", "job", "sh", "-c", "echo started; cat") as job:
+        assert job.stdout.readline() == "started\n"
+        assert "a `run` or another `down` is using" in cluster.run("down", "-v", expect=1).stderr
+    cluster.run("down", "-v")
+    assert [path.name for path in cluster.data.glob("volumes/*")] == ["pg_data"]
 
 
 def test_another_projects_compose_file_does_not_decide_what_is_deleted(cluster: RealCluster) -> None:

@@ -45,7 +45,9 @@ from swarmtui.util.threads import run_in_thread
 SOCKETS_MAX = 100  # the most entries of a directory of sockets
 _LIVE_STATES = ("running", "paused", "restarting")
 _DESKTOP_PREFIX = "/host_mnt"  # where Docker Desktop's VM has this machine's files
-_SYSTEM_DIRECTORIES = re.compile(r"/(dev|proc|sys|run)(/.*)?|(/private)?/(tmp|var/tmp|var/run)")
+_SYSTEM_DIRECTORIES = re.compile(
+    r"(?!/run/media/|/dev/shm/)/(dev|proc|sys|run)(/.*)?|(/private)?/(tmp|var/tmp|var/run)"
+)
 _SETTINGS_SUFFIXES = (".conf", ".cnf", ".cfg", ".ini")
 _PLACEHOLDER = re.compile(r"\..*|(readme|keep|placeholder|empty)(\..*)?", re.IGNORECASE)
 
@@ -165,7 +167,8 @@ def _declared_sharing(wanted: _Wanted, env: TaskEnvironment, shared: SharedVolum
 
 
 def _directory_sharing(env: TaskEnvironment, shared: SharedVolumes, path: Path, other_project: str) -> Sharing | None:
-    if _SYSTEM_DIRECTORIES.fullmatch(str(path)) or _holds_no_data(path):
+    is_system = _SYSTEM_DIRECTORIES.fullmatch(str(path)) and not path.is_relative_to(_real_path(".", env))
+    if is_system or _holds_no_data(path):
         return Sharing.NO_DATA
     projects = [_real_path(".", env), *([Path(other_project)] if other_project else [])]
     if any(project.is_relative_to(path) for project in projects):

@@ -6,7 +6,7 @@ A service gets a volume by mentioning it, as `{{.Volume "pgdata"}}` or `$SWARMTU
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from pathlib import Path
 
 from swarmtui.agent.task.volume_claims import WritableVolume, has_path_per_slot
@@ -27,10 +27,13 @@ def uses_volumes(container: ContainerSpec) -> bool:
     return any(_volume_references(container))
 
 
-def volume_variables(container: ContainerSpec) -> set[str]:
-    """Return the environment variable of each volume that a process uses."""
+def used_volumes(container: ContainerSpec, existing: Collection[str]) -> set[str]:
+    """Return the volumes that a process uses. A variable counts only if it stands for exactly one that exists."""
     names, mentioned = _volume_references(container)
-    return {*map(volume_variable, names), *(PREFIX + found for found in mentioned)}
+    for variable in {PREFIX + found for found in mentioned} - set(map(volume_variable, names)):
+        matches = {name for name in existing if volume_variable(name) == variable}
+        names |= matches if len(matches) == 1 else set()
+    return names
 
 
 def _volume_references(container: ContainerSpec) -> tuple[set[str], set[str]]:

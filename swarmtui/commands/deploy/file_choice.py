@@ -16,7 +16,7 @@ from swarmtui.commands.deploy.project import LoadedProject, describe_files, load
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.selection.identity import stated_name
+from swarmtui.commands.selection.identity import defaults_are_another_project, stated_name
 from swarmtui.datadir.markers.kept_files import KeptFiles, read_kept_files, write_kept_files
 
 
@@ -32,8 +32,10 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
         return project
     kept, defaults = describe_files(selection.files, start), describe_files(selection.defaults, start)
     difference = f"this cluster keeps the files of an earlier up, {kept}, instead of the default, {defaults}"
-    if _default_files_are_another_project(context, project):
-        way_back = "that has another project name; to switch, first delete this cluster's data: swarmtui down --volumes"
+    cluster, usual = context.machine.manifest(project.directory), attrs.evolve(selection, files=selection.defaults)
+    if defaults_are_another_project(context, selection, cluster) and stated_name(context, usual):
+        delete = f"swarmtui -p {cluster.name} down --volumes"
+        way_back = f"that has another project name; to switch, first delete this cluster's data: {delete}"
         context.out.show(Note(f"{difference}; {way_back}"))
     elif context.confirm is None:
         words = shlex.join(word for path in selection.defaults for word in ("-f", short_path(path, start)))
@@ -42,13 +44,6 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
         named = attrs.evolve(options, file=tuple(map(str, selection.defaults)))
         return load_project(attrs.evolve(context, place=attrs.evolve(context.place, selector=None)), named)
     return project
-
-
-def _default_files_are_another_project(context: Context, project: LoadedProject) -> bool:
-    assert project.selection is not None
-    cluster = context.machine.manifest(project.directory)
-    stated = stated_name(context, attrs.evolve(project.selection, files=project.selection.defaults), cluster)
-    return stated is not None and not stated.is_name_of(cluster, project.base.name)
 
 
 def remember_project_files(context: Context, options: UpOptions, project: LoadedProject, *, is_new: bool) -> None:

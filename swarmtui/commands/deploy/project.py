@@ -29,6 +29,7 @@ from swarmtui.commands.selection.scopes import Scope
 from swarmtui.datadir.cluster_records import ClusterRecord, is_remainder
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, nodes_only_file, parse_cluster_file
 from swarmtui.project.file_text import is_yaml
 from swarmtui.project.naming import cluster_name_for
@@ -67,6 +68,10 @@ class LoadedProject:
     @property
     def services(self) -> Mapping[str, ServiceSpec]:
         return self.file_to_apply.services if self.file_to_apply is not None else {}
+
+    @property
+    def has_containers(self) -> bool:
+        return any(service.task_template.is_container for service in self.services.values())
 
     @property
     def is_restore(self) -> bool:
@@ -163,6 +168,9 @@ def _load_restore(context: Context, options: UpOptions, backup_path: str) -> Loa
     if project.cluster_exists:
         advice = "restore the backup in another directory, or delete this cluster's data with: swarmtui down --volumes"
         raise CommandFailed(f"a cluster already exists in {project.base}; {advice}")
+    if is_remainder(project.directory) and any((volumes := project.directory / VOLUMES_DIRECTORY).glob("*")):
+        advice = "restore the backup in another directory, or move them away"
+        raise CommandFailed(f"an earlier cluster has left volumes in {volumes}; {advice}")
     return attrs.evolve(project, backup=backup)
 
 

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from pathlib import Path
+
+import attrs
 
 from swarmtui.commands.down.facts import Found, find_target, read_down_facts
 from swarmtui.commands.down.plan import DownFacts, DownOptions, Step, Target, plan_down
@@ -14,6 +17,7 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.selection.project import ProjectNotStarted
 from swarmtui.datadir.cluster_records import describe_cluster, remember_cluster
 from swarmtui.datadir.markers.exited import clear_exited_marker
+from swarmtui.datadir.volume_lock import try_lock
 
 
 async def bring_down(context: Context, options: DownOptions) -> None:
@@ -22,12 +26,13 @@ async def bring_down(context: Context, options: DownOptions) -> None:
     except ProjectNotStarted as error:  # Compose scripts often start with `down` and expect it to succeed
         context.out.show(Note(str(error)))
         return
-    facts = await read_down_facts(context, found, options)
-    plan = plan_down(facts, options)
-    if isinstance(plan, Refusal):
-        raise plan.error
-    for step in plan:
-        await _carry_out(context, step, found, facts, options)
+    with try_lock(found.directory, alone=True) if options.volumes else nullcontext(True) as is_free:
+        facts = attrs.evolve(await read_down_facts(context, found, options), is_busy=not is_free)
+        plan = plan_down(facts, options)
+        if isinstance(plan, Refusal):
+            raise plan.error
+        for step in plan:
+            await _carry_out(context, step, found, facts, options)
 
 
 async def _carry_out(context: Context, step: Step, found: Found, facts: DownFacts, options: DownOptions) -> None:

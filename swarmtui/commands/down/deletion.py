@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import nullcontext
 from pathlib import Path
 
 import attrs
@@ -13,8 +14,9 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.images.pins import remove_pin_tags
 from swarmtui.datadir.cluster_records import ClusterRecord, forget_record, is_remainder, read_remainder, save_record
-from swarmtui.datadir.host_info import is_locked
+from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.output_directory import remove_output, remove_output_left_by
+from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.engine.labels import Owner
 
 
@@ -26,34 +28,34 @@ async def delete_data(
     The volumes go first, so that the command can be repeated if it is interrupted.
     """
     has_directory = target in (Target.CLUSTER, Target.COPY) or (target is Target.DELETED and _owns(directory, record))
-    if has_directory and is_locked(directory):
-        raise CommandFailed(
-            f"the cluster in {directory.parent} is still in use, so its data was not deleted; try again in a moment"
-        )
-    # Look again, because a task may have created a volume while the cluster was stopping.
-    volumes = await find_volumes(record, directory if has_directory else None, rules.mounted_by_name)
-    kept = {volume: why for volume in volumes if (why := why_kept(volume, rules))}
-    for address in record.engines:
-        async with engine_of_volumes(address, record) as engine:
-            for volume in volumes:
-                if volume.engine == address and volume not in kept:
-                    await engine.remove_volume(volume.name)
-    # The record of a deleted cluster may be older than its first tag.
-    tagged = record.image_engines if target is Target.CLUSTER else {*record.engines, *record.image_engines}
-    await remove_pin_tags(context, tagged, record.manifest)
+    with try_lock(directory / LOCK_NAME, alone=True) if has_directory else nullcontext(True) as has_no_host:
+        if not has_no_host:
+            problem = f"the cluster in {directory.parent} is still in use, so its data was not deleted"
+            raise CommandFailed(f"{problem}; try again in a moment")
+        # Look again, because a task may have created a volume while the cluster was stopping.
+        volumes = await find_volumes(record, directory if has_directory else None, rules.mounted_by_name)
+        kept = {volume: why for volume in volumes if (why := why_kept(volume, rules))}
+        for address in record.engines:
+            async with engine_of_volumes(address, record) as engine:
+                for volume in volumes:
+                    if volume.engine == address and volume not in kept:
+                        await engine.remove_volume(volume.name)
+        # The record of a deleted cluster may be older than its first tag.
+        tagged = record.image_engines if target is Target.CLUSTER else {*record.engines, *record.image_engines}
+        await remove_pin_tags(context, tagged, record.manifest)
 
-    own = [volume for volume in kept if volume.owner is Owner.THIS_CLUSTER and target is not Target.ABANDONED]
-    left = _record_of_kept(record, {volume: kept[volume] for volume in own}, target) if own else None
-    if target is Target.CLUSTER:
-        remove_output(directory)
-    if has_directory:
-        context.machine.remove(directory, left, [volume.name for volume in own if not volume.engine])
-    if target is not Target.COPY:  # a copy's ID and output are the original's
-        remove_output_left_by(record.directory)
-        forget_record(record.manifest.id)
-        if left is not None:
-            save_record(left)
-    return kept
+        own = [volume for volume in kept if volume.owner is Owner.THIS_CLUSTER and target is not Target.ABANDONED]
+        left = _record_of_kept(record, {volume: kept[volume] for volume in own}, target) if own else None
+        if target is Target.CLUSTER:
+            remove_output(directory)
+        if has_directory:
+            context.machine.remove(directory, left, [volume.name for volume in own if not volume.engine])
+        if target is not Target.COPY:  # a copy's ID and output are the original's
+            remove_output_left_by(record.directory)
+            forget_record(record.manifest.id)
+            if left is not None:
+                save_record(left)
+        return kept
 
 
 def _owns(directory: Path, record: ClusterRecord) -> bool:

@@ -90,6 +90,7 @@ class DownFacts:
     identity: Identity | None = None
     origin_problem: str = ""  # set if nothing shows whether the directory was moved or copied
     compose_advice: str = ""  # a warning to show if Docker Compose would not find the volumes
+    is_busy: bool = False  # a `run` is using the volumes, or another `down -v` is deleting them
     rules: Rules = Rules()
     volumes: tuple[Volume, ...] = ()
     file_problem: str = ""  # why the Compose files cannot be read, unless -p or --cluster was given
@@ -131,6 +132,8 @@ def _refusal(facts: DownFacts, options: DownOptions) -> Refusal | None:
         return None
     if facts.origin_problem:
         return Refusal(Reason.MAYBE_A_COPY, facts.origin_problem)
+    if facts.is_busy:
+        return Refusal(Reason.IN_USE, f"a `run` or another `down` is using {facts.name}'s data, so nothing was deleted")
     if facts.file_problem:
         advice = "nothing was deleted, because the files say which volumes to keep"
         return Refusal(Reason.UNREADABLE, f"{facts.file_problem}\n{advice}")

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.agent.task.volumes import volume_variable, volume_variables
+from swarmtui.agent.task.volumes import used_volumes
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
 from swarmtui.commands.down.plan import Rules
 from swarmtui.commands.down.volumes import volume_directories
@@ -63,14 +63,14 @@ def _rules_of(file: ClusterFile, directory: Path, *, is_full_reset: bool) -> Rul
     templates = [service.task_template for service in file.services.values()]
     mounts = [mount for one in templates if one.is_container for mount in one.container_spec.mounts]
     volumes = [mount for mount in mounts if mount.type is MountType.VOLUME and mount.source]
-    variables = {name for one in templates if not one.is_container for name in volume_variables(one.container_spec)}
-    directories = (path.name for path in volume_directories(directory))
+    existing = [path.name for path in volume_directories(directory)]
+    processes = (one.container_spec for one in templates if not one.is_container)
     return Rules(
         is_full_reset=is_full_reset,
         protected=file.protected_volumes,
         services=frozenset(file.services),
         container_volumes=frozenset(mount.source for mount in volumes if not mount.external),
-        process_volumes=frozenset(name for name in directories if volume_variable(name) in variables),
+        process_volumes=frozenset(name for process in processes for name in used_volumes(process, existing)),
         mounted_by_name=frozenset(mount.source for mount in volumes if mount.external),
     )
 

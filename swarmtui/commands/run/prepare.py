@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 
 import attrs
 
@@ -11,6 +11,7 @@ from swarmtui.agent.task.volumes import uses_volumes
 from swarmtui.commands.deploy.data_rules import record_data_rules
 from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.refusal import Refusal
 from swarmtui.commands.options.up import UpOptions
@@ -18,6 +19,7 @@ from swarmtui.commands.run.dependencies import StderrOutput, running_dependencie
 from swarmtui.commands.run.plan import RunFacts, plan_run
 from swarmtui.commands.up.create import prepare_cluster
 from swarmtui.commands.up.facts import read_state, survey_data
+from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import MountType
 from swarmtui.project.selection import select_services
@@ -51,10 +53,11 @@ async def prepared_for_run(
         record_data_rules(project.directory, project.file)
     is_separate = bool(plan.prepare) or plan.starts_dependencies  # a copy has then become a cluster of its own
     prepared = attrs.evolve(project, copied=None) if is_separate else project
-    if plan.starts_dependencies:
-        async with running_dependencies(context, options, name, project):
-            yield prepared
-    else:
+    async with AsyncExitStack() as stack:
+        if plan.starts_dependencies:
+            await stack.enter_async_context(running_dependencies(context, options, name, project))
+        if facts.needs_cluster_volumes and not stack.enter_context(try_lock(project.directory, alone=False)):
+            raise TryLater(f"the cluster {survey.facts.name} is being deleted; try again when it is down")
         yield prepared
 
 

@@ -60,16 +60,17 @@ class Identity:
 
 def identity_refusal(identity: Identity, intent: Intent) -> Refusal | None:
     name, by_directory = identity.cluster, cluster_option(identity.base)
+    by_name = f"swarmtui -p {shlex.quote(name)} COMMAND"
     if stated := identity.other_name:
         problem = f"{stated.source} is {stated.name}, but this directory's cluster is named {name}"
-        advice = f"to use that cluster and its data: swarmtui -p {shlex.quote(name)} COMMAND"
+        advice = f"to use that cluster and its data: {by_name}"
         return Refusal(Reason.OTHER_NAME, f"{problem}; {advice}; a second project needs its own directory")
     if intent >= Intent.STOP and identity.included_file:
         problem = f"{identity.included_file} is only a part of the project in {identity.base}"
         return Refusal(Reason.INCLUDED, f"{problem}; run the command there, or add {by_directory}")
     if intent >= Intent.DELETE and identity.has_other_files:
         problem = f"the cluster {name} {OTHER_FILES}, so nothing was deleted"
-        return Refusal(Reason.OTHER_FILES, f"{problem}; to delete from it, replace -f with {by_directory}")
+        return Refusal(Reason.OTHER_FILES, f"{problem}; to delete from it, without -f: {by_name}")
     return None
 
 
@@ -104,8 +105,19 @@ def read_identity(context: Context, directory: Path, cluster: Manifest, selectio
         base=base,
         other_name=None if stated is None or stated.is_name_of(cluster, base.name) else stated,
         included_file=None if options.paths else Surroundings(context, options.env_files).file_below(directory),
-        has_other_files=selection.is_through_link or (selection.is_named and not has_own_file),
+        has_other_files=selection.is_through_link
+        or (not has_own_file if selection.is_named else defaults_are_another_project(context, selection, cluster)),
     )
+
+
+def defaults_are_another_project(context: Context, selection: Selection, cluster: Manifest) -> bool:
+    """Whether the cluster keeps other files than the default ones, which Compose would read under another name."""
+    if selection.defaults in ((), selection.files):
+        return False
+    stated = stated_name(context, attrs.evolve(selection, files=selection.defaults), cluster)
+    if stated is None and stated_name(context, selection, cluster) is not None:
+        stated = StatedName(selection.base.name, "the directory")
+    return stated is not None and not stated.is_name_of(cluster, selection.base.name)
 
 
 def files_in_compose(context: Context, selection: Selection, cluster: Manifest) -> Selection:

@@ -42,15 +42,17 @@ class Deployment:
 async def prepare_cluster(
     context: Context, options: UpOptions, project: LoadedProject, state: State, steps: Sequence[Prepare]
 ) -> Deployment:
-    is_created, programs = False, dict[str, str]()
+    programs: dict[str, str] = {}
     for step in steps:
         match step:
-            case Prepare.CREATE_CLUSTER:
-                is_created = _create_cluster(context, project)
-            case Prepare.TAKE_BACK_VOLUMES if is_created and project.former is not None:
+            case Prepare.TAKE_BACK_VOLUMES:
                 from swarmtui.commands.up.take_back import take_back_volumes  # loads an HTTP client
 
-                await take_back_volumes(context, project.former, project.directory)
+                assert project.former is not None
+                former = await take_back_volumes(context, project.former, has_containers=project.has_containers)
+                project = attrs.evolve(project, former=former)
+            case Prepare.CREATE_CLUSTER:
+                _create_cluster(context, project)
             case Prepare.RECORD_PROJECT:
                 _record_project(context, options, project, state)
                 programs = _save_shell_path(context, project)
@@ -76,7 +78,7 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
     if project.file is not None:
         record_data_rules(directory, project.file)
     engines = []
-    if any(service.task_template.is_container for service in project.services.values()):
+    if project.has_containers:
         with suppress(NoEngine):
             engines.append(find_engine(context.place.environment))
     remember_cluster(directory, context.machine.manifest(directory), engines)
@@ -103,8 +105,8 @@ def _record_skipped_services(options: UpOptions, project: LoadedProject, running
         record_expected_digests(project.directory, None)
 
 
-def _create_cluster(context: Context, project: LoadedProject) -> bool:
-    """Create the cluster. Of two concurrent calls only one does, and the other returns False."""
+def _create_cluster(context: Context, project: LoadedProject) -> None:
+    """Create the cluster. Of two concurrent calls, only one does."""
     file = project.copied or project.file
     if file is None:
         raise CommandFailed(f"there is no cluster in {project.base}")
@@ -122,10 +124,9 @@ def _create_cluster(context: Context, project: LoadedProject) -> bool:
         withhold_secret_variables(project.directory, (project.file or file).sources)
         _warn_of_lost_secrets(context, project)
         prune_records(context.wall())
-        return True
+        return
     found = context.machine.manifest(project.directory)
     context.out.show(Line(f"found cluster {_describe_cluster(found)}; another swarmtui up has just created it"))
-    return False
 
 
 def _warn_of_lost_secrets(context: Context, project: LoadedProject) -> None:

@@ -28,6 +28,7 @@ from swarmtui.commands.waiting.polling import POLL_S
 from swarmtui.datadir.cluster_records import former_clusters
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.datadir.layout import DIRECTORY_NAME
+from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.engine.one_writer import warning_texts
 from swarmtui.objects.dependencies import dependency_graph
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -61,7 +62,7 @@ async def read_up_facts(context: Context, project: LoadedProject, options: UpOpt
     facts = UpFacts(
         data=survey.facts,
         source=_source_of(project),
-        has_containers=_has_containers(project.services),
+        has_containers=project.has_containers,
         needs_images=project.file is not None and _needs_images(project.file),
         host_version=host_version,
         permission_problem=unwritable,
@@ -84,6 +85,9 @@ async def read_up_facts(context: Context, project: LoadedProject, options: UpOpt
 
 async def read_state(context: Context, project: LoadedProject) -> State:
     """Return the directory's state, without asking its host whether it is stopping."""
+    with try_lock(project.directory, alone=False) as is_free:
+        if not is_free:
+            return State.BEING_DELETED
     if project.copied is not None:
         return State.COPY
     # A deleted cluster that is not taken back may still be stopping too, and holds the project's ports until then.
@@ -125,7 +129,7 @@ async def survey_data(context: Context, project: LoadedProject, state: State) ->
         project = await _with_compose_volumes_decided(context, project)
     manifest, file = _manifest_after_creation(context, project, state), project.file
     facts = DataFacts(name=manifest.name, state=state, identity=project.identity)
-    if file is None or not _has_containers(file.services):
+    if file is None or not project.has_containers:
         return DataSurvey(facts, project)
     from swarmtui.commands.up import engine_facts  # loads an HTTP client
 
@@ -169,7 +173,7 @@ async def _with_compose_volumes_decided(context: Context, project: LoadedProject
         ),
         is_linked_worktree=_name_in_main_worktree(context, project) == file.compose_project,
     )
-    if _has_containers(file.services):
+    if project.has_containers:
         from swarmtui.commands.up.engine_facts import with_compose_history  # loads an HTTP client
 
         checkout = await with_compose_history(context, checkout, file.compose_project, project.base)
@@ -193,10 +197,6 @@ def _source_of(project: LoadedProject) -> Source:
     if project.first_path is None:
         return Source.BUILT_IN
     return Source.COMPOSE_FILE if is_yaml(project.first_path.name) else Source.OTHER_FILE
-
-
-def _has_containers(services: Mapping[str, ServiceSpec]) -> bool:
-    return any(service.task_template.is_container for service in services.values())
 
 
 def _needs_images(file: ClusterFile) -> bool:

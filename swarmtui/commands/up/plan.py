@@ -26,6 +26,7 @@ class State(enum.Enum):
     COPY = enum.auto()  # a copy of another directory's cluster, which becomes a separate one
     DELETED = enum.auto()  # its cluster was deleted and has ended, but left volumes
     ENDING = enum.auto()  # its cluster was deleted, but the host or a `run` of it is still there
+    BEING_DELETED = enum.auto()  # by `down --volumes`
     STOPPED = enum.auto()
     STOPPING = enum.auto()
     RUNNING = enum.auto()
@@ -69,8 +70,8 @@ class UpFacts:
 class Prepare(enum.Enum):
     """The steps before the host starts, which `create.py` carries out."""
 
-    CREATE_CLUSTER = enum.auto()
     TAKE_BACK_VOLUMES = enum.auto()  # those of the directory's deleted cluster, whose containers it removes
+    CREATE_CLUSTER = enum.auto()
     RECORD_PROJECT = enum.auto()  # writes the marker files that the host, the nodes and later commands read
     CLAIM_NAMES = enum.auto()  # creates the named volumes, and warns if a name that Compose would use is taken
 
@@ -115,6 +116,10 @@ def data_refusal(facts: DataFacts) -> Refusal | None:
         return refusal
     if facts.state is State.ENDING:
         return Refusal(Reason.STOPPING, f"the deleted cluster {facts.name} has not stopped yet; try again later")
+    if facts.state is State.BEING_DELETED:
+        return Refusal(
+            Reason.STOPPING, f"the cluster {facts.name} is stopping to be deleted; try again when it is down"
+        )
     if text := refusal_text(facts.uses):
         return Refusal(Reason.IN_USE, text)
     return Refusal(Reason.MISSING, "\n".join(facts.missing)) if facts.missing else None
@@ -143,8 +148,8 @@ def version_refusal(name: str, host_version: str | None) -> Refusal | None:
 def creation_steps(state: State) -> tuple[Prepare, ...]:
     """Return the steps after which the directory has a cluster of its own, which knows the project."""
     steps = {
-        Prepare.CREATE_CLUSTER: not state.has_cluster,
         Prepare.TAKE_BACK_VOLUMES: state is State.DELETED,
+        Prepare.CREATE_CLUSTER: not state.has_cluster,
         Prepare.RECORD_PROJECT: True,
     }
     return tuple(step for step, is_needed in steps.items() if is_needed)

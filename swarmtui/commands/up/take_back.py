@@ -1,33 +1,41 @@
 """Lets a new cluster go on with the volumes of its directory's deleted one.
 
-It has that cluster's ID, so the named volumes are its own already. An anonymous volume is named after a service's ID,
-which is new, and so has to be handed to its slot.
+It gets that cluster's ID, so the named volumes are its own already. An anonymous volume is named after a service's ID,
+which will be new, and so has to be handed to its slot.
 """
 
 from __future__ import annotations
 
 from contextlib import aclosing, suppress
-from pathlib import Path
+
+import attrs
 
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.deleted_cluster import remove_leftovers
 from swarmtui.datadir.cluster_records import ClusterRecord
-from swarmtui.datadir.markers.adopted_volumes import offer_volumes
+from swarmtui.engine.address import NoEngine, find_engine, unreachable_text
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, parse_slot_volume
 
 
-async def take_back_volumes(context: Context, former: ClusterRecord, directory: Path) -> None:
-    await remove_leftovers(context, former)
-    names = []
+async def take_back_volumes(context: Context, former: ClusterRecord, *, has_containers: bool) -> ClusterRecord:
+    """Return the record with the anonymous volumes for the new cluster's slots. Raises CommandFailed."""
+    names = list(former.adopted)
     for address in former.engines:
-        with suppress(EngineAway, EngineRefused):
+        try:
             async with aclosing(Engine(address)) as engine:
                 volumes = await engine.list_volumes({CLUSTER: former.manifest.id})
-                names += [(one.get("CreatedAt") or "", one["Name"]) for one in volumes]
+        except (EngineAway, EngineRefused) as error:
+            with suppress(NoEngine):  # only the engine that the tasks will use matters; another may be gone for good
+                if has_containers and address == find_engine(context.place.environment):
+                    why = unreachable_text(address, error) if isinstance(error, EngineAway) else error
+                    raise CommandFailed(f"cannot look for the volumes of the earlier cluster: {why}") from None
+        else:
+            names += [one["Name"] for one in sorted(volumes, key=lambda one: one.get("CreatedAt") or "")]
+    await remove_leftovers(context, former)
     # A slot has several if `up -V` renewed it, or if its service was removed and created again. The newest wins.
-    stand_ins = {
-        name: former.adopted.get(name, name) for name in (*former.adopted, *(name for _, name in sorted(names)))
-    }
-    slots = {name: parse_slot_volume(stand_in, former.manifest) for name, stand_in in stand_ins.items()}
-    offer_volumes(directory, {slot.key: name for name, slot in slots.items() if slot is not None})
+    slots = {name: parse_slot_volume(former.adopted.get(name, name), former.manifest) for name in names}
+    newest = {slot.key: name for name, slot in slots.items() if slot is not None}
+    outdated = {name: stand_in for name, stand_in in former.adopted.items() if stand_in not in newest}
+    return attrs.evolve(former, adopted=outdated | {name: key for key, name in newest.items()})

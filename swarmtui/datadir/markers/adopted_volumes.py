@@ -6,7 +6,6 @@ They come from containers that swarmtui 0.5.0 started, or from an earlier cluste
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Mapping
 from pathlib import Path
 
 from swarmtui.storage.files import replace_file
@@ -18,14 +17,6 @@ def record_adopted_volume(directory: Path, key: str, name: str) -> None:
     """Record the volume of the slot and mount path that `key` stands for. Raises OSError."""
     (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
     replace_file(directory / DIRECTORY_NAME / key, name.encode())
-
-
-def offer_volumes(directory: Path, names_by_key: Mapping[str, str]) -> None:
-    """Let the slots of a new cluster claim these volumes. Raises OSError."""
-    for key, name in names_by_key.items():
-        if (stand_in := adopted_volumes(directory).get(name, key)) != key:
-            (directory / DIRECTORY_NAME / stand_in).unlink()  # the claim of a service that is gone
-        record_adopted_volume(directory, key, name)
 
 
 def claim_volume(directory: Path, key: str, name: str) -> str:

@@ -93,7 +93,18 @@ async def verdict(
 
 
 @pytest.mark.parametrize(
-    "source", ["./pgdata", "./uploads", "./empty", "./missing", "./api", "../outside", "./redis", "./link"]
+    "source",
+    [
+        "./pgdata",
+        "./uploads",
+        "./empty",
+        "./missing",
+        "./api",
+        "../outside",
+        "/run/media/me/disk/pgdata",
+        "./redis",
+        "./link",
+    ],
 )
 async def test_a_directory_without_source_files_is_data(shop: Path, source: str) -> None:
     assert await verdict(shop, bind(source), source) is Verdict.REFUSE

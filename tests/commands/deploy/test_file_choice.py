@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import attrs
 import pytest
 
@@ -75,7 +77,7 @@ async def test_defaults_with_another_project_name_are_not_offered(run_command, u
     (tmp_path / "compose.yaml").write_text("name: shop")
     used, (warning,) = await up_again(confirm=lambda question: True)
     assert used == "using prod.yaml"
-    assert warning.endswith("swarmtui down --volumes")
+    assert re.search(r"swarmtui -p \S+ down --volumes$", warning)
 
 
 @pytest.mark.parametrize(("options", "kept"), [("", DEFAULT), ("-f compose.yaml -f prod.yaml", PRODUCTION)])

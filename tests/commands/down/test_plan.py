@@ -56,13 +56,16 @@ def test_down_refuses_exactly_if_a_rule_forbids_it_and_deletes_only_with_volumes
     options = [
         DownOptions(volumes=a, remove_orphans=b, rmi=c) for a, b, c in itertools.product(BOTH, BOTH, ("", "all"))
     ]
-    combinations = itertools.product(Target, identities(), ("", "file", "origin"), (KINDS["named"], *in_use), options)
+    combinations = itertools.product(
+        Target, identities(), ("", "file", "origin", "busy"), (KINDS["named"], *in_use), options
+    )
     for target, identity, problem, volume, option in combinations:
         facts = DownFacts(
             name="shop",
             target=target,
             identity=identity,
             rules=rules,
+            is_busy=problem == "busy",
             volumes=(volume,),
             file_problem="bad" * (problem == "file"),
             origin_problem="copy?" * (problem == "origin"),
@@ -74,7 +77,7 @@ def test_down_refuses_exactly_if_a_rule_forbids_it_and_deletes_only_with_volumes
             Reason.STOPPING: target is Target.ENDING,
             Reason.UNREADABLE: option.volumes and problem == "file",
             Reason.MAYBE_A_COPY: option.volumes and problem == "origin",
-            Reason.IN_USE: option.volumes and volume is in_use[0],
+            Reason.IN_USE: option.volumes and (volume is in_use[0] or problem == "busy"),
         }
         plan = plan_down(facts, option)
         if any(reasons.values()):

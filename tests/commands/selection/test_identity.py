@@ -15,6 +15,7 @@ from swarmtui.commands.selection.former_cluster import choose_former_cluster
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.datadir.cluster_records import ClusterRecord, former_clusters, remember_cluster
 from swarmtui.datadir.manifest_file import encode_manifest, read_manifest
+from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.stated_name import StatedName
 from swarmtui.version import __version__
@@ -183,3 +184,17 @@ def test_a_project_takes_back_only_the_cluster_of_its_name(stated, directory, ex
 
     chosen = choose_former_cluster([record("test"), record("shop")], stated and StatedName(stated, "-p"), directory)
     assert (chosen and chosen.manifest.name) == expected
+
+
+@pytest.mark.parametrize("default_name", ["name: dev", ""])
+def test_a_plain_down_deletes_nothing_if_compose_would_mean_another_project(shell, tmp_path, default_name):
+    base = project(project(tmp_path / "shop", "db", more=default_name), "db", "prod.yaml", more="name: prod")
+    make_cluster(base, "prod.yaml")
+    with_manifest(base, name="prod", compose_project="prod")
+    assert "without -f: swarmtui -p prod COMMAND" in shell(base, "down -v").error
+    assert [shell(base, line).used for line in ("down", "-p prod down -v", "-f prod.yaml down -v")] == [base] * 3
+
+
+def test_nothing_starts_while_the_data_is_being_deleted(shell, shop):
+    with try_lock(shop / ".swarmtui", alone=True):
+        assert [shell(shop, line).code for line in ("up -d", "run db true", "down -v")] == [4, 4, 1]

@@ -26,7 +26,7 @@ def all_data_facts() -> Iterator[tuple[DataFacts, dict[Reason, object]]]:
     for state, identity, uses, missing in itertools.product(State, (None, *identities()), USES, ((), ("no v",))):
         reasons = {
             Reason.OTHER_NAME: identity and identity.other_name,
-            Reason.STOPPING: state is State.ENDING,
+            Reason.STOPPING: state in (State.ENDING, State.BEING_DELETED),
             Reason.IN_USE: uses == (USE,),
             Reason.MISSING: missing,
         }
@@ -52,13 +52,13 @@ def test_up_refuses_exactly_if_a_rule_forbids_it() -> None:
             port_problem=port,
         )
         more = {
-            Reason.STOPPING: data.state in (State.ENDING, State.STOPPING),
+            Reason.STOPPING: data.state in (State.ENDING, State.BEING_DELETED, State.STOPPING),
             Reason.NEWER_CLUSTER: is_running and version == "99.0.0",
             Reason.NOT_WRITABLE: permission and not is_running,
             Reason.PORT_TAKEN: port and not is_running,
         }
         if not is_refused(plan := plan_up(facts, UpOptions()), reasons | more):
-            assert (plan.prepare[0] is Prepare.CREATE_CLUSTER) == (data.state in WITHOUT_CLUSTER)
+            assert (Prepare.CREATE_CLUSTER in plan.prepare) == (data.state in WITHOUT_CLUSTER)
             assert (Prepare.TAKE_BACK_VOLUMES in plan.prepare) == (data.state is State.DELETED)
             assert plan.may_upgrade == (is_running and version != __version__)
 

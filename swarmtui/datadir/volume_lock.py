@@ -1,0 +1,26 @@
+"""Keeps `down --volumes` and the commands that use the volumes without a host out of each other's way.
+
+The lock is on `.swarmtui/` itself. `down --volumes` holds it alone, and each `run` shares it.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import os
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+
+@contextmanager
+def try_lock(path: Path, *, alone: bool) -> Iterator[bool]:
+    """Hold a lock for the block, and yield False if another process has a conflicting one. A missing path is free."""
+    with ExitStack() as stack:
+        is_free = True
+        try:
+            descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
+            stack.callback(os.close, descriptor)
+            fcntl.flock(descriptor, (fcntl.LOCK_EX if alone else fcntl.LOCK_SH) | fcntl.LOCK_NB)
+        except OSError as error:
+            is_free = not isinstance(error, BlockingIOError)
+        yield is_free
