@@ -18,7 +18,8 @@ def test_a_service_has_one_colour_in_badge_and_row(ui):
         await pilot.pause()
         view, pane = app.view(), app.main_screen.panes[2]
         cases = [(state, None) for state in ServiceState if state is not ServiceState.IN_TROUBLE]
-        cases += [(ServiceState.IN_TROUBLE, Trouble("agent", kind, "why", "")) for kind in Kind]
+        states = dict.fromkeys(Kind, ServiceState.IN_TROUBLE) | {Kind.TASK_PAUSED: ServiceState.PAUSED}
+        cases += [(state, Trouble("agent", kind, "why", "")) for kind, state in states.items()]
         for state, trouble in cases:
             for running in (0, 1):
                 service = attrs.evolve(

@@ -31,7 +31,7 @@ async def test_a_failed_pull_names_a_failed_credential_helper(tmp_path: Path, sc
     async with canned_engine(tmp_path) as (fake, address):
         fake.responses["POST /images/create"] = json_response({"errorDetail": {"message": "denied"}})
         with pytest.raises(TaskRejected) as rejected:
-            await ensure_images(Engine(address), ContainerSpec("private"), environment, lambda *_: None)
+            await ensure_images(Engine(address), ContainerSpec("private"), environment, lambda *_, **__: None)
     assert str(rejected.value) == f"cannot pull image private: {cause}"
 
 

@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from swarmtui.parsing.env_file import CHARACTERS_MAX, FAULTS_MAX, read_env_file
 from swarmtui.parsing.text_files import decode_text, invalid_utf8_message
-from swarmtui.parsing.toml import line_of
+from swarmtui.parsing.toml import key_lines, line_of
 from swarmtui.project.cluster_file import InvalidClusterFile, parse_project
 from swarmtui.project.export.cluster_toml import as_toml
 from swarmtui.project.file_text import FileText
@@ -101,13 +101,13 @@ def toml_line(data: bytes) -> None:
     """`line_of` returns a line within the file, and finds every key that the file sets."""
     text = decode_text(data)
     lines = text.count("\n") + 1
-    assert 0 <= line_of(text, text[:20]) <= lines
+    assert 0 <= line_of(key_lines(text), text[:20]) <= lines
     try:
         found = tomllib.loads(text)
     except (ValueError, RecursionError):
         return
     for key in filter(PLAIN_KEY.fullmatch, found):
-        assert 1 <= line_of(text, key) <= lines
+        assert 1 <= line_of(key_lines(text), key) <= lines
 
 
 def toml_line_seeds() -> list[bytes]:

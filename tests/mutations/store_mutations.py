@@ -124,7 +124,7 @@ MUTATIONS = (
         name="transaction-unvalidated",
         rule="nothing that breaks a limit is proposed",
         file="swarmtui/store/validation.py",
-        old="return check(transaction, len(encoded)), ",
+        old="return check(transaction, len(encoded), find_service), ",
         new="return None, ",
         tests=BATCHING,
     ),

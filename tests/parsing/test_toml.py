@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.parsing.tables import WrittenInteger, as_scalar_text
-from swarmtui.parsing.toml import line_of, read_toml
+from swarmtui.parsing.toml import key_lines, line_of, read_toml
 
 TEXT = """
 [services.web.deploy]
@@ -32,7 +32,7 @@ ports = [
     ],
 )
 def test_line_of_finds_a_key_or_its_nearest_table(key: str, line: int) -> None:
-    assert line_of(TEXT, key) == line
+    assert line_of(key_lines(TEXT), key) == line
 
 
 @pytest.mark.parametrize("other", ["", "# 18", "b = 18", "b = '0o22 or 18'", "0o22 = 18", 'b = """"\n= 0o22 \\""""'])
@@ -53,4 +53,4 @@ def test_dots_in_a_value_are_not_nesting(value: str) -> None:
 
 
 def test_a_key_within_a_string_is_not_a_key() -> None:
-    assert line_of('script = """\n[web]\nport = 1\n"""\nport = 2', "port") == 5
+    assert line_of(key_lines('script = """\n[web]\nport = 1\n"""\nport = 2'), "port") == 5

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from swarmtui.commands.docker_swarm.dispatch import add_docker_flags
-from swarmtui.commands.framework.command import Risk
+from swarmtui.commands.framework.command import Arguments, Risk
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from tests.commands.docker_swarm.conftest import writes
@@ -129,7 +129,8 @@ def test_every_other_command_is_refused_in_one_line_without_connecting(shell, fa
     refused = [command for command in REGISTRY.values() if command.on_docker is None or command.risk is not Risk.READ]
     assert len(refused) > 60
     for command in refused:
-        (line,) = shell.run(parse(["--docker", "prod"])._replace(name=command.name), expect=1).err.splitlines()
+        parsed = parse(["--docker", "prod"])._replace(name=command.name, arguments=Arguments.of(command.parameters))
+        (line,) = shell.run(parsed, expect=1).err.splitlines()
         assert ("is not available" if command.on_docker is None else "needs --write") in line, command.words
     assert not fake_swarm.requests
 

@@ -9,6 +9,7 @@ from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFa
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole
+from swarmtui.wire.host_calls import FaultReport
 from tests.commands.fakes import FakeCluster
 
 ARITHMETIC = "after this change 2 voters decide, 2 of them are needed, and n1 hears 1 (n1; not n2)"
@@ -85,6 +86,7 @@ async def test_a_slow_role_change_reports_what_it_is_waiting_for(run_command, cl
     ]
     cluster.states.clear()
     cluster.faults = ["partition n4"]
+    cluster.host.faults = (FaultReport(1, "partition", "partition n4", 0.0, None, ("n4",)),)
     with pytest.raises(
         FailedWith, match="for n4 to become a voter: active faults: partition n4; clear them with swarmtui heal;"
     ):
