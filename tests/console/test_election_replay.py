@@ -5,12 +5,13 @@ import pytest
 
 from swarmtui.console.election_player import STEP_S
 from swarmtui.console.model.election_steps import STEPS_MAX, election_steps
+from swarmtui.console.panes.election_rows import elections_in
 from swarmtui.objects.events import Event
 from swarmtui.raft.effects import Role
 from swarmtui.raft.reasons import Why
 from tests.console.driver import press
 from tests.console.scenes import run_for
-from tests.explain.test_raft import became, narrated
+from tests.explain.test_raft import TIMER, became, narrated
 
 CLOSED = Why("dial-refused", leader="n1", left_ms=400)
 LIVING = Why("living-leader", voter="n3", leader="n1", age_ms=80, min_ms=500)
@@ -97,3 +98,71 @@ def test_any_other_move_of_the_view_ends_the_replay(ui):
         assert app.state.held_view.moment == moment
 
     ui(scene)
+
+
+def at(time: float, event: Event) -> Event:
+    return attrs.evolve(event, time=time)
+
+
+def fault(time: float, text: str) -> Event:
+    return Event(time, "you", 0, "fault", text)
+
+
+CUT_OFF = [
+    at(1, became("n1", Role.LEADER, term=6)),
+    fault(100, "partition n2"),
+    at(101, became("n2", Role.PRE_CANDIDATE, term=6)),
+    at(110, narrated("n2", "pre-vote asked again", TIMER, 6)),
+]
+HEALED = [
+    fault(111, "heal"),
+    at(111.1, became("n2", Role.FOLLOWER, Why("leader-heard", leader="n1"), term=6)),
+    at(111.2, narrated("n3", "pre-vote refused", LIVING, 6, to="n2")),
+]
+
+
+def failover(winner: str, voter: str) -> list[Event]:
+    return [
+        fault(120, "kill n1"),
+        at(120.1, became(winner, Role.PRE_CANDIDATE, CLOSED, term=6)),
+        at(120.2, narrated(voter, "pre-vote granted", term=6, to=winner)),
+        at(120.3, became(winner, Role.CANDIDATE, CLOSED)),
+        at(120.4, narrated(voter, "vote granted", to=winner)),
+        at(120.5, became(winner, Role.LEADER, CLOSED)),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("before", "winner", "voter"),
+    [(CUT_OFF + HEALED, "n3", "n2"), (CUT_OFF + HEALED, "n2", "n3"), (CUT_OFF, "n3", "n4")],
+    ids=["healed", "healed and elected", "still cut off"],
+)
+def test_the_pre_votes_of_an_earlier_partition_are_no_part_of_an_election(before, winner, voter):
+    kill, *election = failover(winner, voter)
+    steps = election_steps([*before, kill, *election])
+    assert [(step.time, step.text) for step in steps[:2]] == [(119.999, "n1 leads term 6"), (120, "kill n1")]
+    assert [step.time for step in steps[2:]] == [event.time for event in election]
+    assert elections_in([*before, kill, *election])[7] == election
+
+
+def test_pre_votes_that_led_to_no_election_are_still_drawn():
+    assert [event.time for event in elections_in(CUT_OFF + HEALED)[7]] == [101, 110, 111.2]
+
+
+def test_a_fault_in_the_middle_of_an_election_keeps_its_time():
+    kill, asked, *rest = failover("n3", "n4")
+    events = [CUT_OFF[0], at(100, kill), at(100.1, asked), fault(120, "heal"), *rest]
+    steps = [(step.time, step.text) for step in election_steps(events)]
+    assert (steps[1], steps[3]) == ((100, "kill n1"), (120, "heal"))
+
+
+def test_a_leader_that_was_killed_earlier_is_not_said_to_lead():
+    kill, *election = failover("n3", "n4")
+    data = {"id": 1, "action": "begin", "kind": "kill", "nodes": ["n1"]}
+    steps = election_steps([CUT_OFF[0], attrs.evolve(kill, time=119, data=data), fault(120, "kill n5"), *election])
+    assert "n1 leads term 6" not in [step.text for step in steps]
+
+
+def test_a_node_that_notices_during_the_vote_gets_no_step():
+    events = [*failover("n3", "n4"), at(120.45, became("n5", Role.FOLLOWER, CLOSED, term=6))]
+    assert [step.time for step in election_steps(events)] == [120, 120.1, 120.2, 120.3, 120.4, 120.5]

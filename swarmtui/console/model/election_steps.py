@@ -10,12 +10,15 @@ from itertools import groupby
 
 import attrs
 
+from swarmtui.explain.campaigns import starts_pre_vote, without_earlier_attempts
 from swarmtui.explain.elections import describe_reason, new_role
 from swarmtui.explain.explanation import join_names, natural_order
+from swarmtui.explain.faults import why_unreachable
 from swarmtui.objects.events import Event
 
 STEPS_MAX = 12  # split votes can repeat any number of times
 BEFORE_S = 0.001
+KILL_REPORT_DELAY_S = 1.0
 AGE_MAX_S = 30.0  # an older fault or attempt is not part of the election's story
 
 
@@ -38,38 +41,58 @@ def election_steps(events: Iterable[Event]) -> list[Step]:
     since = [event for event in ordered if (earlier.time if earlier else 0) < event.time <= win.time]
     campaign = _campaign(since, win, earlier.term if earlier else 0)
     commits = (one for one in ordered if one.data.get("milestone") == "leading" and one.term == win.term)
-    steps = _merge_alike([*campaign, *commits])
+    first = campaign[0]
+    faults = [event for event in since if event.kind == "fault" and event.time > first.time - AGE_MAX_S]
+    cause = _cause(faults, first)
+    later = [Step(one.time, (), one.text) for one in faults if one.time > first.time and one is not cause]
+    steps = sorted([*_merge_alike([*campaign, *commits]), *later], key=lambda step: step.time)
     del steps[1 : 1 - STEPS_MAX]
-    began = campaign[0].time
-    faults = [event for event in since if event.kind == "fault" and event.time > began - AGE_MAX_S]
-    # A fault is reported once it is in effect, which can be after the first node has noticed it.
-    opening = [Step(min(fault.time, began - BEFORE_S), (), fault.text) for fault in faults[-1:]]
-    if earlier is not None and not any(new_role(one) and one.node == earlier.node for one in since if one.time < began):
-        before = opening[0].time if opening else began
-        opening.insert(0, Step(before - BEFORE_S, (earlier.node,), f"{earlier.node} leads term {earlier.term}"))
-    return [*opening, *steps]
+    if cause is not None:
+        steps.insert(0, Step(min(cause.time, first.time - BEFORE_S), (), cause.text))
+    before = steps[0].time - BEFORE_S
+    if earlier is not None and _still_leads(earlier.node, before, since):
+        steps.insert(0, Step(before, (earlier.node,), f"{earlier.node} leads term {earlier.term}"))
+    return steps
+
+
+def _cause(faults: Sequence[Event], first: Event) -> Event | None:
+    """Return the fault that is closest before the election's `first` event."""
+    # A node can find the port closed before the kill is reported.
+    latest = first.time + (KILL_REPORT_DELAY_S if first.data.get("rule") == "dial-refused" else 0.0)
+    possible = [fault for fault in reversed(faults) if fault.time <= latest]
+    return min(possible, key=lambda fault: abs(fault.time - first.time), default=None)
+
+
+def _still_leads(leader: str, moment: float, since_its_win: Sequence[Event]) -> bool:
+    past = [event for event in since_its_win if event.time <= moment]
+    has_stepped_down = any(new_role(event) and event.node == leader for event in past)
+    return not has_stepped_down and not why_unreachable(leader, leader, moment, past)
 
 
 def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event]:
     """Return the events that led to the win, after the one in `last_term`. A repeated pre-vote is told only once."""
-    asked = [event.time for event in events if event.node == win.node and _starts_asking(event)]
+    asked = [event.time for event in events if event.node == win.node and starts_pre_vote(event)]
     oldest = max(asked, default=win.time) - AGE_MAX_S
     told: list[Event] = []
     askers: set[tuple[str, int]] = set()
-    for event in events:
-        is_late_vote = event.term <= last_term and event.data.get("what") == "vote granted"
-        if event.kind != "election" or event.time < oldest or is_late_vote or not _predicate(event):
+    of_elections = [
+        event
+        for event in events
+        if event.kind == "election" and not (event.term <= last_term and event.data.get("what") == "vote granted")
+    ]
+    has_candidate = False
+    for event in without_earlier_attempts(of_elections, win.term):
+        # The cards already show votes by then, so a step about noticing would lag behind them.
+        notices_late = has_candidate and new_role(event) == "follower" and event.data.get("rule") == "dial-refused"
+        if event.time < oldest or notices_late or not _predicate(event):
             continue
-        if _starts_asking(event):
+        has_candidate |= new_role(event) == "candidate"
+        if starts_pre_vote(event):
             if (event.node, event.term) in askers:
                 continue
             askers.add((event.node, event.term))
         told.append(event)
     return told
-
-
-def _starts_asking(event: Event) -> bool:
-    return new_role(event) == "pre-candidate" or event.data.get("what") == "pre-vote asked again"
 
 
 def _is_answer(event: Event) -> bool:
@@ -97,7 +120,7 @@ def _merge_alike(events: Sequence[Event]) -> list[Step]:
 def _predicate(event: Event) -> str:
     """Say what the node did, in words that also suit several nodes. Return "" for an event that is left out."""
     data, to = event.data, event.data.get("to")
-    if _starts_asking(event):
+    if starts_pre_vote(event):
         return f"asked who would vote for it: {describe_reason(event)}"
     match new_role(event) or data.get("what") or data.get("milestone"):
         case "follower" if data.get("rule") == "dial-refused":

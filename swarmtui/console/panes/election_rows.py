@@ -14,6 +14,7 @@ from collections.abc import Iterable, Iterator, Sequence
 import attrs
 
 from swarmtui.console.panes.sequence_diagram import Row
+from swarmtui.explain.campaigns import without_earlier_attempts
 from swarmtui.explain.elections import describe_reason, new_role
 from swarmtui.explain.explanation import join_names, natural_order
 from swarmtui.explain.faults import is_dropped
@@ -49,7 +50,11 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
         is_lost = step in ANSWERS and "to" in data and is_dropped(event.node, data["to"], event.time, faults)
         terms[term].append(attrs.evolve(event, data={**data, "dropped": True}) if is_lost else event)
     contested = (*PRE_VOTE_STARTS, *ANSWERS, "candidate", "leader")
-    return {term: terms[term] for term in sorted(terms) if any(_election_step(one) in contested for one in terms[term])}
+    return {
+        term: without_earlier_attempts(terms[term], term, terms.get(term - 1, ()))
+        for term in sorted(terms)
+        if any(_election_step(one) in contested for one in terms[term])
+    }
 
 
 def participants(events: Sequence[Event]) -> list[str]:

@@ -1,0 +1,56 @@
+"""Tells the events of an election from earlier pre-votes that led nowhere.
+
+A pre-vote does not raise the term. So a node that was cut off an hour ago asked about the same term as today's winner.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+
+from swarmtui.explain.elections import new_role
+from swarmtui.objects.events import Event
+
+
+def starts_pre_vote(event: Event) -> bool:
+    return new_role(event) == "pre-candidate" or event.data.get("what") == "pre-vote asked again"
+
+
+def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequence[Event] = ()) -> list[Event]:
+    """Return the events, which are in time order, without the attempts that played no part in the election for `term`.
+
+    Those are the attempts of a node that went back to an older leader, as `events` or `before` report, and the earlier
+    ones of a node that reached none of the voters. If nothing else was attempted, all events are returned.
+    """
+    gave_up = {
+        event.node: event.time
+        for event in (*before, *events)
+        if event.data.get("rule") == "leader-heard" and event.term < term
+    }
+    asking: set[str] = set()
+    kept = []
+    for event in events:
+        if event.time <= gave_up.get(event.node, -math.inf):
+            continue
+        if starts_pre_vote(event):
+            asking.add(event.node)
+        asker = _asker(event)
+        if asker in asking or asker not in gave_up:  # an answer can be later than the end of its attempt
+            kept.append(event)
+    involved = _involved_nodes(kept)
+    began = next((event.time for event in kept if event.node in involved), -math.inf)
+    kept = [event for event in kept if event.time >= began or not _asker(event)]
+    return kept if involved or asking else list(events)
+
+
+def _asker(event: Event) -> str:
+    """Return the node whose pre-vote this event starts or answers, or "" for any other event."""
+    is_pre_vote = starts_pre_vote(event) or str(event.data.get("what")).startswith("pre-vote")
+    return str(event.data.get("to", event.node)) if is_pre_vote else ""
+
+
+def _involved_nodes(events: Sequence[Event]) -> set[str]:
+    """Return the candidates, and the nodes that answered one of them or were answered by one."""
+    candidates = {event.node for event in events if new_role(event) in ("candidate", "leader")}
+    pairs = ({event.node, event.data["to"]} for event in events if "to" in event.data)
+    return candidates.union(*(pair for pair in pairs if pair & candidates))
