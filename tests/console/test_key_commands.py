@@ -29,3 +29,9 @@ def test_a_demotion_that_loses_the_quorum_asks_for_confirmation_with_the_reason(
     question = confirmation_for(Invocation(("node", "demote", "n1")), effect, observed.picture())
     assert question is not None
     assert question.lines == (effect.text,)
+
+
+def test_a_question_about_a_command_without_arguments_has_no_stray_space(observed) -> None:
+    question = confirmation_for(Invocation(("heal",)), Effect(""), observed.picture(), held_at="12:00:00")
+    assert question is not None
+    assert question.title == "Heal?"

@@ -179,7 +179,7 @@ def confirmation_for(
     if not effect.needs_confirmation and not held_at:
         return None
     verb = verb or invocation.words[0]
-    names = " ".join(invocation.words[1:])
+    title = " ".join([invocation.words[0].capitalize(), *invocation.words[1:]])
     lines: list[str] = []
     if held_at:
         lines.append(f"The view shows {held_at}; this returns to the live view and acts on the current cluster.")
@@ -202,7 +202,7 @@ def confirmation_for(
     way_back = UNDO.get(invocation.words[0], undo) or "not possible"
     if verb == "stop" and all(map(picture.service, invocation.words[1:])):
         way_back = "R starts it again"
-    return Question(f"{invocation.words[0].capitalize()} {names}?", verb, tuple(lines), way_back, invocation)
+    return Question(f"{title}?", verb, tuple(lines), way_back, invocation)
 
 
 def _describe_last_replica_losses(effect: Effect) -> Iterator[str]:
