@@ -5,14 +5,18 @@ from __future__ import annotations
 import attrs
 import pytest
 
+from swarmtui.console.model.fold import ROLLBACK_SHOWN_S
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.observations import EventSeen, HostSeen, NodeLost
+from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, NodeLost, RecordsSeen
 from swarmtui.console.panes.story import Story
 from swarmtui.console.view import View
 from swarmtui.host.fault_events import fault_events
 from swarmtui.host.faults import FaultKind, FaultTable
 from swarmtui.objects.events import Event
+from swarmtui.objects.records import Service, UpdateStatus
+from swarmtui.objects.states import UpdateState
 from swarmtui.wire.host_calls import Power
+from swarmtui.wire.node_calls import RecordsChanged
 from tests.console.test_service_faults import CUT
 from tests.console.test_timeline import stream_of, timeline_of
 
@@ -115,3 +119,39 @@ def test_a_node_that_down_has_stopped_has_the_time_of_the_stop(observed) -> None
     observed.cluster.emit(NodeLost("n2", "connection refused", refused=True))
     node = observed.picture().node("n2")
     assert (node.condition, node.since) == (NodeCondition.STOPPED, observed.now)
+
+
+def test_the_row_of_a_rollback_stays_as_it_was_written(observed) -> None:
+    web = next(one for one in observed.model.records.records_of(Service) if one.name == "web")
+    began = observed.now
+
+    def store(**changes) -> None:
+        change = RecordsChanged(observed.model.records.index + 1, False, (attrs.evolve(web, **changes),))
+        observed.cluster.emit(RecordsSeen("n5", change))
+
+    store(update_status=UpdateStatus(UpdateState.ROLLBACK_STARTED, began))
+    done = UpdateStatus(UpdateState.ROLLBACK_COMPLETED, began, began)
+    store(update_status=done)
+    row = observed.picture().banner
+    assert (row.since, row.parts[0][:23]) == (began, "web: rollback completed")
+    other_spec = next(one.spec for one in observed.model.records.records_of(Service) if one.name == "ticker")
+    changed = attrs.evolve(web.spec, task_template=other_spec.task_template)
+    for status in (done, UpdateStatus(UpdateState.UPDATING, began + 1), None):
+        store(spec=changed, update_status=status)
+        assert observed.picture().banner == row
+    observed.cluster.step(ROLLBACK_SHOWN_S + 1)
+    assert observed.picture().earlier == (row,)
+
+
+def test_the_last_words_of_a_killed_leader_do_not_revive_it(observed) -> None:
+    observed.cluster.step(1)
+    cluster, last = observed.cluster, observed.model.nodes["n1"].mark
+    cluster.nodes["n1"].power, cluster.nodes["n1"].power_since = Power.KILLED, observed.now
+    cluster.emit_host_report()  # the host reports a kill before it sends the signal
+    cluster.now += 0.01
+    cluster.emit(MarkSeen("n1", attrs.evolve(last, time=cluster.now)))
+    assert observed.picture().node("n1").condition is NodeCondition.KILLED
+    cluster.emit(NodeLost("n1", "connection refused", refused=True))
+    cluster.now += 1
+    cluster.emit(MarkSeen("n1", attrs.evolve(last, time=cluster.now, raft_role="follower")))
+    assert observed.picture().node("n1").condition is NodeCondition.FOLLOWER

@@ -161,6 +161,8 @@ class NodeKnowledge:
             return None
         heard_later = self.link is LinkState.LINKED and self.heard_at is not None and self.heard_at > self.power_at
         was_in_flight = self.mark is not None and self.mark.time < self.power.since
+        # A kill is reported before the signal arrives. Only a new connection shows that the node runs again.
+        was_in_flight |= condition is NodeCondition.KILLED and self.link_since < self.power.since
         return None if heard_later and not was_in_flight else condition
 
     def outage_began_at(self, condition: NodeCondition) -> float | None:
