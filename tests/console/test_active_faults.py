@@ -73,7 +73,9 @@ def test_a_paused_task_that_died_with_its_node_is_no_fault(observed) -> None:
 def test_the_key_bar_says_how_to_resume(ui) -> None:
     async def scene(app, cluster, pilot):
         pause(cluster, "web.2")
-        assert (await lines_after(app, cluster, pilot))[-1].startswith(" : resume web.2 ")
+        *above, key_bar = await lines_after(app, cluster, pilot)
+        assert key_bar.startswith(" : resume web.2 ")
+        assert not [line for line in above if "press P" in line]
         await pilot.press("2", "end")
         assert (await lines_after(app, cluster, pilot))[-1].startswith(" P resume web ")
 

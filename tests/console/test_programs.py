@@ -4,11 +4,13 @@ import attrs
 import pytest
 
 from swarmtui.console.model.exit_marks import Mark, marks_of
-from swarmtui.console.model.observations import TaskUsage, UsageSeen
+from swarmtui.console.model.observations import EventSeen, TaskUsage, UsageSeen
 from swarmtui.console.model.output_book import OutputBook
 from swarmtui.console.model.services import Override
 from swarmtui.console.panes.program_list import state_text
+from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState
+from swarmtui.util.durations import clock_text
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.driver import press, wait_for_text
 
@@ -103,7 +105,7 @@ def test_every_end_of_a_task_has_a_mark(observed, changes, text):
 
 def test_a_restart_is_marked_above_the_first_line_of_the_new_task(observed):
     old = attrs.evolve(observed.picture().tasks[0], state=TaskState.FAILED, exit_code=1, since=2.0, past=True)
-    new = attrs.evolve(old, id="new", state=TaskState.RUNNING, exit_code=None, since=5.0, past=False)
+    new = attrs.evolve(old, id="new", state=TaskState.RUNNING, exit_code=None, since=5.0, started_at=5.0, past=False)
     book = OutputBook()
     for mark in marks_of([new, old]) * 2:
         book.add_mark(mark)
@@ -130,3 +132,32 @@ def test_a_procfile_port_is_shown_only_if_something_listens_on_it(observed, is_c
     if is_closed is not None:
         observed.cluster.emit(UsageSeen((TaskUsage(task.id, 0.0, 0, is_closed),)))
     assert state_text(service, observed.picture()) == text
+
+
+def test_a_restart_has_the_time_of_the_start_or_none(ui):
+    async def scene(app, cluster, pilot):
+        lost, ended = (task for task in cluster.tasks.values() if task.name in ("web.2", "web.3"))
+        for task in (lost, ended):
+            cluster.tasks[task.id] = attrs.evolve(task, restarts=1)
+        cluster.step(30)
+        cluster.change(cluster.tasks[ended.id], TaskState.FAILED, exit_code=1)
+        cluster.apply_command("kill", app.state.live_picture().task(lost.id).node)
+        await press(app, pilot, "v")
+        output, started = app.main_screen.output_view, clock_text(lost.status.timestamp, utc=app.state.utc)
+        rows = [output.row_fields(position) for position in range(output.count)]
+        times = {label.partition("@")[0]: time.strip() for time, label, text in rows[::-1] if text == "restarted"}
+        assert (times[lost.name], times[ended.name]) == (started, "")
+
+    ui(scene)
+
+
+def test_the_line_under_the_header_is_no_older_than_a_crash(ui):
+    async def scene(app, cluster, pilot):
+        data = {"signal": "resume", "task": "web.1"}
+        cluster.emit(EventSeen(Event(cluster.now, "n1", 1, "fault", "", object="task0008", data=data)))
+        assert "web.1 resumed" in await press(app, pilot, "v")
+        cluster.step(5)
+        crash(cluster, "flaky")
+        assert "web.1 resumed" not in await press(app, pilot)
+
+    ui(scene)

@@ -12,13 +12,17 @@ from swarmtui.objects.states import TaskState
 
 @attrs.frozen
 class Mark:
-    """A line about a task, drawn in the style `ink`. If it `is_start`, it belongs above all output of the task."""
+    """A line about a task, drawn in the style `ink`. If it `is_start`, it belongs above all output of the task.
+
+    Unless it `has_time`, its `time` only gives it a place among the lines.
+    """
 
     task_id: str
     time: float
     text: str
     ink: str
     is_start: bool = False
+    has_time: bool = True
 
 
 def marks_of(tasks: Sequence[TaskRow]) -> list[Mark]:
@@ -27,8 +31,9 @@ def marks_of(tasks: Sequence[TaskRow]) -> list[Mark]:
     marks = []
     for task in tasks:
         is_restart = task.restarts or task.id != oldest[task.name]
-        if is_restart and task.since and task.state is not TaskState.REJECTED:
-            marks.append(Mark(task.id, task.since, "restarted", "good", is_start=True))
+        if is_restart and task.state is not TaskState.REJECTED:
+            time = task.started_at or task.since
+            marks.append(Mark(task.id, time, "restarted", "good", is_start=True, has_time=bool(task.started_at)))
         if ending := _ending(task):
             marks.append(Mark(task.id, task.since, *ending))
     return marks

@@ -27,6 +27,7 @@ class OutputRow:
     error: bool  # whether it came from standard error
     coloured: str = ""  # the text with its colour sequences, if it has any
     mark_ink: str = ""  # the style of a line that marks an exit or restart; "" for the task's own lines
+    has_time: bool = True  # False if `time` only orders the row
 
 
 class OutputBook:
@@ -76,7 +77,8 @@ class OutputBook:
         if (mark.task_id, mark.is_start) in self._marked or self._is_cleared(mark.task_id, mark.time):
             return
         self._marked.add((mark.task_id, mark.is_start))
-        row = OutputRow(mark.time, *self._label_of(mark.task_id), one_line(mark.text), False, mark_ink=mark.ink)
+        label, ink = self._label_of(mark.task_id)
+        row = OutputRow(mark.time, label, ink, one_line(mark.text), False, mark_ink=mark.ink, has_time=mark.has_time)
         if mark.is_start:
             self._starts[mark.task_id] = row
         self._insert(row)

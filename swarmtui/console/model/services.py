@@ -125,6 +125,7 @@ class TaskRow:
     exit_code: int | None = None
     brief_error: str = ""
     is_paused_alone: bool = False  # paused by a command that named the task or its service, and not its node
+    started_at: float = 0.0  # 0 once it has ended, because its record then keeps only the time of the end
 
     @property
     def address(self) -> str:
@@ -254,6 +255,7 @@ def task_rows(
                     state=task.status.state,
                     desired=task.desired_state,
                     since=since,
+                    started_at=0.0 if task.status.state.is_terminal else task.status.timestamp,
                     pid=task.status.pid,
                     port=slot_port(task.spec, task.slot) or task.status.port,
                     error=task.status.error,

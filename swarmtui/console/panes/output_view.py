@@ -84,7 +84,10 @@ class OutputView(StreamPane):
 
     def row_fields(self, position: int) -> tuple[str, ...]:
         row = self.rows[position][0]
-        return clock_text(row.time, utc=self._utc), row.label, row.text
+        return self._time_text(row), row.label, row.text
+
+    def _time_text(self, row: OutputRow) -> str:
+        return clock_text(row.time, utc=self._utc) if row.has_time else " " * len("12:01:07")
 
     def searched_fields(self, position: int) -> tuple[str, ...]:
         return _columns(self.rows[position][0])
@@ -154,7 +157,7 @@ class OutputView(StreamPane):
             pen.write(*self.cursor_marker(position))
         if number and position != self.top:
             return pen.move_to(self._prefix_width).write_spans(spans).line()
-        pen.move_to(1).write(f"{clock_text(row.time, utc=self._utc)} " * self._shows_time, "quiet")
+        pen.move_to(1).write(f"{self._time_text(row)} " * self._shows_time, "quiet")
         pen.write(fit_name(row.label, self._labels), service_ink(row.ink))
         return pen.write("· " if row.error else "  ", "faint").write_spans(spans).line()
 

@@ -13,11 +13,13 @@ from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.retelling_rows import retelling_rows
 from swarmtui.console.view import View
 from swarmtui.health.faults import ActiveFault
+from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import clock_text, format_age
 
 FRAMED_ROWS_MIN = 4
 NOTICE_ROWS_MAX = 2
 WARNING_ROWS_MAX = 5
+OWN_EXIT_S = 2.0  # an exit this soon after a row is taken to be its consequence
 TIME_WIDTH = len(" 12:01:07  ")
 BANNER_INKS = {"good": "", "warn": "warn", "bad": "error"}
 
@@ -39,7 +41,7 @@ class Story(FramedPane):
             rows = retelling_rows(view.retelling, width - FRAME_CELLS, height - FRAME_CELLS)
             return self.draw_framed(rows, (width, height), "What happened")
         if height < FRAMED_ROWS_MIN:
-            return self.rows(view, width, height)
+            return self.rows(view, width, height, is_notice=True)
         room = height - FRAME_CELLS - bool(self.hint)
         rows = self.rows(view, width - FRAME_CELLS, room)
         earlier = [banner for banner in reversed(view.picture.earlier) if self._is_shown(banner, view)]
@@ -52,12 +54,14 @@ class Story(FramedPane):
             rows += [()] * (len(rows) < room and (bool(rows) or room > 1)) + [self.hint]
         return self.draw_framed(rows or [((" nothing yet", "quiet"),)], (width, height), "What happened")
 
-    def rows(self, view: View, width: int, room: int) -> list[Line]:
+    def rows(self, view: View, width: int, room: int, *, is_notice: bool = False) -> list[Line]:
         picture = view.picture
         if picture.connection is not Connection.LIVE:
             glyph, ink, parts = _connection_notice(view)
             return _draw_paragraph(glyph, list(map(one_line, parts)), ink, width, room)
         banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
+        if is_notice and banner is not None and _is_older_than_a_crash(banner, picture):
+            banner = None
         faults = _active_faults(picture, banner)
         if banner is not None and _has_fault_row(banner, picture):
             banner = None
@@ -73,7 +77,7 @@ class Story(FramedPane):
         """Return the height needed when shown as a notice above the other panes, including any frame."""
         if view.picture.has_warnings or any(task.waits_for_volume for task in view.picture.tasks):
             return max(FRAMED_ROWS_MIN, len(self.rows(view, width - FRAME_CELLS, WARNING_ROWS_MAX)) + FRAME_CELLS)
-        return len(self.rows(view, width, NOTICE_ROWS_MAX))
+        return len(self.rows(view, width, NOTICE_ROWS_MAX, is_notice=True))
 
     def _is_shown(self, banner: Banner, view: View) -> bool:
         return banner.since > self._dismissed_since or (view.time is not None and view.time.is_past)
@@ -118,6 +122,14 @@ def _connection_notice(view: View) -> tuple[str, str, list[str]]:
     return "?", "quiet", ["connecting", picture.connection_reason or "no node has responded yet"]
 
 
+def _is_older_than_a_crash(banner: Banner, picture: Picture) -> bool:
+    """Whether a task crashed after this finished row. Right below the header, the row would read as the cause."""
+    if not banner.settled or banner.faults:
+        return False
+    after = banner.since + OWN_EXIT_S
+    return any(task.exit_code and task.state is TaskState.FAILED and task.since > after for task in picture.tasks)
+
+
 def _active_faults(picture: Picture, banner: Banner | None) -> list[ActiveFault]:
     """Return the active faults that the cards and the banner do not fully describe."""
     told = () if banner is None else banner.faults
@@ -158,8 +170,6 @@ def _fault_rows(faults: Sequence[ActiveFault], view: View, width: int, room: int
 
 def _fault_row(fault: ActiveFault, view: View, width: int, unshown_warnings: int) -> Line:
     notes = [(f"; {fault.held} connection{'s' * (fault.held > 1)} held", "quiet")] if fault.held else []
-    if fault.task:
-        notes.append((f"; select it and press P, or type :resume {one_line(fault.task)}", "quiet"))
     if fault.until:
         notes.append((f"; ends in {format_age(fault.until - view.now)}", "quiet"))
     if unshown_warnings:
