@@ -37,12 +37,14 @@ def client_rows(
 
 def _values_row(key: str, values: NodeValues, managers: Sequence[str], width: int) -> Line:
     pen = start_labelled_line(shorten(one_line(key), KEY_LETTERS_MAX), width)
+    has_old_value = False
     for name in managers:
         value = values.get(name, key)
-        text, ink = (value.text, "strong") if value.is_current else (f"{value.text}?", "quiet")
+        is_old = bool(value.text) and not value.is_current
+        has_old_value |= is_old
+        text, ink = (value.text or "unknown") + "?" * is_old, "strong" if value.is_current else "quiet"
         pen.write(f"{name}: ", "quiet").write(one_line(text), ink).skip(2)
-    is_current = all(values.get(name, key).is_current for name in managers)
-    return pen.write_right([] if is_current else [("? = last seen ", "quiet")]).line()
+    return pen.write_right([("? = last seen ", "quiet")] if has_old_value else []).line()
 
 
 def _request_line(request: Request, earlier: Sequence[Request]) -> Line:
