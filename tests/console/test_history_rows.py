@@ -8,6 +8,7 @@ import pytest
 from swarmtui.console.model.fold import ROLLBACK_SHOWN_S
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, NodeLost, RecordsSeen
+from swarmtui.console.panes.node_cards import build_card
 from swarmtui.console.panes.story import Story
 from swarmtui.console.view import View
 from swarmtui.host.fault_events import fault_events
@@ -155,3 +156,14 @@ def test_the_last_words_of_a_killed_leader_do_not_revive_it(observed) -> None:
     cluster.now += 1
     cluster.emit(MarkSeen("n1", attrs.evolve(last, time=cluster.now, raft_role="follower")))
     assert observed.picture().node("n1").condition is NodeCondition.FOLLOWER
+
+
+@pytest.mark.parametrize("voters_now", [("n1", "n2", "n4", "n5"), ("n1", "n2", "n3", "n4", "n5", "n6")])
+def test_the_votes_that_a_leader_won_do_not_change_with_the_voters(observed, voters_now) -> None:
+    won = {"role": "leader", "votes": ["n1", "n2", "n4"], "voters": ["n1", "n2", "n3", "n4", "n5"]}
+    for node, data in (("n3", {"what": "vote granted", "to": "n1"}), ("n1", won)):
+        observed.cluster.emit(EventSeen(Event(observed.now, node, 900, "election", "", 7, data=data)))
+    for name in ("n3", "n5"):  # a demoted manager reports no vote
+        observed.cluster.emit(MarkSeen(name, attrs.evolve(observed.model.nodes[name].mark, vote="")))
+    picture = attrs.evolve(observed.picture(), voters=voters_now)
+    assert build_card(picture.node("n1"), picture, (20, 1), is_selected=False).votes == (True, True, True, True, False)

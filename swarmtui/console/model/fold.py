@@ -212,9 +212,10 @@ class Model:
         if condition is not None and (known := self._node(event.node)) is not None:
             known.lane.backfill(event.time, condition, event.term)
         if condition is NodeCondition.LEADER:
-            self.leaderships.record_leader(event.node, event.term, event.time).votes = tuple(
-                event.data.get("votes", ())
-            )
+            span = self.leaderships.record_leader(event.node, event.term, event.time)
+            span.votes, span.voters = tuple(event.data.get("votes", ())), tuple(event.data.get("voters", ()))
+        elif event.kind == "election" and event.data.get("what") == "vote granted" and "to" in event.data:
+            self.leaderships.record_vote(event.node, event.data["to"], event.term)
         elif event.kind == "raft" and event.data.get("milestone") == "leading":
             self.leaderships.record_write(event.term, event.time)
         self.incidents.apply_event(event, lambda: self.state(now))

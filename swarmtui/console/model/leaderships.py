@@ -16,6 +16,7 @@ class LeadershipSpan:
     """One term's leader, and the `votes` known to have elected it.
 
     `base` is the highest known commit index at the start of the term. `wrote_at` is when the leader first committed.
+    `voters` are those who could vote in its election, if that was reported.
     """
 
     name: str
@@ -24,6 +25,7 @@ class LeadershipSpan:
     base: int
     wrote_at: float | None = None
     votes: tuple[str, ...] = ()
+    voters: tuple[str, ...] = ()
 
 
 class Leaderships:
@@ -32,6 +34,7 @@ class Leaderships:
     def __init__(self) -> None:
         self._leaderships: dict[int, LeadershipSpan] = {}
         self._commit = 0
+        self._votes: dict[int, dict[str, str]] = {}  # by term and voter; includes those that came after the win
 
     def record_commit(self, commit: int) -> None:
         self._commit = max(self._commit, commit)
@@ -55,9 +58,19 @@ class Leaderships:
         if span.wrote_at is None or moment < span.wrote_at:
             span.wrote_at = moment
 
+    def record_vote(self, voter: str, candidate: str, term: int) -> None:
+        self._votes.setdefault(term, {})[voter] = candidate
+        if len(self._votes) > LEADERSHIPS_MAX:
+            del self._votes[min(self._votes)]
+
     def votes_for(self, name: str, term: int) -> tuple[str, ...]:
         span = self._leaderships.get(term)
-        return span.votes if span is not None and span.name == name else ()
+        granted = (voter for voter, candidate in self._votes.get(term, {}).items() if candidate == name)
+        return (*span.votes, *granted) if span is not None and span.name == name else ()
+
+    def voters_in(self, term: int) -> tuple[str, ...]:
+        span = self._leaderships.get(term)
+        return () if span is None else span.voters
 
     def last_before(self, moment: float) -> LeadershipSpan | None:
         earlier = [span for span in self._leaderships.values() if span.led_at < moment]

@@ -42,6 +42,7 @@ def _node_row(
         last=mark.last if mark else 0,
         reached=situation.voters_reached_by(node) if node.is_manager and mark else frozenset(),
         votes=_votes(node, situation, leaderships) if condition in ELECTED else frozenset(),
+        electorate=leaderships.voters_in(node.term) if condition is NodeCondition.LEADER else (),
         timer=node.election_timer(situation.now) if condition.is_responding else None,
         availability=node.availability,
         cut_off=node.name in situation.cut_off_nodes,

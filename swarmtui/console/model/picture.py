@@ -43,6 +43,7 @@ class NodeRow:
     last: int
     reached: frozenset[str]
     votes: frozenset[str]
+    electorate: tuple[str, ...]  # for a leader, the voters at the time of its election; empty if unknown
     timer: tuple[float, float] | None
     availability: Availability
     cut_off: bool

@@ -52,7 +52,7 @@ def build_card(node: NodeRow, picture: Picture, room: tuple[int, int], *, is_sel
         role=_role_text(node, standing),
         term=node.term if node.is_manager else 0,
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
-        votes=tuple(name in node.votes for name in picture.voters) if node.votes else (),
+        votes=tuple(name in node.votes for name in node.electorate or picture.voters) if node.votes else (),
         note=_status_note(node, picture),
         tasks=_card_task_spans(node, picture, *room),
         follows="" if source is None else one_line(source.name),
@@ -85,7 +85,7 @@ def _status_note(node: NodeRow, picture: Picture) -> Span | None:
     is_asking = node.condition is NodeCondition.PRE_CANDIDATE  # being cut off is why it asks in vain
     if node.cut_off and (len(picture.sides) == 1 or not node.is_manager or is_asking):
         return "cut off", "bad"
-    votes = node.votes.intersection(picture.voters)  # count only the current voters
+    votes = node.votes.intersection(node.electorate or picture.voters)
     if node.condition is NodeCondition.LEADER and len(votes) < picture.quorum.needed:
         return f"hears {len(node.reached)}/{len(picture.voters)}", "quiet"
     return ("has no vote", "quiet") if node.condition is NodeCondition.WORKER else None
