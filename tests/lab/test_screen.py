@@ -5,10 +5,11 @@ import random
 from pathlib import Path
 
 import pytest
+from textual.widgets import OptionList
 
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.lab.run import Run
-from swarmtui.lab.screen.app import LabApp
+from swarmtui.lab.screen.app import LabApp, LabScreen
 from swarmtui.lab.screen.keys import KEYS
 from swarmtui.lab.script import Script, find_script
 
@@ -105,5 +106,17 @@ def test_a_dialog_survives_the_narrowest_windows(key):
             await pilot.resize_terminal(width, 24)
             await pilot.pause()
         assert "esc" in screen_text(app)
+
+    drive(Script(), user)
+
+
+def test_two_choices_that_arrive_together_close_a_menu_once():
+    async def user(app, pilot):
+        await pilot.press("m")
+        options = app.screen.query_one(OptionList)
+        options.action_select()
+        options.action_select()
+        await pilot.pause()
+        assert isinstance(app.screen, LabScreen)
 
     drive(Script(), user)

@@ -7,6 +7,7 @@ from typing import TypeVar
 
 from rich.segment import Segment
 from rich.style import Style
+from textual.await_complete import AwaitComplete
 from textual.color import Color
 from textual.filter import LineFilter
 from textual.geometry import Region
@@ -20,6 +21,10 @@ T = TypeVar("T")
 
 class Dialog(SteadyModalScreen[T]):
     """A modal screen that caches the dimmed background. Textual's own dimming takes half of a key press's time."""
+
+    def dismiss(self, result: T | None = None) -> AwaitComplete:
+        """Close the dialog, unless it is closed already: two keys or clicks can both be on their way to it."""
+        return super().dismiss(result) if self.is_active else AwaitComplete()
 
     def render_lines(self, crop: Region) -> list[Strip]:
         shade, stack = self.styles.background, self.app.screen_stack
