@@ -166,3 +166,15 @@ def test_a_leader_that_was_killed_earlier_is_not_said_to_lead():
 def test_a_node_that_notices_during_the_vote_gets_no_step():
     events = [*failover("n3", "n4"), at(120.45, became("n5", Role.FOLLOWER, CLOSED, term=6))]
     assert [step.time for step in election_steps(events)] == [120, 120.1, 120.2, 120.3, 120.4, 120.5]
+
+
+def test_a_late_refusal_belongs_to_the_election_before():
+    late = at(110.1, narrated("n5", "vote refused", Why("voted", vote="n4", mine=6), 6, to="n1"))
+    steps = election_steps([at(110, CUT_OFF[0]), late, *failover("n3", "n4")])
+    assert [step.time for step in steps[:3]] == [119.999, 120, 120.1]
+
+
+def test_a_transfer_is_named():
+    asked = Why("transfer-asked", by="n1")
+    steps = election_steps(in_order(became("n2", Role.CANDIDATE, asked), became("n2", Role.LEADER, asked)))
+    assert steps[0].text == "n2 started term 7 and asked for votes: n1 transferred leadership to it"

@@ -17,6 +17,7 @@ from swarmtui.explain.faults import why_unreachable
 from swarmtui.objects.events import Event
 
 STEPS_MAX = 12  # split votes can repeat any number of times
+LATER_FAULTS_MAX = 3
 BEFORE_S = 0.001
 KILL_REPORT_DELAY_S = 1.0
 AGE_MAX_S = 30.0  # an older fault or attempt is not part of the election's story
@@ -45,8 +46,9 @@ def election_steps(events: Iterable[Event]) -> list[Step]:
     faults = [event for event in since if event.kind == "fault" and event.time > first.time - AGE_MAX_S]
     cause = _cause(faults, first)
     later = [Step(one.time, (), one.text) for one in faults if one.time > first.time and one is not cause]
-    steps = sorted([*_merge_alike([*campaign, *commits]), *later], key=lambda step: step.time)
+    steps = _merge_alike([*campaign, *commits])
     del steps[1 : 1 - STEPS_MAX]
+    steps = sorted([*steps, *later[-LATER_FAULTS_MAX:]], key=lambda step: step.time)
     if cause is not None:
         steps.insert(0, Step(min(cause.time, first.time - BEFORE_S), (), cause.text))
     before = steps[0].time - BEFORE_S
@@ -75,11 +77,7 @@ def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event
     oldest = max(asked, default=win.time) - AGE_MAX_S
     told: list[Event] = []
     askers: set[tuple[str, int]] = set()
-    of_elections = [
-        event
-        for event in events
-        if event.kind == "election" and not (event.term <= last_term and event.data.get("what") == "vote granted")
-    ]
+    of_elections = [event for event in events if event.kind == "election" and not _is_late_answer(event, last_term)]
     has_candidate = False
     for event in without_earlier_attempts(of_elections, win.term):
         # The cards already show votes by then, so a step about noticing would lag behind them.
@@ -93,6 +91,15 @@ def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event
             askers.add((event.node, event.term))
         told.append(event)
     return told
+
+
+def _is_late_answer(event: Event, last_term: int) -> bool:
+    """Whether the event answers a request of the election before, which was won without it."""
+    if not _is_answer(event):
+        return False
+    asked = event.data.get("asked") or event.data.get("operands", {}).get("asked")
+    is_pre_vote = str(event.data.get("what")).startswith("pre-")
+    return bool((asked or event.term + is_pre_vote) <= last_term)
 
 
 def _is_answer(event: Event) -> bool:
@@ -129,6 +136,8 @@ def _predicate(event: Event) -> str:
             return "stepped down: no majority answers"
         case "pre-vote granted":
             return f"would vote for {to}"
+        case "candidate" if data.get("rule") == "transfer-asked":
+            return f"started term {event.term} and asked for votes: {describe_reason(event)}"
         case "candidate":
             return f"started term {event.term}, voted for itself and asked for votes"
         case "vote granted":
