@@ -50,7 +50,8 @@ def format_status(
     """Format `status` as text. `advice` says how to restore a lost quorum; `waiting` describes starting services."""
     quorum = status.quorum
     leader = f", leader {status.leader}" if status.leader else ", no leader" if quorum.known else ""
-    term = f", term {status.term}" if is_local else ""
+    term = f", term {status.term}" if is_local and status.term else ""
+    is_unread = is_local and status.stale and not status.term and not status.services
     lines = [
         f"{status.name}: {headline_text(status, troubles, faults)}{leader}{term}",
         f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed: {_describe_writes(status)}",
@@ -58,7 +59,7 @@ def format_status(
     is_plain = is_local and quorum.voters == 1 and quorum.held  # hide Raft details for a single manager
     if is_plain:
         lines = [f"{status.name}: {headline_text(status, troubles, faults)}"]
-    if status.stale:
+    if status.stale and not is_unread:
         lines.append("stale: showing the last known state, which may be out of date")
     lines += [f"NOTE: {node.disk}" for node in status.nodes if node.disk]
     told = {trouble.text for trouble in troubles}
@@ -77,7 +78,7 @@ def format_status(
         words = ", ".join(map(_describe_service, status.services))
         lines.append(f"services: {words}")
     lines += [f"  {line}" for line in (*(one for one in troubles if one.kind is not Kind.TASK_PAUSED), *waiting)]
-    lines.append(f"tasks: {tasks}")
+    lines.append("tasks: not known, because no manager answers" if is_unread else f"tasks: {tasks}")
     lines += [f"fault: {fault}" for fault in status.faults]
     paused = paused_tasks(faults)
     if advice:

@@ -58,3 +58,14 @@ async def test_a_pre_vote_is_not_called_a_candidate_except_in_the_released_json_
     status = attrs.evolve(status, nodes=(status.nodes[0], asking, *status.nodes[2:]))
     assert "n2    manager  pre-vote " in format_status(status)
     assert status_json(status)["nodes"][1]["state"] == "candidate"
+
+
+async def test_status_states_no_term_and_no_tasks_if_no_manager_answers(cluster) -> None:
+    status = await cluster.status()
+    nodes = tuple(attrs.evolve(node, state="down", term=None) for node in status.nodes)
+    quorum = attrs.evolve(status.quorum, reachable=0, held=False)
+    silent = attrs.evolve(status, term=0, leader=None, quorum=quorum, stale=True, nodes=nodes, services=(), tasks={})
+    lines = format_status(silent).splitlines()
+    assert lines[0] == "dev: NO QUORUM, no leader"
+    assert lines[-1] == "tasks: not known, because no manager answers"
+    assert not [line for line in lines if "last known" in line]
