@@ -39,6 +39,11 @@ def complete_sides(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tup
     return (*named[:-1], named[-1] + rest)
 
 
+def main_side_first(sides: Iterable[frozenset[str]], voters: Collection[str]) -> list[frozenset[str]]:
+    """Order the sides by their voters, then by their nodes. Without a leader, all but the first count as cut off."""
+    return sorted(sides, key=lambda side: (-len(side.intersection(voters)), -len(side), sorted(side)))
+
+
 def largest_side_size(alive: Iterable[str], cuts: Cuts) -> int:
     """Return the largest number of live voters that any one of them can reach, including itself."""
     living = list(alive)

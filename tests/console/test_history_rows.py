@@ -167,3 +167,43 @@ def test_the_votes_that_a_leader_won_do_not_change_with_the_voters(observed, vot
         observed.cluster.emit(MarkSeen(name, attrs.evolve(observed.model.nodes[name].mark, vote="")))
     picture = attrs.evolve(observed.picture(), voters=voters_now)
     assert build_card(picture.node("n1"), picture, (20, 1), is_selected=False).votes == (True, True, True, True, False)
+
+
+@pytest.mark.parametrize(
+    "sides",
+    [
+        (("n1", "n2"), ("n3", "n4"), ("n5", "n6", "n7")),
+        (("n1", "n2", "n6"), ("n3", "n4", "n7"), ("n5",)),
+        (("n4", "n5", "n6", "n7"), ("n1", "n2", "n3")),
+    ],
+)
+def test_the_row_of_a_partition_and_the_cards_call_the_same_nodes_cut_off(observed, sides) -> None:
+    picture = partition(observed, sides)
+    cut_off = [node.name for node in picture.nodes if node.cut_off]
+    assert sorted(picture.banner.cause.removesuffix(" cut off").split()) == cut_off
+    assert not picture.sides[0].intersection(cut_off)
+
+
+def partition(observed, sides):
+    for number, side in enumerate(sides):
+        for name in side:
+            observed.cluster.nodes[name].side = number
+    whole = FaultTable(tuple(observed.cluster.nodes))
+    change_faults(observed, whole, whole.partition(sides, observed.now))
+    return observed.picture()
+
+
+def test_a_partition_without_a_majority_needs_healing_and_stops_no_task(observed) -> None:
+    text = " ".join(partition(observed, (("n1", "n2"), ("n3", "n4"), ("n5", "n6", "n7"))).banner.parts)
+    assert "no quorum" in text
+    assert "the network must heal" in text
+    assert "come back" not in text
+    assert "wait" not in text
+
+
+def test_with_every_node_killed_the_lack_of_a_quorum_is_known(observed) -> None:
+    for name in observed.cluster.nodes:
+        observed.cluster.apply_command("kill", name)
+    observed.cluster.step(1)
+    assert str(observed.picture().headline) == "NO QUORUM"
+    assert "killed → no quorum" in story(observed)

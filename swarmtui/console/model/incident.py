@@ -126,7 +126,8 @@ class Incident:
     def banner(self, situation: Situation) -> Banner:
         quorum, heading = situation.quorum, self._heading()
         leader, *steps = self._leader_steps(situation) or [""]
-        if self.has_taken_effect and (self.slots or self.bound):
+        # Tasks that are only cut off keep running, and without a leader nobody gives them up.
+        if self.has_taken_effect and (self.slots or self.bound) and (quorum.held or self.verb != CUT_OFF):
             steps.append(self._tasks_text(quorum))
         ink = "good"
         if quorum.health in (QuorumHealth.NO_QUORUM, QuorumHealth.UNKNOWN):
@@ -160,8 +161,8 @@ class Incident:
             return [minority_leader.description, minority_leader.election_forecast]
         steps = [self._leader_text(quorum), self._outage_text(situation.now, quorum)]
         if quorum.health is QuorumHealth.NO_QUORUM:
-            missing = quorum.needed - quorum.up
-            steps += [f"{missing} manager{'s' * (missing > 1)} must come back", "tasks on live nodes keep running"]
+            steps.append(_way_to_quorum(situation))
+            steps += ["tasks on live nodes keep running"] if situation.responding_nodes else []
         return list(filter(None, steps))
 
     def _leader_text(self, quorum: Quorum) -> str:
@@ -201,6 +202,14 @@ class Incident:
     def _is_settled(self, situation: Situation) -> bool:
         has_outcome = bool(self.kept_leader) or self.writes_after_s is not None
         return self.has_taken_effect and has_outcome and situation.quorum.held and len(self.moved) == len(self.slots)
+
+
+def _way_to_quorum(situation: Situation) -> str:
+    quorum = situation.quorum
+    if len(situation.responding_nodes.intersection(situation.voters)) >= quorum.needed:
+        return "the network must heal"
+    missing = quorum.needed - quorum.up
+    return f"{missing} manager{'s' * (missing > 1)} must come back"
 
 
 def _task_count_text(tasks: int) -> str:

@@ -32,6 +32,7 @@ from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
 from swarmtui.console.model.story_book import StoryBook
 from swarmtui.explain.faults import POWER_STATES
+from swarmtui.health.partitions import main_side_first
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.objects.events import Event
 from swarmtui.wire.host_calls import HostReport
@@ -306,9 +307,10 @@ class Incidents:
 def _incident_of(fault: FaultChange, situation: Situation) -> Incident:
     opened = Incident(fault.time, POWER_STATES.get(fault.kind, ""), fault.nodes, (fault.id,), command_id=fault.order)
     if fault.kind == "partition":
-        smaller = frozenset[str]().union(*sorted(fault.sides, key=len)[:-1])
+        _, *others = main_side_first(fault.sides or situation.partition_sides, situation.voters)
+        cut_off = frozenset[str]().union(*others)
         opened.verb = incident.CUT_OFF
-        opened.nodes = tuple(name for name in fault.nodes if name in smaller) or situation.smaller_side or fault.nodes
+        opened.nodes = tuple(name for name in fault.nodes if name in cut_off) or fault.nodes
     elif not opened.verb:
         opened.subject = fault.text  # as typed, which gives the direction and the amounts
     return opened

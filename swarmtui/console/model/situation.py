@@ -8,7 +8,7 @@ from functools import cached_property
 
 import attrs
 
-from swarmtui.console.model.node_book import NodeKnowledge
+from swarmtui.console.model.node_book import CONDITION_OF_POWER, NodeKnowledge
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Connection, Leadership
 from swarmtui.console.model.services import Outages
@@ -228,7 +228,14 @@ class Situation:
         known = living < needed or (answering >= needed and not self.unobserved_leader)
         campaigning = (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
         asks = any(one in campaigning for one in self.direct_conditions.values())
-        return Quorum(len(self.voters), answering, held=False, known=known and answering > 0, has_candidate=asks)
+        known = known and (answering > 0 or self._host_reports_all_voters_off())
+        return Quorum(len(self.voters), answering, held=False, known=known, has_candidate=asks)
+
+    def _host_reports_all_voters_off(self) -> bool:
+        """Whether faults have hit every voter. Nodes that await their start, or that `down` stopped, do not count."""
+        conditions = {self.direct_conditions.get(name) for name in self.voters}
+        has_run = conditions != {NodeCondition.STOPPED} or any(node.heard_at for node in self.nodes.values())
+        return not self.is_down and has_run and conditions.issubset(CONDITION_OF_POWER.values())
 
     @cached_property
     def unobserved_leader(self) -> str:
@@ -247,30 +254,26 @@ class Situation:
 
     @cached_property
     def cut_off_nodes(self) -> frozenset[str]:
-        """The nodes that link faults separate from the leader or, without a leader, from the largest side."""
+        """The nodes that link faults separate from the leader or, without a leader, from the main side."""
         if not self.cut_pairs:
             return frozenset()
         if self.leader is not None:
-            centre = self.leader.name
+            centres = [self.leader.name]
         else:
-            managers = [name for name, node in self.nodes.items() if node.is_manager]
-            centre = max(managers or list(self.nodes), key=lambda name: len(self._reachable_from(name)))
-        return frozenset(name for name in self.nodes if frozenset((name, centre)) in self.cut_pairs)
+            centres = [name for name, node in self.nodes.items() if node.is_manager] or list(self.nodes)
+        reached = (frozenset(self._reachable_from(name)) for name in centres)
+        return frozenset(self.nodes) - partitions.main_side_first(reached, self.voters)[0]
 
     @cached_property
     def partition_sides(self) -> tuple[frozenset[str], ...]:
-        """The groups of nodes between which every link is cut, the largest first."""
+        """The groups of nodes between which every link is cut, the main side first."""
         if not self.cut_pairs:
             return (frozenset(self.nodes),)
         sides: list[frozenset[str]] = []
         for name in self.nodes:
             side = frozenset(self._reachable_from(name))
             sides = [*(other for other in sides if not other & side), side.union(*(one for one in sides if one & side))]
-        return tuple(sorted(sides, key=lambda side: (-len(side.intersection(self.voters)), min(side))))
-
-    @property
-    def smaller_side(self) -> tuple[str, ...]:
-        return min((self._reachable_from(name) for name in self.nodes), key=len, default=())
+        return tuple(partitions.main_side_first(sides, self.voters))
 
     def _reachable_from(self, name: str) -> tuple[str, ...]:
         return tuple(other for other in self.nodes if frozenset((name, other)) not in self.cut_pairs)

@@ -56,7 +56,9 @@ class Story(FramedPane):
 
     def rows(self, view: View, width: int, room: int, *, is_notice: bool = False) -> list[Line]:
         picture = view.picture
-        if picture.connection is not Connection.LIVE:
+        # If faults have stopped every node, the host still tells their story.
+        is_told_by_host = picture.host_answers and picture.can_heal and picture.quorum.health.stops_writes
+        if picture.connection is not Connection.LIVE and not is_told_by_host:
             glyph, ink, parts = _connection_notice(view)
             return _draw_paragraph(glyph, list(map(one_line, parts)), ink, width, room)
         banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
