@@ -35,3 +35,10 @@ def test_a_question_about_a_command_without_arguments_has_no_stray_space(observe
     question = confirmation_for(Invocation(("heal",)), Effect(""), observed.picture(), held_at="12:00:00")
     assert question is not None
     assert question.title == "Heal?"
+
+
+def test_the_way_back_names_the_node(observed) -> None:
+    demotion, effect = Invocation(("node", "demote", "n5")), Effect("", loses_quorum=True)
+    question = confirmation_for(demotion, effect, observed.picture(), undo="node promote NODE")
+    assert question is not None
+    assert question.undo == "node promote n5"

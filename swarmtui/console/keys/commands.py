@@ -200,6 +200,8 @@ def confirmation_for(
         lines.extend(describe_partition_side(side, picture) for side in sides)
     lines.extend(_describe_last_replica_losses(effect))
     way_back = UNDO.get(invocation.words[0], undo) or "not possible"
+    if nodes := [word for word in invocation.words[1:] if picture.node(word)]:
+        way_back = way_back.replace("NODE", " ".join(nodes))
     if verb == "stop" and all(map(picture.service, invocation.words[1:])):
         way_back = "R starts it again"
     return Question(f"{title}?", verb, tuple(lines), way_back, invocation)
