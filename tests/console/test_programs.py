@@ -5,7 +5,7 @@ import pytest
 
 from swarmtui.console.model.exit_marks import Mark, marks_of
 from swarmtui.console.model.observations import EventSeen, TaskUsage, UsageSeen
-from swarmtui.console.model.output_book import OutputBook
+from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputBook
 from swarmtui.console.model.services import Override
 from swarmtui.console.panes.program_list import state_text
 from swarmtui.objects.events import Event
@@ -159,5 +159,31 @@ def test_the_line_under_the_header_is_no_older_than_a_crash(ui):
         cluster.step(5)
         crash(cluster, "flaky")
         assert "web.1 resumed" not in await press(app, pilot)
+
+    ui(scene)
+
+
+def test_the_line_about_a_killed_task_goes_when_the_task_is_started_again(ui):
+    async def scene(app, cluster, pilot):
+        data = {"signal": "kill", "task": "ticker.1"}
+        cluster.emit(EventSeen(Event(cluster.now, "n1", 1, "fault", "", object="task0013", data=data)))
+        cluster.step(5)
+        assert "ticker.1 killed" in await press(app, pilot, "v")
+        cluster.place("ticker", 1, "n1", cluster.now)
+        cluster.emit_records()
+        assert "ticker.1 killed" not in await press(app, pilot)
+
+    ui(scene)
+
+
+def test_a_full_output_says_where_the_older_lines_are(ui):
+    async def scene(app, cluster, pilot):
+        await press(app, pilot, "v", "down", "down", "l")
+        assert "swarmtui logs" not in await press(app, pilot, "home")
+        cluster.print_lines("needle", *map(str, range(OUTPUT_LINES_MAX)))
+        await press(app, pilot, "G")
+        await wait_for_text(app, pilot, "2999")
+        assert "older: swarmtui logs" in await press(app, pilot, "home")
+        assert "older: swarmtui logs" in await press(app, pilot, "slash", *"needle", "enter")
 
     ui(scene)

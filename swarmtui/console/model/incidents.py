@@ -96,7 +96,7 @@ class Incidents:
                 self._wins = [*self._wins[-LEADERSHIPS_MAX:], event]
         elif event.kind == "fault" and event.object and "id" not in event.data:  # a signal to one task
             if self._is_news(event.time):
-                self.write_note(event.time, _task_fault_text(event), "warn")
+                self.write_note(event.time, _task_fault_text(event), "warn", task=event.data.get("task", ""))
         elif changes := self._host.from_event(event):
             self._apply_changes(changes, state())
 
@@ -137,9 +137,12 @@ class Incidents:
             case FaultChange():
                 self.write_note(change.time, change.text, "warn", faults=(change.id,))
 
-    def write_note(self, moment: float, text: str, ink: str, *more: str, faults: tuple[int, ...] = ()) -> None:
+    def write_note(
+        self, moment: float, text: str, ink: str, *more: str, faults: tuple[int, ...] = (), task: str = ""
+    ) -> None:
         """Write a row that has nothing to measure."""
-        self.book.write((moment, text), Banner((text, *more), settled=True, ink=ink, since=moment, faults=faults))
+        row = Banner((text, *more), settled=True, ink=ink, since=moment, faults=faults, task=task)
+        self.book.write((moment, text), row)
 
     def open_incident(self, opened: Incident, state: ClusterState) -> None:
         """Start measuring a fault.

@@ -90,6 +90,7 @@ class Banner:
     why: tuple[str, ...] = ()  # explanations, the most important first
     term: int = attrs.field(default=0, eq=False)
     faults: tuple[int, ...] = attrs.field(default=(), eq=False)
+    task: str = attrs.field(default="", eq=False)  # the name of the task, if it reports a signal to one
 
     @property
     def cause(self) -> str:

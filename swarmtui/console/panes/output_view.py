@@ -59,6 +59,7 @@ class OutputView(StreamPane):
         self._left_out = 0
         self._labels = 0
         self._line_count = 0
+        self._is_full = False  # whether older lines may have been dropped
         self._missing: list[str] = []
         self._utc = False
 
@@ -68,7 +69,7 @@ class OutputView(StreamPane):
         self._missing = [f"{label}: {why}" for label, why in book.missing.items()]
         self._labels = min(LABEL_WIDTH_MAX, book.label_width, self.size.width // LABEL_SHARE)
         found = row_filter(self.filter).select(book.rows, _columns)
-        self._line_count = len(found)
+        self._line_count, self._is_full = len(found), len(book.rows) == OUTPUT_LINES_MAX
         newest = found[max(0, len(found) - self.size.height) :] if self.following and not self.filter else found
         room = self._text_width
         self.rows = [
@@ -139,7 +140,10 @@ class OutputView(StreamPane):
 
     def title_detail(self) -> list[Span]:
         left_out = [(f" {counted(self._left_out, 'task')} not shown ", "warn")] if self._left_out else []
-        return [*left_out, *super().title_detail()] or self.key_hints
+        detail, queries = super().title_detail(), bool(self.filter) + bool(self.search)
+        if self._is_full and (queries or not (self.following or self.top)):
+            detail.insert(queries, (" older: swarmtui logs ", "warn"))  # a narrow frame drops the last spans
+        return [*left_out, *detail] or self.key_hints
 
     def empty_text(self) -> str:
         if self.view is not None and self.view.time is not None and self.view.time.speed is not None:

@@ -19,7 +19,7 @@ from swarmtui.util.durations import clock_text, format_age
 FRAMED_ROWS_MIN = 4
 NOTICE_ROWS_MAX = 2
 WARNING_ROWS_MAX = 5
-OWN_EXIT_S = 2.0  # an exit this soon after a row is taken to be its consequence
+CONSEQUENCE_S = 2.0  # an exit or start this soon after a row is taken to be its consequence
 TIME_WIDTH = len(" 12:01:07  ")
 BANNER_INKS = {"good": "", "warn": "warn", "bad": "error"}
 
@@ -62,7 +62,7 @@ class Story(FramedPane):
             glyph, ink, parts = _connection_notice(view)
             return _draw_paragraph(glyph, list(map(one_line, parts)), ink, width, room)
         banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
-        if is_notice and banner is not None and _is_older_than_a_crash(banner, picture):
+        if is_notice and banner is not None and _is_overtaken(banner, picture):
             banner = None
         faults = _active_faults(picture, banner)
         if banner is not None and _has_fault_row(banner, picture):
@@ -124,12 +124,16 @@ def _connection_notice(view: View) -> tuple[str, str, list[str]]:
     return "?", "quiet", ["connecting", picture.connection_reason or "no node has responded yet"]
 
 
-def _is_older_than_a_crash(banner: Banner, picture: Picture) -> bool:
-    """Whether a task crashed after this finished row. Right below the header, the row would read as the cause."""
+def _is_overtaken(banner: Banner, picture: Picture) -> bool:
+    """Whether a task has crashed since this finished row, or its own task has changed.
+
+    Right below the header, the row would then read as the cause or as the present state.
+    """
     if not banner.settled or banner.faults:
         return False
-    after = banner.since + OWN_EXIT_S
-    return any(task.exit_code and task.state is TaskState.FAILED and task.since > after for task in picture.tasks)
+    after = banner.since + CONSEQUENCE_S
+    later = (task for task in picture.tasks if task.since > after)
+    return any(task.name == banner.task or (task.exit_code and task.state is TaskState.FAILED) for task in later)
 
 
 def _active_faults(picture: Picture, banner: Banner | None) -> list[ActiveFault]:
