@@ -129,7 +129,7 @@ def test_every_other_command_is_refused_in_one_line_without_connecting(shell, fa
     refused = [command for command in REGISTRY.values() if command.on_docker is None or command.risk is not Risk.READ]
     assert len(refused) > 60
     for command in refused:
-        parsed = parse(["--docker", "prod"])._replace(name=command.name, arguments=Arguments.of(command.parameters))
+        parsed = parse(["--docker", "prod"])._replace(name=command.name, values=Arguments.of(command.parameters).values)
         (line,) = shell.run(parsed, expect=1).err.splitlines()
         assert ("is not available" if command.on_docker is None else "needs --write") in line, command.words
     assert not fake_swarm.requests
