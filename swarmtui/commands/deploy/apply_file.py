@@ -18,9 +18,11 @@ from swarmtui.commands.deploy.apply_secrets import store_values
 from swarmtui.commands.deploy.port_choice import with_chosen_ports
 from swarmtui.commands.deploy.timing import RECREATE_ADVICE
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.health.convergence import compute_convergence
+from swarmtui.objects.addresses import slot_ports
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.file_labels import DEPLOYED_LABEL, FILE_LABEL, is_from_project
 from swarmtui.objects.identifiers import new_id
@@ -287,6 +289,27 @@ async def _release_ports(context: Context, wanted: Mapping[str, ServiceSpec]) ->
                 context.out.show(Note(f"port {number} moves from {service.name}, which is stopped, to {taker}"))
 
 
+async def _refuse_port_of_orphan(context: Context, wanted: Mapping[str, ServiceSpec], others: Collection[str]) -> None:
+    """Refuse to move a server to a `PORT` on which a deleted Procfile line still listens.
+
+    Deleting a line renumbers those below it. That harms only programs that use their `PORT`, and most do not.
+    """
+    takers = {port: name for name, spec in wanted.items() for port in slot_ports(spec)}
+    if not takers:
+        return
+    services = (await fetch(context, "service", consistent=True)).services
+    ports = {service.name: slot_ports(service.spec) for service in services if not service.stopped}
+    is_open = context.machine.is_port_open
+    for orphan in find_orphans(services, {*wanted, *others}, stack=""):
+        for port in ports.get(orphan.name, ()):
+            present = ports.get(takers.get(port, ""), [])
+            if present and port not in present and await is_open(port) and await is_open(present[0]):
+                raise CommandFailed(
+                    f"{takers[port]} would get PORT {port}, on which {orphan.name} listens although it has left the "
+                    "file; run: swarmtui up --remove-orphans"
+                )
+
+
 def _without_ports(service: Service, ports: Collection[Port]) -> Service:
     """Remove the ports from the spec, and also from `file_spec` so that `up` does not see a manual change."""
 
@@ -346,6 +369,7 @@ async def apply_services(
     """
     wanted = await with_chosen_ports(context, wanted)
     if not stack:
+        await _refuse_port_of_orphan(context, wanted, others)
         await _release_ports(context, wanted)
     refused: list[str] = []
     refused_for: Changes | None = None
@@ -369,13 +393,20 @@ async def apply_services(
         context.out.show(Note(f"{name} has already completed; to run it again: swarmtui start {name}"))
     for service in tables.services:
         if service.name in changes.orphans and DEPLOYED_LABEL not in service.spec.labels:
-            name, state = service.name, "is stopped" if service.stopped else "keeps running"
+            name, state = service.name, _describe_orphan(service, tables)
             context.out.show(
                 Note(f"{name} is no longer in the file and {state}; remove it with: swarmtui service rm {name}")
             )
     for text in refused:
         context.out.show(Failure(text))
     return len(refused)
+
+
+def _describe_orphan(service: Service, tables: Tables) -> str:
+    if service.stopped:
+        return "is stopped"
+    tasks = ended_service_tasks(tables).get(service.name)
+    return "has ended" if tasks and all(task.status.state.is_terminal for task in tasks) else "keeps running"
 
 
 async def _write_changes(context: Context, changes: Sequence[Change]) -> list[str]:

@@ -20,6 +20,7 @@ from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongU
 from swarmtui.commands.framework.output import Failure, Line, Note, ProjectProgress, Recorder
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.interpreter.grammar import parse
+from swarmtui.objects.addresses import slot_ports
 from swarmtui.objects.operations import Advance, Create, Update
 from swarmtui.objects.records import Node, NodeStatus, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
@@ -763,3 +764,28 @@ async def test_services_are_created_once_every_node_has_registered(
     monkeypatch.setattr(FakeCluster, "transact", timed)
     await run_command("up -d")
     assert registers_at <= written_at[0] < registers_at + 0.5
+
+
+@pytest.mark.parametrize(("silent", "is_refused"), [(set(), True), ({5000}, False), ({5100}, False)])
+async def test_up_gives_no_server_the_port_of_a_deleted_procfile_line_that_still_listens(
+    run_command, empty, tmp_path, autojump_clock, silent, is_refused
+):
+    (tmp_path / "Procfile").write_text("aa: serve\nbb: serve\n")
+    await run_command("up -d")
+    (tmp_path / "Procfile").write_text("bb: serve\n")
+    empty.silent_ports = silent
+    if is_refused:
+        with pytest.raises(CommandFailed, match=r"bb would get PORT 5000, on which aa .* swarmtui up --remove-orphans"):
+            await run_command("up -d")
+        assert slot_ports(empty.cluster.store.by_name(Service, "bb").spec) == [5100]
+    else:
+        assert "updated bb" in texts(await run_command("up -d"))
+
+
+async def test_a_deleted_service_that_has_ended_is_not_said_to_run(run_command, empty, tmp_path, autojump_clock):
+    write(tmp_path, FILE + '[services.api]\ncommand = "x"\nrestart = "no"\n')
+    await run_command("up -d")
+    (task,) = (task for task in empty.cluster.store.all(Task) if task.service_name == "api")
+    empty.cluster.write(Advance(task.id, attrs.evolve(task.status, state=TaskState.FAILED), TaskState.SHUTDOWN))
+    write(tmp_path)
+    assert texts(await run_command("up -d"))[0].startswith("api is no longer in the file and has ended;")
