@@ -297,3 +297,11 @@ def test_a_rewind_is_not_marked_as_a_change():
 @pytest.mark.parametrize("number", [4, 5, 6])
 def test_the_entry_that_figure_8_asks_about_is_listed_with_its_copies(number):
     assert "entry 2 term 2 no-op  on 3 of 5" in page_of_figure_8(number)
+
+
+def test_the_header_names_both_leaders_of_one_term():
+    run = Run(find_script("double-vote", Path()))
+    run.play_all()
+    run.replay_without_rule("vote-once")
+    run.play_all()
+    assert "n1 n3 lead term 2" in "".join(text for text, _ in draw_header(run, 80))

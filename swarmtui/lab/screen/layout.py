@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import groupby
+
 from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.caption import client_row
 from swarmtui.console.drawing.frame import FRAME_CELLS
@@ -30,7 +32,11 @@ def draw_header(run: Run, width: int) -> Line:
     terms = sorted(
         ((node.running_core.term, id) for id, node in run.cluster.nodes.items() if node.is_leader), reverse=True
     )
-    leaders: list[Clause] = [[[(f"{id} leads", "leader"), (f" term {n}", term_ink(n))]] for n, id in terms]
+    leaders: list[Clause] = []
+    for term, group in groupby(terms, lambda pair: pair[0]):  # one clause, so that a narrow header names all or none
+        ids = sorted(id for _, id in group)
+        who = f"{' '.join(ids)} lead{'s' * (len(ids) == 1)}"
+        leaders.append([[(who, "leader"), (f" term {term}", term_ink(term))]])
     clauses = leaders or [[[("no leader", "quiet")]]]
     return header_row([(f" {name} ", "strong"), verdict], clauses, [(" SIMULATED ", "held-fill")], width)
 
