@@ -3,11 +3,15 @@
 import attrs
 import pytest
 
+from swarmtui.console.keys.commands import Target
 from swarmtui.console.model.exit_marks import Mark, marks_of
-from swarmtui.console.model.observations import EventSeen, TaskUsage, UsageSeen
+from swarmtui.console.model.observations import EventSeen, NodeLost, TaskUsage, UsageSeen
 from swarmtui.console.model.output_book import OUTPUT_LINES_MAX, OutputBook
-from swarmtui.console.model.services import Override
+from swarmtui.console.model.services import Override, ServiceState
+from swarmtui.console.panes.key_bar import key_label
 from swarmtui.console.panes.program_list import state_text
+from swarmtui.console.view import View
+from swarmtui.health.troubles import Kind, Trouble
 from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import clock_text
@@ -185,5 +189,48 @@ def test_a_full_output_says_where_the_older_lines_are(ui):
         await wait_for_text(app, pilot, "2999")
         assert "older: swarmtui logs" in await press(app, pilot, "home")
         assert "older: swarmtui logs" in await press(app, pilot, "slash", *"needle", "enter")
+
+    ui(scene)
+
+
+def test_after_down_the_key_bar_offers_to_start_the_cluster(ui):
+    async def scene(app, cluster, pilot):
+        await press(app, pilot, "v", "down")
+        cluster.event("host", "host", "shutting down", what="shutdown")
+        for name in cluster.nodes:
+            cluster.emit(NodeLost(name, "connection refused", refused=True))
+        key_bar = (await press(app, pilot)).splitlines()[-1]
+        assert key_bar.startswith(" U start the cluster ")
+        assert " R " not in key_bar
+
+    ui(scene)
+
+
+def test_a_partition_is_not_offered_for_a_service_without_a_task(observed):
+    picture, target = observed.picture(), Target("service", "ticker")
+    for running, label in ((1, "partition"), (0, "")):
+        services = (attrs.evolve(picture.service("ticker"), running=running),)
+        view = View(attrs.evolve(picture, services=services), observed.model.log, (), OutputBook(), observed.now)
+        assert key_label("node.partition", "partition", target, view) == label
+
+
+def test_the_list_counts_the_failing_services_that_are_out_of_sight(ui):
+    async def scene(app, cluster, pilot):
+        await press(app, pilot, "v")
+        view, pane = app.view(), app.main_screen.service_list
+        good, trouble = view.picture.service("ticker"), Trouble("ticker", Kind.FAILED, "why", "")
+        services = (*[good] * 40, attrs.evolve(good, trouble=trouble, state=ServiceState.IN_TROUBLE))
+        pane.count = pane.load(attrs.evolve(view, picture=attrs.evolve(view.picture, services=services)))
+        assert pane.title_detail()[0] == (" ✗ 1 more ", "bad")
+
+    ui(scene)
+
+
+def test_the_log_counts_the_managers_that_do_not_fit(ui):
+    async def scene(app, cluster, pilot):
+        await press(app, pilot)
+        for height, count in ((6, 1), (8, 0)):
+            lines = app.main_screen.log_grid.draw(app.view(), 60, height)
+            assert [text for text, _ in lines[-1] if "more manager" in text] == [" 2 more managers "] * count
 
     ui(scene)

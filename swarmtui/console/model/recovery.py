@@ -86,7 +86,7 @@ class Recovery:
         quorum = situation.quorum
         cut_off = self._cut_off_text(situation) if self.has_taken_effect else ""
         parts = [f"{self._heading()} → {cut_off or self._describe_returned_nodes()}"]
-        if self.leader_after:
+        if self.leader_after and quorum.voters > 1:  # a single manager always leads
             parts.append(
                 f"{self.leader_after} leads term {self.term_after} after {format_duration(self.leader_after_s or 0.0)}"
             )

@@ -12,6 +12,7 @@ from swarmtui.console.keys.commands import Target, is_paused_alone
 from swarmtui.console.keys.table import KEY_BY_ID, KEYS, ROLE_KEY, Key
 from swarmtui.console.keys.user_keys import CustomKey, shown_key
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.picture import Connection
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.list_pane import LEFT_BUTTON
@@ -57,6 +58,7 @@ ALWAYS = _keys_with_ids("app.command", "app.help", "app.leave")
 EXPLAIN = KEY_BY_ID["view.why"]
 REPLAY = KEY_BY_ID["time.election"]
 PAUSE = KEY_BY_ID["target.pause"]
+DEPLOY = KEY_BY_ID["service.deploy"]
 HEAL = KEY_BY_ID["fault.heal"]
 
 
@@ -110,6 +112,9 @@ class KeyBar(LineWidget):
         target = self.target
         if self.is_searching:
             yield from (self._key_hint(key, key.bar, view) for key in SEARCH_KEYS)
+        if view.picture.connection is Connection.DOWN:  # every other command needs a running cluster
+            yield self._key_hint(DEPLOY, "" if view.picture.gone else "start the cluster", view)
+            return
         if resume := self._resume_hint(view):
             yield resume
         if view.picture.can_heal:
@@ -155,6 +160,8 @@ def key_label(key_id: str, default_label: str, target: Target | None, view: View
         if service.state is ServiceState.STOPPED and key_id.startswith("target."):
             return "start" if key_id == "target.restart" else ""
         if key_id == "service.browse" and not (service.address and uses_its_port(service, view.picture)):
+            return ""
+        if key_id == "node.partition" and not service.running:
             return ""
         if key_id == "service.attach" and not (service.reads_input and service.running):
             return ""

@@ -86,6 +86,8 @@ class LogGrid(StreamPane):
         self._boxed, self.window = figure.indexes, 0
         rows = [((" ", ""), *line) for line in figure.lines]
         newest = [(" newest: ", "quiet"), *figure.newest, (" ", "")] if figure.newest else []
+        if (unseen := len(figure.rows) - (height - 3)) > 0:  # the frame and the indexes take three rows
+            newest = [(f" {unseen} more manager{'s' * (unseen > 1)} ", "warn")]
         return self.draw_framed(rows, (width, height), self.title, self.NUMBER, legend(figure.rows), newest)
 
     def load(self, view: View) -> int:

@@ -139,6 +139,11 @@ class ServiceList(ListPane):
         self._selected_for_crash = ""
         super().action_move(rows)
 
+    def title_detail(self) -> list[Span]:
+        unseen = (*self._rows[: self.top], *self._rows[self.top + self.window :])
+        failing = sum(service is not None and service.is_failing for service in unseen)
+        return [*[(f" ✗ {failing} more ", "bad")] * bool(failing), *super().title_detail()]
+
     def empty_text(self) -> str:
         if self.view is not None and not self.view.picture.can.is_local:
             return "no services"
