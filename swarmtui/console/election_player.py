@@ -43,7 +43,7 @@ class ElectionPlayer:
         """Show the first step. Raises NoSuchMoment if the history does not reach back to it."""
         if travel.time_view().is_playing:
             travel.toggle_pause()
-        if (first := travel.timeline.to_moment(steps[0].time)) < travel.timeline.begins:
+        if (first := travel.timeline.to_moment(steps[0].moment)) < travel.timeline.begins:
             raise NoSuchMoment("the last election is older than the history; d draws it")
         self._showing = _Showing(travel, steps, returns_to, travel.show(first), self._now())
 
@@ -59,7 +59,7 @@ class ElectionPlayer:
             travel, showing.since = showing.travel, self._now()
             showing.position += 1
             if showing.position < len(showing.steps):
-                showing.held = travel.show(travel.timeline.to_moment(showing.steps[showing.position].time))
+                showing.held = travel.show(travel.timeline.to_moment(showing.steps[showing.position].moment))
             else:
                 self._showing = None
                 travel.held = None if showing.returns_to is None else travel.show(showing.returns_to)

@@ -5,11 +5,13 @@ import pytest
 
 from swarmtui.console.election_player import STEP_S
 from swarmtui.console.model.election_steps import STEPS_MAX, election_steps
+from swarmtui.console.model.observations import EventSeen
 from swarmtui.console.panes.election_rows import elections_in
+from swarmtui.explain.faults import REPORT_DELAY_S
 from swarmtui.objects.events import Event
 from swarmtui.raft.effects import Role
 from swarmtui.raft.reasons import Why
-from tests.console.driver import press
+from tests.console.driver import press, wait_for_text
 from tests.console.scenes import run_for
 from tests.explain.test_raft import TIMER, became, narrated
 
@@ -178,3 +180,26 @@ def test_a_transfer_is_named():
     asked = Why("transfer-asked", by="n1")
     steps = election_steps(in_order(became("n2", Role.CANDIDATE, asked), became("n2", Role.LEADER, asked)))
     assert steps[0].text == "n2 started term 7 and asked for votes: n1 transferred leadership to it"
+
+
+def test_a_pre_vote_for_a_node_that_never_stood_gets_no_step():
+    events = [*failover("n3", "n4"), at(120.25, narrated("n4", "pre-vote granted", term=6, to="n5"))]
+    assert "n4 would vote for n5" not in [step.text for step in election_steps(events)]
+
+
+def test_the_old_leader_is_shown_well_before_the_fault():
+    first, kill, *_ = election_steps([CUT_OFF[0], *failover("n3", "n4")])
+    assert first.moment <= kill.moment - REPORT_DELAY_S
+
+
+def test_an_election_without_a_winner_is_not_replaced_by_an_older_one(ui):
+    async def scene(app, cluster, pilot):
+        await run_for(app, cluster, 7)
+        cluster.apply_command("kill", "n1")
+        await run_for(app, cluster, 2)
+        cluster.emit(EventSeen(at(cluster.now, became("n2", Role.CANDIDATE, term=20))))
+        await press(app, pilot, "i")
+        await wait_for_text(app, pilot, "term 20 has no winner yet; d draws its election")
+        assert app.state.held_view is None
+
+    ui(scene, toasts=True)

@@ -12,7 +12,7 @@ from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.history.journals import prepend_journals
 from swarmtui.console.history.travel import NoSuchMoment
-from swarmtui.console.model.election_steps import election_steps
+from swarmtui.console.model.election_steps import election_steps, undecided_term
 from swarmtui.console.model.observations import EventSeen
 from swarmtui.console.terminal.screen_files import unused_paths
 
@@ -49,6 +49,8 @@ class HistoryKeys:
         player, held = self._state.election_player, self._state.held_view
         if player.retelling is not None:
             self._move_view(player.restart)
+        elif held is None and (term := undecided_term(self._context.view().events)):
+            self._app.notify(f"term {term} has no winner yet; d draws its election")
         elif steps := election_steps(self._context.view().events):
             self._move_view(partial(player.play, self._state.travel, steps, None if held is None else held.moment))
         else:

@@ -13,7 +13,7 @@ import attrs
 from swarmtui.explain.campaigns import starts_pre_vote, without_earlier_attempts
 from swarmtui.explain.elections import describe_reason, new_role
 from swarmtui.explain.explanation import join_names, natural_order
-from swarmtui.explain.faults import why_unreachable
+from swarmtui.explain.faults import REPORT_DELAY_S, why_unreachable
 from swarmtui.objects.events import Event
 
 STEPS_MAX = 12  # split votes can repeat any number of times
@@ -25,11 +25,23 @@ AGE_MAX_S = 30.0  # an older fault or attempt is not part of the election's stor
 
 @attrs.frozen
 class Step:
-    """One sentence about an election, and the nodes that act in it."""
+    """One sentence about an election, and the nodes that act in it. The cards show the time `earlier_s` before it."""
 
     time: float
     nodes: tuple[str, ...]
     text: str
+    earlier_s: float = 0.0
+
+    @property
+    def moment(self) -> float:
+        return self.time - self.earlier_s
+
+
+def undecided_term(events: Iterable[Event]) -> int:
+    """Return the latest term if it has a candidate and no winner so far, or else 0."""
+    stood = [(event.term, role == "leader") for event in events if (role := new_role(event)) in ("candidate", "leader")]
+    term, is_won = max(stood, default=(0, True))
+    return 0 if is_won else term
 
 
 def election_steps(events: Iterable[Event]) -> list[Step]:
@@ -53,7 +65,8 @@ def election_steps(events: Iterable[Event]) -> list[Step]:
         steps.insert(0, Step(min(cause.time, first.time - BEFORE_S), (), cause.text))
     before = steps[0].time - BEFORE_S
     if earlier is not None and _still_leads(earlier.node, before, since):
-        steps.insert(0, Step(before, (earlier.node,), f"{earlier.node} leads term {earlier.term}"))
+        margin_s = min(REPORT_DELAY_S, (before - earlier.time) / 2)  # a fault takes effect before its event's time
+        steps.insert(0, Step(before, (earlier.node,), f"{earlier.node} leads term {earlier.term}", margin_s))
     return steps
 
 
@@ -78,11 +91,13 @@ def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event
     told: list[Event] = []
     askers: set[tuple[str, int]] = set()
     of_elections = [event for event in events if event.kind == "election" and not _is_late_answer(event, last_term)]
+    candidates = {event.node for event in of_elections if new_role(event) in ("candidate", "leader")}
     has_candidate = False
     for event in without_earlier_attempts(of_elections, win.term):
         # The cards already show votes by then, so a step about noticing would lag behind them.
         notices_late = has_candidate and new_role(event) == "follower" and event.data.get("rule") == "dial-refused"
-        if event.time < oldest or notices_late or not _predicate(event):
+        is_in_vain = event.data.get("what") == "pre-vote granted" and event.data.get("to") not in candidates
+        if event.time < oldest or notices_late or is_in_vain or not _predicate(event):
             continue
         has_candidate |= new_role(event) == "candidate"
         if starts_pre_vote(event):
