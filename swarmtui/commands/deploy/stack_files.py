@@ -22,10 +22,12 @@ from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.images.build import with_built_images
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE_FILES
+from swarmtui.commands.selection.links import entered_path
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.commands.waiting.stop_start import start_or_report_stopped
+from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.markers.kept_files import read_kept_files
 from swarmtui.health.troubles import find_rollback_since
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
@@ -189,7 +191,19 @@ def _select_files(
     names = arguments.get_texts("compose_file") or default
     if names and not any(names):
         raise CommandFailed("-c requires a file name")
-    selection = select(context, Scope.FILES, ProjectOptions(files=tuple(filter(None, names))))
+    files = tuple(_link_target(name, context.place.start) for name in names if name)
+    selection = select(context, Scope.FILES, ProjectOptions(files=files))
     if not selection.files:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -c")
     return selection.files, Choice(profiles=arguments.get_texts("profile"), piped=selection.piped)
+
+
+def _link_target(name: str, start: Path) -> str:
+    """Resolve a link to a stack file, unless it is in another project or below the target's directory.
+
+    This differs from a project's files, because deployed services have mounts that start at the target.
+    """
+    path = entered_path(name, start)
+    target, directory = path.resolve(), path.parent.resolve()
+    is_project = os.path.isdir(directory / DIRECTORY_NAME) or target.parent in directory.parents
+    return str(target) if path.is_symlink() and target.is_file() and not is_project else name

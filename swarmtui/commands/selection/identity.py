@@ -138,8 +138,9 @@ def stated_name(context: Context, selection: Selection, cluster: Manifest | None
         with suppress(OSError):
             files.append(FileText(path.name, selection.piped.get(path) or decode_text(read_user_file(path))))
     variables = {}
-    if selection.files:
-        variables = EnvFiles(options.env_files, context.place.start, shell).project_variables(selection.files[0])
+    for first in selection.files[:1]:
+        with suppress(CommandFailed):  # a missing env file must not keep the cluster from stopping
+            variables = EnvFiles(options.env_files, context.place.start, shell).project_variables(first)
     if cluster is not None and is_yaml(cluster.cluster_file) and not cluster.compose_project:
         variables.pop(NAME_VARIABLE, None)  # swarmtui 0.5.0 created the cluster, and ignored this line of `.env`
     stated = read_stated_name(files, {**variables, **shell}, options.name)

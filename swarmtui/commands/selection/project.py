@@ -75,9 +75,15 @@ def select(
 
 
 def select_files_of(context: Context, directory: Path) -> Selection:
-    """Select the files of a command that acts on this `.swarmtui/`: those of -f, or else the cluster's own."""
-    selector = _Selector(context, context.place.project)
-    return selector.named_project() if context.place.project.paths else selector.cluster_project(directory)
+    """Select the files of a command that acts on this `.swarmtui/`: those of -f, or else the cluster's own.
+
+    The owners of the cluster's files are not checked, so nothing in them may be run.
+    """
+    if context.place.project.paths:
+        return _Selector(context, context.place.project).named_project()
+    surroundings = Surroundings(context, context.place.project.env_files)
+    found, piped = surroundings.cluster_files(directory)
+    return Selection(directory, found.paths if found else (), piped, surroundings.default_paths(directory.parent))
 
 
 def explicit_selector(context: Context) -> str | None:
@@ -113,7 +119,7 @@ class _Selector:
                 directory = self._explicit_cluster(selector)
             except CopiedCluster as copy:
                 directory = copy.directory
-            return self.named_project() if self._options.paths else self.cluster_project(directory)
+            return self.named_project() if self._options.paths else self._cluster_project(directory)
         if self._options.paths:
             selection = self.named_project()
             discovery.check_trusted(selection.directory)
@@ -127,10 +133,10 @@ class _Selector:
         found = self._surroundings.nested_project(nearest) if nearest else self._surroundings.nearest_project()
         if found is None:
             default = self._machine.default_base() / DIRECTORY_NAME
-            return self.cluster_project(nearest) if nearest else Selection(default, is_packaged=True)
+            return self._cluster_project(nearest) if nearest else Selection(default, is_packaged=True)
         directory = found.base / DIRECTORY_NAME
         discovery.check_trusted(directory)
-        return self.cluster_project(directory) if discovery.holds_cluster(directory) else self._found_project(found)
+        return self._cluster_project(directory) if discovery.holds_cluster(directory) else self._found_project(found)
 
     def named_project(self) -> Selection:
         base = self._explicit_project_directory()
@@ -145,7 +151,7 @@ class _Selector:
         paths = found.trusted_paths(self._start)
         return Selection(found.base / DIRECTORY_NAME, paths, self._read_piped(paths), defaults=paths)
 
-    def cluster_project(self, directory: Path) -> Selection:
+    def _cluster_project(self, directory: Path) -> Selection:
         found, piped = self._surroundings.cluster_files(directory)
         paths = found.trusted_paths(directory.parent if self._context.place.selector else self._start) if found else ()
         return Selection(directory, paths, piped, self._surroundings.default_paths(directory.parent))

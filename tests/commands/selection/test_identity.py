@@ -198,3 +198,8 @@ def test_a_plain_down_deletes_nothing_if_compose_would_mean_another_project(shel
 def test_nothing_starts_while_the_data_is_being_deleted(shell, shop):
     with try_lock(shop / ".swarmtui", alone=True):
         assert [shell(shop, line).code for line in ("up -d", "run db true", "down -v")] == [4, 4, 1]
+
+
+def test_a_missing_env_file_does_not_keep_a_cluster_from_stopping(shell, shop):
+    assert shell(shop, "down", COMPOSE_ENV_FILES="gone.env").used == shop
+    assert "gone.env" in shell(shop, "down -v", COMPOSE_ENV_FILES="gone.env").error
