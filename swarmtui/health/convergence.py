@@ -128,6 +128,8 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
     if service.stopped:
         return Convergence(service.name, (), 0, 0, running + surplus)
     wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(progress)
+    # Right after a scale-down, the leader may not have told the extra tasks to stop yet.
+    surplus += max(0, len({task.slot for task in own if task.desired_state <= TaskState.RUNNING}) - wanted)
     return Convergence(
         service.name,
         tuple(progress),

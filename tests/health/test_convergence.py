@@ -51,6 +51,13 @@ def test_a_service_has_converged_when_all_slots_run():
     assert (standing.running, standing.wanted) == (2, 2)
 
 
+def test_a_scale_down_has_not_converged_before_the_leader_has_stopped_a_starting_task():
+    none = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=ReplicatedMode(0)))
+    assert not compute_convergence(none, [task(1, TaskState.STARTING)], NODES).is_settled
+    tasks = [task(1, TaskState.RUNNING), task(2, TaskState.RUNNING), task(3, TaskState.STARTING)]
+    assert not compute_convergence(WEB, tasks, NODES).is_settled
+
+
 def test_a_task_on_a_down_node_is_not_counted():
     down = [attrs.evolve(NODES[0], status=NodeStatus(NodeState.DOWN)), NODES[1]]
     tasks = [
