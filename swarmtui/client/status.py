@@ -17,6 +17,7 @@ from swarmtui.client.errors import ClientError, NoQuorum, NotReached
 from swarmtui.health.assessment import Quorum as Quorum  # the public classes are re-exported
 from swarmtui.health.assessment import QuorumAssessment, assess_quorum
 from swarmtui.health.faults import faults_of_poll
+from swarmtui.health.partitions import Cuts, cut_pairs
 from swarmtui.health.status import ClusterStatus as ClusterStatus
 from swarmtui.health.status import NodeStatus as NodeStatus
 from swarmtui.health.status import ServiceStatus as ServiceStatus
@@ -78,7 +79,15 @@ class _Responses:
         """The leader and quorum. The host's report of stopped nodes takes precedence over refused connections."""
         off = {id for id, power in self.power_by_node.items() if power.power is not Power.RUNNING}
         managers = [node.id for node in self.manifest.managers]
-        return assess_quorum(self.reports.values(), managers, off if self.host else self.refused, self.refused)
+        return assess_quorum(
+            self.reports.values(), managers, off if self.host else self.refused, self.refused, self._unnoticed_cuts()
+        )
+
+    def _unnoticed_cuts(self) -> Cuts:
+        """Return the cut links during slow motion, because a leader then notices them late or never."""
+        if self.host is None or not any(fault.kind == "pace" for fault in self.host.faults):
+            return ()
+        return cut_pairs(self.host.links, {}, now=0.0)  # the host reports only the faults that are in force
 
 
 async def _ask_all_nodes(cluster: Connections) -> _Responses:

@@ -12,6 +12,7 @@ from collections.abc import Collection, Mapping
 
 import attrs
 
+from swarmtui.health.partitions import Cuts, largest_side_size
 from swarmtui.objects.membership import majority
 from swarmtui.wire.node_calls import NodeReport
 
@@ -47,12 +48,17 @@ class QuorumAssessment:
 
 
 def assess_quorum(
-    reports: Collection[NodeReport], managers: Collection[str], off: Collection[str], refusing: Collection[str] = ()
+    reports: Collection[NodeReport],
+    managers: Collection[str],
+    off: Collection[str],
+    refusing: Collection[str] = (),
+    cuts: Cuts = (),
 ) -> QuorumAssessment:
     """Determine the leader and the quorum from the managers' reports.
 
     The other arguments hold node IDs. `managers` are assumed to be the voters if no report lists any. `off` are known
     not to be running, even if a report still counts them. `refusing` refused a connection, so none is the leader.
+    `cuts` are known to be cut, even if the managers have not noticed.
     """
     by_id = {report.node_id: report for report in reports if report.raft_role}
     leading = _find_leader_report(by_id, {*off, *refusing})
@@ -62,8 +68,18 @@ def assess_quorum(
     if leading is not None and not leading.holds_quorum and len(voters - set(off)) < needed:
         leading = None  # the follower's leader has just lost its majority
 
+    def not_cut_from(node: str) -> set[str]:
+        return {voter for voter in voters if frozenset((voter, node)) not in cuts}
+
     def reachable_from(report: NodeReport) -> frozenset[str]:
-        return frozenset((set(report.heard) & voters) - (set(off) - {report.node_id}))
+        return frozenset((set(report.heard) & not_cut_from(report.node_id)) - (set(off) - {report.node_id}))
+
+    if (
+        leading is not None
+        and len(not_cut_from(leading.node_id if leading.holds_quorum else leading.leader_id)) < needed
+    ):
+        connected = largest_side_size(voters - {*off, *refusing}, cuts)
+        return QuorumAssessment(Quorum(len(voters), needed, connected, False), "", leading.term, frozenset())
 
     term = leading.term if leading else max((one.term for one in by_id.values()), default=0)
     if leading is None:

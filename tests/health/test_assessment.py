@@ -66,3 +66,13 @@ def test_the_leader_of_the_later_term_wins():
 def test_the_manifests_managers_are_the_voters_if_there_is_no_report():
     assert assess_quorum([], VOTERS, "abc").quorum.known
     assert not assess_quorum([], VOTERS, "ab").quorum.known
+
+
+@pytest.mark.parametrize(("cut_off", "leader", "reachable"), [("a", "", 4), ("b", "a", 4), ("ab", "", 3)])
+@pytest.mark.parametrize("answering", ["abcde", "bcde"])
+def test_a_known_cut_counts_before_the_managers_have_noticed_it(cut_off, leader, reachable, answering):
+    reports = [report(name, leader="a", heard="abcde" if name == "a" else "a" + name) for name in answering]
+    cuts = {frozenset((one, other)) for one in cut_off for other in VOTERS if other not in cut_off}
+    found = assess_quorum(reports, VOTERS, (), cuts=cuts)
+    assert (found.leader, found.quorum.held) == (leader, bool(leader))
+    assert found.quorum.reachable == reachable or "a" not in answering
