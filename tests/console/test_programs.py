@@ -234,3 +234,10 @@ def test_the_log_counts_the_managers_that_do_not_fit(ui):
             assert [text for text, _ in lines[-1] if "more manager" in text] == [" 2 more managers "] * count
 
     ui(scene)
+
+
+def test_a_task_that_has_ended_is_not_offered_to_be_killed(observed):
+    crash(observed.cluster, "ticker")
+    (task,) = observed.picture().tasks_by_service["ticker"]
+    view = View(observed.picture(), observed.model.log, (), OutputBook(), observed.now)
+    assert key_label("target.kill", "kill", Target("task", task.name, task.id), view) == ""

@@ -57,12 +57,14 @@ def election_steps(events: Iterable[Event]) -> list[Step]:
     first = campaign[0]
     faults = [event for event in since if event.kind == "fault" and event.time > first.time - AGE_MAX_S]
     cause = _cause(faults, first)
-    later = [Step(one.time, (), one.text) for one in faults if one.time > first.time and one is not cause]
+    order = cause.data.get("order") if cause is not None else None  # shared by the faults of one command
+    causes = [one for one in faults if one is cause or (order and one.data.get("order") == order)]
+    later = [Step(one.time, (), one.text) for one in faults if one.time > first.time and one not in causes]
     steps = _merge_alike([*campaign, *commits])
     del steps[1 : 1 - STEPS_MAX]
     steps = sorted([*steps, *later[-LATER_FAULTS_MAX:]], key=lambda step: step.time)
     if cause is not None:
-        steps.insert(0, Step(min(cause.time, first.time - BEFORE_S), (), cause.text))
+        steps.insert(0, Step(min(cause.time, first.time - BEFORE_S), (), ", ".join(one.text for one in causes)))
     before = steps[0].time - BEFORE_S
     if earlier is not None and _still_leads(earlier.node, before, since):
         margin_s = min(REPORT_DELAY_S, (before - earlier.time) / 2)  # a fault takes effect before its event's time

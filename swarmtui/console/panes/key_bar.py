@@ -165,6 +165,9 @@ def key_label(key_id: str, default_label: str, target: Target | None, view: View
             return ""
         if key_id == "service.attach" and not (service.reads_input and service.running):
             return ""
+    if key_id == "target.kill" and target.kind == "task":
+        task = view.picture.task(target.id)
+        return "" if task is not None and task.state.is_terminal else default_label
     if target.kind != "node":
         return default_label
     node = view.picture.node(target.name)
