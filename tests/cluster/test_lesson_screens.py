@@ -87,7 +87,7 @@ CLAIMS = {
         r"shown as (\w+)": [r"(?s)(running +\w+ +{0}.*){{3}}"],
         r"rolled back to VERSION=2 \((\w+)\)": [r"(?s)(running +\w+ +{0}.*){{3}}"],
         ANSWER: ["(?s)(✗ failed.*){{{0}}}"],
-        "both updates and the rollback": ["web update completed", "web rolling back", "web rollback completed"],
+        "which end with the rollback": ["web update completed", "web rolling back", "web rollback completed"],
     },
     "catch-up": {
         "matchIndex lagged": ["count = 10", logs_end_with("]", 3)],
