@@ -8,7 +8,10 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
+import attrs
+
 from swarmtui.explain.elections import new_role
+from swarmtui.explain.faults import REPORT_DELAY_S
 from swarmtui.objects.events import Event
 
 
@@ -21,7 +24,9 @@ def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequenc
 
     Those are the attempts of a node that went back to an older leader, as `events` or `before` report, and the earlier
     ones of a node that reached none of the voters. If nothing else was attempted, all events are returned.
+    A node's first request is put before its answers.
     """
+    events = _questions_first(events)
     gave_up = {
         event.node: event.time
         for event in (*before, *events)
@@ -41,6 +46,27 @@ def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequenc
     began = next((event.time for event in kept if event.node in involved), -math.inf)
     kept = [event for event in kept if event.time >= began or not _asker(event)]
     return kept if involved or asking else list(events)
+
+
+def _questions_first(events: Sequence[Event]) -> list[Event]:
+    """Move a node's first request of each kind before its answers. A node reports a request after sending it."""
+    ordered: list[Event] = []
+    seen: set[tuple[str, int, bool]] = set()
+    for event in events:
+        position, is_pre_vote = len(ordered), starts_pre_vote(event)
+        if (is_pre_vote or new_role(event) == "candidate") and (event.node, event.term, is_pre_vote) not in seen:
+            seen.add((event.node, event.term, is_pre_vote))
+            answers = (
+                at
+                for at, one in enumerate(ordered)
+                if one.data.get("to") == event.node
+                and bool(_asker(one)) == is_pre_vote
+                and event.time - one.time < REPORT_DELAY_S
+            )
+            position = next(answers, position)
+        is_moved = position < len(ordered)
+        ordered.insert(position, attrs.evolve(event, time=ordered[position].time) if is_moved else event)
+    return ordered
 
 
 def _asker(event: Event) -> str:

@@ -209,3 +209,16 @@ def test_the_faults_of_one_command_share_a_step():
     kill, *election = failover("n3", "n4")
     kills = [attrs.evolve(one, data={"order": "one"}) for one in (kill, fault(120.05, "kill n2"))]
     assert election_steps([*kills, *election])[0].text == "kill n1, kill n2"
+
+
+def test_a_question_precedes_its_answer_although_it_was_reported_later():
+    kill, asked, granted, stood, voted, won = failover("n3", "n4")
+    events = [kill, at(120.205, asked), granted, at(120.405, stood), voted, won]
+    assert [step.text.split()[1] for step in election_steps(events)[1:]] == [
+        "asked",
+        "would",
+        "started",
+        "voted",
+        "won",
+    ]
+    assert [event.seq for event in elections_in(events)[7]] == [one.seq for one in (asked, granted, stood, voted, won)]
