@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-FIRST_PORT, LAST_PORT = 30_000, 32_700  # above the ranges of nodes and tasks
+FIRST_PORT, LAST_PORT = 30_200, 32_700  # above the ranges of nodes and tasks, and the first ports that `up` chooses
 BLOCK = 100
 
 

@@ -25,6 +25,7 @@ from swarmtui.objects.states import RestartCondition, TaskState
 from tests.agent.fakes import FakeExecutor, make_task
 from tests.agent.helpers import Sleepers
 from tests.agent.processes.test_executor import executor, shell
+from tests.ports import free_port
 from tests.waiting import until
 
 PACE = HealthTiming(interval_s=10, timeout_s=5, retries=3, start_period_s=0, start_interval_s=1)
@@ -242,7 +243,7 @@ async def server(answer: bytes) -> AsyncIterator[int]:
         await stream.aclose()
 
     async with trio.open_nursery() as nursery:
-        (listener,) = await trio.open_tcp_listeners(0, host="127.0.0.1")
+        (listener,) = await trio.open_tcp_listeners(free_port(), host="127.0.0.1")
         nursery.start_soon(partial(trio.serve_listeners, serve, [listener]))
         yield listener.socket.getsockname()[1]
         nursery.cancel_scope.cancel()

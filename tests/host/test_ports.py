@@ -26,18 +26,11 @@ from swarmtui.objects.states import NodeRole, TaskState
 from swarmtui.wire.host_calls import PublishedPort
 from swarmtui.wire.node_calls import RecordsChanged
 from tests.host.test_port_targets import COMPOSE
-from tests.ports import needs_ipv6
+from tests.ports import free_port, needs_ipv6
 from tests.waiting import until
 
 Serve = Callable[[trio.SocketStream], Awaitable[None]]
 CLUSTER_ID = "ports"
-
-
-async def free_port() -> int:
-    (listener,) = await trio.open_tcp_listeners(0, host="127.0.0.1")
-    async with listener:
-        port: int = listener.socket.getsockname()[1]
-        return port
 
 
 @attrs.define
@@ -90,7 +83,7 @@ class PublishedService:
                 return
 
         with scope:
-            listeners = await trio.open_tcp_listeners(0, host=self.task_address)
+            listeners = await trio.open_tcp_listeners(free_port(), host=self.task_address)
             async with trio.open_nursery() as nursery:
                 await nursery.start(partial(trio.serve_listeners, handle, listeners))
                 task_status.started(listeners[0].socket.getsockname()[1])
@@ -119,7 +112,7 @@ class PublishedService:
 @asynccontextmanager
 async def published_service() -> AsyncIterator[PublishedService]:
     async with trio.open_nursery() as nursery:
-        web = PublishedService(await free_port(), nursery)
+        web = PublishedService(free_port(), nursery)
         nursery.start_soon(web.ports.run)
         nursery.start_soon(web.network.run)
         yield web
@@ -414,7 +407,7 @@ async def test_a_full_port_is_reported_and_does_not_starve_the_others(
     async with published_service() as web:
         await web.task(1, named(b"1"))
         await web.listening()
-        busy = await free_port()
+        busy = free_port()
         web.publish("chat", busy)
         web.view.tasks["c1"] = attrs.evolve(web.view.tasks["t1"], id="c1", service_id="chat")
         await web.listening(busy)
@@ -437,8 +430,8 @@ async def test_a_full_port_is_reported_and_does_not_starve_the_others(
 async def test_a_taken_port_is_reported_and_tried_again(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ports_module, "LISTEN_RETRY_S", 0.01)
     async with published_service() as web:
-        (other,) = await trio.open_tcp_listeners(0, host="127.0.0.1")
-        port = other.socket.getsockname()[1]
+        port = free_port()
+        (other,) = await trio.open_tcp_listeners(port, host="127.0.0.1")
         web.publish("api", port)
         await until(lambda: "Address already in use" in web.published(port).trouble, "it is reported")
         await other.aclose()

@@ -19,11 +19,12 @@ from swarmtui.agent.launcher import trees as launcher_trees
 from swarmtui.commands.machine import port_holders
 from swarmtui.platforms import files, portable, ports, procfs
 from swarmtui.platforms.process_table import Process, Table
+from tests.ports import free_port
 
 
 @pytest.fixture
 def server() -> Iterator[socket.socket]:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
+    with socket.create_server(("127.0.0.1", free_port())) as listener:
         yield listener
 
 

@@ -11,10 +11,11 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode, TaskState
+from tests.ports import free_port
 
 
 async def listen(address: str = "127.0.0.1") -> tuple[trio.SocketListener, int]:
-    (listener,) = await trio.open_tcp_listeners(0, host=address)
+    (listener,) = await trio.open_tcp_listeners(free_port(), host=address)
     return listener, listener.socket.getsockname()[1]
 
 

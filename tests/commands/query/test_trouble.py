@@ -22,6 +22,7 @@ from swarmtui.wire.host_calls import PublishedPort
 from tests.commands.fake_answers import NOW
 from tests.commands.fakes import FakeCluster
 from tests.commands.up.test_up import texts
+from tests.ports import free_port
 
 FILE = """
 [cluster]
@@ -200,7 +201,7 @@ async def test_up_fails_for_a_port_that_another_program_has(run_command, empty, 
 
 
 def test_the_process_that_listens_on_a_port_is_found():
-    with socket.create_server(("127.0.0.1", 0)) as server:
+    with socket.create_server(("127.0.0.1", free_port())) as server:
         port = server.getsockname()[1]
         assert f"process {os.getpid()}, in {os.getcwd()}" in describe_port_holder(port)
     assert describe_port_holder(port) == ""
