@@ -15,6 +15,7 @@
     logs         the output of services and tasks
     spec_fields  lists, names and formats a spec's fields
     spec_diff    the fields in which two specs differ
+    validation   why Docker would refuse a spec; `image_reference` has the rule for image names
     stored_spec  a posted spec as Docker will store it
     replacement  which tasks an update replaces
     changes      scale, restart, drain and other writes

@@ -143,18 +143,24 @@ class RealSwarm:
 
     def get(self, path: str) -> Any:
         """Return the Engine API's response, without the defaults that the docker command asks for."""
-        return self._request("GET", path, b"")
+        return self._request("GET", path, None)
 
     def post(self, path: str, body: Any) -> Any:
-        return self._request("POST", path, json.dumps(body).encode())
+        return self._request("POST", path, body)
 
-    def _request(self, method: str, path: str, body: bytes) -> Any:
+    def _request(self, method: str, path: str, body: Any) -> Any:
+        status, answer = self.send(method, path, body)
+        assert status < 300, answer
+        return answer
+
+    def send(self, method: str, path: str, body: Any = None) -> tuple[int, Any]:
+        """Send a request that may fail, and return the status and the JSON of the response."""
+        content = b"" if body is None else json.dumps(body).encode()
         with httpcore.ConnectionPool(uds=str(self.nodes[0].socket)) as pool:
             response = pool.request(
-                method, f"http://docker{path}", headers={"Content-Type": "application/json"}, content=body
+                method, f"http://docker{path}", headers={"Content-Type": "application/json"}, content=content
             )
-        assert response.status < 300, response.content
-        return json.loads(response.content)
+        return response.status, json.loads(response.content or "null")
 
     def running_tasks(self, service: str) -> set[str]:
         columns = "{{.ID}} {{.DesiredState}} {{.CurrentState}}"

@@ -342,3 +342,35 @@ def test_three_nodes_pull_a_private_image_and_the_deploy_survives_its_leader(tmp
         assert "stack app is healthy" in output  # if the election is quick, Docker reports no outage
         nodes = swarm.nodes[1].docker("service", "ps", "-f", "desired-state=running", "--format={{.Node}}", "app_web")
         assert set(nodes.split()) == {"n2", "n3"}
+
+
+def test_what_docker_would_refuse_stops_a_dry_run_and_a_deploy_before_it_prunes(project, tmp_path):
+    project.write({"old": box(deploy={"replicas": 0})})
+    project.deploy("--detach", "--resolve-image=never")
+    (tmp_path / "key").write_text("value")
+    services = {
+        "constraint": box(deploy={"placement": {"constraints": ["node.role = manager"]}}),
+        "dnsrr": box(deploy={"endpoint_mode": "dnsrr"}, ports=["8080:80"]),
+        "memory": box(deploy={"resources": {"limits": {"memory": "512"}}}),
+        "hostname": box(hostname="{{.Node.Name}}"),
+        "ratio": box(deploy={"update_config": {"max_failure_ratio": 25}}),
+        "ingress": box(networks=["ingress"]),
+        "valid": box(networks=["back"], secrets=["key"]),
+    }
+    networks = {"host": {"external": True}, "ingress": {"external": True}}
+    networks["back"] = {"ipam": {"config": [{"subnet": "10.9.0.0"}]}}
+    project.write(services, networks=networks, secrets={"key": {"file": "key"}})
+    for words in (["--dry-run"], []):
+        output = project.deploy("--prune", "--resolve-image=never", *words, expect=1)
+        for reason in (
+            "constraint: invalid constraint 'node.role = manager'",
+            "dnsrr: with the endpoint mode dnsrr",
+            "memory: the memory limit is 512 bytes",
+            "hostname: the hostname has a template",
+            "ratio: UpdateConfig.MaxFailureRatio is 25",
+            "ingress: a service cannot join the ingress network",
+            "network app_back: invalid subnet '10.9.0.0'",
+            "nothing was changed",
+        ):
+            assert reason in output
+        assert (project.names("service"), project.names("secret")) == (["app_old"], [])

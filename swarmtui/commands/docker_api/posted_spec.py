@@ -115,7 +115,10 @@ def _with_publish_mode(port: PortConfig, is_container: bool) -> PortConfig:
 
 
 def check_spec(spec: ServiceSpec, kept_mounts: Sequence[Mount] = ()) -> None:
-    """Raise ApiError if the spec is invalid. `kept_mounts` are skipped, as a project file may use relative paths."""
+    """Raise ApiError if this cluster cannot run the spec.
+
+    `kept_mounts` are skipped, as a project file may use relative paths.
+    """
     task = spec.task_template
     try:
         _check_program(task.container_spec, task.is_container)

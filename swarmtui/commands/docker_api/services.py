@@ -17,16 +17,19 @@ from swarmtui.commands.docker_api.reads import check_version, filter_objects, fi
 from swarmtui.commands.docker_api.service_json import idle_reason, service_json, spec_json, task_counts_json
 from swarmtui.commands.docker_api.spec_patch import patch_spec
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.pins import refuse_rollback_without_image
 from swarmtui.commands.query.filters import SERVICE_FILTERS
 from swarmtui.commands.query.inspect_json import with_defaults
 from swarmtui.commands.query.views import Tables
+from swarmtui.docker_swarm.validation import service_refusals
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.identifiers import random_service_name
 from swarmtui.objects.operations import Remove, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.renewal import NO_RENEWAL, Renewal
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
+from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import Runtime
 from swarmtui.objects.updates import apply_force, apply_resume, has_open_update, with_spec
 
@@ -57,7 +60,11 @@ async def create(context: Context, request: Request) -> Response:
     spec = await _choose_ports(context, attrs.evolve(spec, name=spec.name or random_service_name()))
     check_spec(spec)
     id = await context.cluster.services.create(spec.name, spec=spec)
-    return Response({"ID": id, "Warnings": _ignored_field_warnings(ignored) or None}, HTTPStatus.CREATED)
+    refusals = _refusal_warnings(body)
+    if stack_of(spec.labels):  # `docker stack deploy` drops the warnings about a new service
+        for text in refusals:
+            context.out.show(Note(f"{spec.name}: {text}"))
+    return Response({"ID": id, "Warnings": [*_ignored_field_warnings(ignored), *refusals] or None}, HTTPStatus.CREATED)
 
 
 async def update(context: Context, request: Request) -> Response:
@@ -111,7 +118,9 @@ async def _updated_spec(
     served, ignored_before = read_spec(spec_json(shown, manifest), runtime, networks, manifest)
     spec = patch_spec(stored, served, await _choose_ports(context, posted, served.endpoint_spec.ports))
     check_spec(spec, stored.task_template.container_spec.mounts)
-    return spec, _ignored_field_warnings(path for path in ignored if path not in ignored_before)
+    warnings = _ignored_field_warnings(path for path in ignored if path not in ignored_before)
+    known = _refusal_warnings(spec_json(stored, manifest))
+    return spec, warnings + [text for text in _refusal_warnings(body) if text not in known]
 
 
 async def _choose_ports(context: Context, spec: ServiceSpec, old_ports: Sequence[PortConfig] = ()) -> ServiceSpec:
@@ -136,3 +145,8 @@ def _with_spec(service: Service, spec: ServiceSpec) -> Service:
 
 def _ignored_field_warnings(paths: Iterable[str]) -> list[str]:
     return [f"swarmtui ignores {path}" for path in paths]
+
+
+def _refusal_warnings(spec: Json) -> list[str]:
+    """Only warn of what Docker would refuse: this cluster can run it, and earlier releases accepted it."""
+    return [f"a Docker swarm would refuse this service: {reason}" for reason in service_refusals(spec)]

@@ -16,7 +16,9 @@ from swarmtui.commands.docker_swarm.confirmation import confirm, format_announce
 from swarmtui.commands.docker_swarm.deploy_checks import (
     check_ignored_restrictions,
     check_networks,
+    check_specs,
     check_volume_subpaths,
+    placement_warnings,
     volume_warnings,
 )
 from swarmtui.commands.docker_swarm.deploy_diff import diff_service, read_deployed_stack
@@ -123,6 +125,7 @@ async def _prepare_deploy(
                 swarm, plan, values.new, registries, _docker_arguments(arguments, plan), file
             )
             plan.warnings += _docker_warnings(preview)
+            check_specs(plan, preview)
             report = await _build_report(context, project, plan, preview, services)
             check_volume_subpaths(plan, preview.specs, report.services)
             check_networks(plan, preview.created)
@@ -190,6 +193,7 @@ async def _build_report(
     for diff in (diff for diff in diffs if diff.dropped):
         engine = f"Docker Engine {context.swarm.engine_version}"
         plan.warnings.append(f"{diff.name}: {engine} is too old for {', '.join(diff.dropped)}, and ignores it")
+    plan.warnings += [text for spec in specs for text in placement_warnings(spec, deployed.nodes.values())]
     changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
     conversions = defaultdict[str, list[str]](list)
     for one in plan.conversions:

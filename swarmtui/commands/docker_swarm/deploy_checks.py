@@ -1,4 +1,4 @@
-"""Finds the settings of a file that a deploy would silently ignore. No I/O.
+"""Finds the settings of a file that Docker would refuse or silently ignore. No I/O.
 
 Docker ignores changes to an existing network or volume; these are reported as warnings. An ignored restriction is
 reported as an error, because the container would get more access than its file allows.
@@ -6,12 +6,20 @@ reported as an error, because the container would get more access than its file 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from swarmtui.commands.docker_swarm.deploy_diff import ServiceDiff
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, external_name
+from swarmtui.commands.docker_swarm.deploy_preview import Preview
+from swarmtui.docker_swarm.fields import Fields
+from swarmtui.docker_swarm.specs import read_ports
+from swarmtui.docker_swarm.validation import network_refusals, service_refusals
+from swarmtui.objects.constraints import meets_placement
+from swarmtui.objects.records import Node
+from swarmtui.objects.specs import Placement
 from swarmtui.objects.stacks import stack_of
+from swarmtui.objects.states import PublishMode
 from swarmtui.parsing.tables import as_pairs
 from swarmtui.project.export.conversions import Reason
 from swarmtui.project.export.stack_file import SwarmFile
@@ -21,6 +29,30 @@ MOUNTS = ("TaskTemplate", "ContainerSpec", "Mounts")
 VOLUME_DRIVER = ("VolumeOptions", "DriverConfig")
 
 Json = Mapping[str, Any]
+
+
+def check_specs(plan: Plan, preview: Preview) -> None:
+    """Add an error for each reason why Docker would refuse a service or a new network."""
+    ingress = [one for one in plan.existing["networks"].values() if one.get("Ingress")]
+    ingress_names = {one[field] for one in ingress for field in ("Name", "Id")}
+    for name, spec in sorted(preview.specs.items()):
+        reasons = list(service_refusals(spec))
+        if any(network["Target"] in ingress_names for network in spec["TaskTemplate"].get("Networks", ())):
+            reasons.append("a service cannot join the ingress network")
+        ports = read_ports(Fields(spec)["EndpointSpec"])
+        is_new = name not in plan.existing["services"]  # Docker does not check this in an update
+        if is_new and not ingress and any(port.publish_mode is PublishMode.INGRESS for port in ports):
+            reasons.append("the swarm has no ingress network, so a port can only be published in host mode")
+        plan.errors += [f"{name.removeprefix(plan.full_name(''))}: {reason}" for reason in reasons]
+    for network in preview.networks:
+        plan.errors += [f"network {network['Name']}: {reason}" for reason in network_refusals(network)]
+
+
+def placement_warnings(spec: Json, nodes: Collection[Node]) -> Iterator[str]:
+    constraints = Fields(spec)["TaskTemplate"]["Placement"].text_list("Constraints")
+    if constraints and not any(meets_placement(node, Placement(constraints=constraints)) for node in nodes):
+        effect = "Docker stops any task that it has, and new tasks stay pending"
+        yield f"{spec['Name']}: no node meets {' and '.join(constraints)}; {effect}"
 
 
 def check_networks(plan: Plan, created: Sequence[tuple[str, str]]) -> None:

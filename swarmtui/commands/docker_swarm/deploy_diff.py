@@ -53,7 +53,7 @@ async def read_deployed_stack(swarm: DockerSwarm, services: Mapping[str, Json], 
     templates = [*(one["Spec"]["TaskTemplate"] for one in services.values()), *(task["Spec"] for task in tasks)]
     targets = {*networks, *(network["Target"] for one in templates for network in one.get("Networks", ()))}
     form = StoredForm(version_numbers(swarm.api_version), await swarm.network_names(targets))
-    nodes = await swarm.nodes() if tasks else ()
+    nodes = await swarm.nodes()
     return Deployed(
         services, by_service, await _outdated_task_ids(swarm, services, tasks), {one.id: one for one in nodes}, form
     )

@@ -1,25 +1,28 @@
 """Compares a translated project with what a Docker swarm has. No I/O.
 
-`docker stack deploy` stops at the first service that Docker refuses and leaves the stack half updated, so the common
-causes are found here first.
+`docker stack deploy` stops at the first service that Docker refuses and leaves the stack half updated, so conflicts
+with the swarm's objects are found here first. `deploy_checks` validates the specs themselves.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from graphlib import CycleError, TopologicalSorter
 from itertools import product
 from typing import Any
 
 import attrs
 
+from swarmtui.docker_swarm.validation import name_refusals
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.project.export.conversions import Conversion
 from swarmtui.project.export.mounts import is_bind, mount_source, volume_key
-from swarmtui.project.export.stack_file import SwarmFile, docker_refuses_name
+from swarmtui.project.export.stack_file import SwarmFile
 
-NAME_LENGTH_MAX = 63
 PORT_DIGITS_MAX = 5
 BUILT_IN_NETWORKS = ("host", "bridge", "none")
+
+PortOwners = dict[tuple[int, str, str], str]  # service names by port, protocol and mode
 
 
 @attrs.define
@@ -75,11 +78,11 @@ def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
             _check_mode(plan, key, service.get("deploy", {}), deployed[name])
         elif name in plan.existing["services"]:
             plan.errors.append(f"{key}: a service named {name} exists outside this stack")
-        elif len(name) > NAME_LENGTH_MAX or docker_refuses_name(name):
-            rule = f"use at most {NAME_LENGTH_MAX} characters and no dot, and end with a letter or digit"
-            plan.errors.append(f"{key}: invalid service name {name!r}: {rule}")
+        else:
+            plan.errors += [f"{key}: {reason}" for reason in name_refusals("service", name)]
         plan.warnings += [f"{key}: {text}" for text in _mount_warnings(plan, service, deployed.get(name))]
     _check_ports(plan)
+    _check_moved_ports(plan)
     _check_external_objects(plan)
 
 
@@ -110,24 +113,53 @@ def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[st
 
 
 def _check_ports(plan: Plan) -> None:
-    """Warn about public ports and report conflicts. Two services may share a port only if both use host mode."""
+    """Warn about public ports and report conflicts."""
     names = set(map(plan.full_name, plan.tables["services"]))
-    owners = {
-        (port.get("PublishedPort"), port.get("Protocol"), port.get("PublishMode")): name
-        for name, one in plan.existing["services"].items()
-        if name not in names and ("service", one) not in plan.removals
-        for port in one.get("Endpoint", {}).get("Ports", ())
-    }
+    others = plan.existing["services"].items()
+    owners = _port_owners(one for name, one in others if name not in names and ("service", one) not in plan.removals)
     for key, service in plan.tables["services"].items():
         for port in service.get("ports", ()):
             published, protocol, mode = _read_port(port)
             what = f"port {published}/{protocol}" if published else "a port that Docker chooses"
             nodes = "the nodes that run it" if mode == "host" else "every node"
             plan.warnings.append(f"{key}: {what} is public on all addresses of {nodes}")
-            numbers, rivals = _port_numbers(published), {"ingress"} if mode == "host" else {"ingress", "host"}
-            for owner in sorted({owners[one] for one in product(numbers, [protocol], rivals) if one in owners}):
+            for owner in sorted(_conflicting_owners(port, owners)):
                 plan.errors.append(f"{key}: {what} is already published by {owner}")
-            owners |= dict.fromkeys(product(numbers, [protocol], [mode]), plan.full_name(key))
+            owners |= dict.fromkeys(product(_port_numbers(published), [protocol], [mode]), plan.full_name(key))
+
+
+def _check_moved_ports(plan: Plan) -> None:
+    """Report ports that move between the file's services. Docker updates them one by one, in a random order."""
+    services = {plan.full_name(key): service for key, service in plan.tables["services"].items()}
+    owners = _port_owners(one for name, one in plan.stack_objects("services").items() if name in services)
+    takes_from = {
+        name: {owner for port in service.get("ports", ()) for owner in _conflicting_owners(port, owners)} - {name}
+        for name, service in services.items()
+    }
+    advice = "first deploy the file without the ports that move"
+    try:
+        TopologicalSorter(takes_from).prepare()
+    except CycleError as error:
+        plan.errors.append(f"Docker cannot exchange ports between {', '.join(sorted({*error.args[1]}))}; {advice}")
+        return
+    for name, previous in takes_from.items():
+        for owner in sorted(previous):
+            plan.warnings.append(f"{name} takes a port from {owner}, and fails if Docker updates it first; {advice}")
+
+
+def _port_owners(services: Iterable[Mapping[str, Any]]) -> PortOwners:
+    return {
+        (port.get("PublishedPort"), port.get("Protocol"), port.get("PublishMode")): one["Spec"]["Name"]
+        for one in services
+        for port in one.get("Endpoint", {}).get("Ports", ())
+    }
+
+
+def _conflicting_owners(port: str | Mapping[str, Any], owners: PortOwners) -> set[str]:
+    """Return the services that have this port. Two services may share a port only if both use host mode."""
+    published, protocol, mode = _read_port(port)
+    rivals = {"ingress"} if mode == "host" else {"ingress", "host"}
+    return {owners[one] for one in product(_port_numbers(published), [protocol], rivals) if one in owners}
 
 
 def _read_port(port: str | Mapping[str, Any]) -> tuple[str, str, str]:

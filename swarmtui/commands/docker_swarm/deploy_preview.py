@@ -39,6 +39,7 @@ class Preview:
 
     specs: dict[str, Any] = attrs.field(factory=dict, repr=False)
     created: list[tuple[str, str]] = attrs.field(factory=list)  # (kind, name) of the other new objects
+    networks: list[Any] = attrs.field(factory=list, repr=False)  # the new networks
     stderr: str = ""
 
 
@@ -99,6 +100,8 @@ class _Recorder:
             case "POST", "networks" | "secrets" | "configs" as kind, "create":
                 name = request.json()["Name"]
                 self.preview.created.append((kind.removesuffix("s"), name))
+                if kind == "networks":
+                    self.preview.networks.append(request.json())
                 self._names.get(kind, set()).add(name)
                 return Response({"ID": name})
             case "POST", "secrets" | "configs", _, "update":

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
+from swarmtui.objects.constraints import parse_constraint
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import REPLICAS_MAX, Placement, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
@@ -19,7 +19,6 @@ _RESTARTS = {
     "on-failure": RestartCondition.ON_FAILURE,
 }
 
-_CONSTRAINT = re.compile(r"([a-z][a-zA-Z0-9\-_.]*)\s*(==|!=)\s*(\S(?:.*\S)?)")
 _CONSTRAINT_KEYS = ("node.id", "node.hostname", "node.ip", "node.role", "node.platform.os", "node.platform.arch")
 _LABEL_KEYS = ("node.labels.", "engine.labels.")
 
@@ -74,22 +73,25 @@ def _parse_preferences(value: Any) -> tuple[str, ...]:
 
 def check_constraint(text: str) -> str:
     """Validate and normalize a constraint such as `node.labels.zone != c`. Unlike Docker, reject unknown keys."""
-    match = _CONSTRAINT.fullmatch(text.strip())
-    if match is None:
+    constraint = parse_constraint(text)
+    if constraint is None or not constraint.wanted:
         raise ValueError(f'invalid constraint {text!r}: expected == or !=, as in "node.labels.zone != c"')
-    key = match[1]
-    is_label = any(key.startswith(prefix) and len(key) > len(prefix) for prefix in _LABEL_KEYS)
-    if key not in _CONSTRAINT_KEYS and not is_label:
+    key = constraint.key
+    if key.lower() not in _CONSTRAINT_KEYS and not _is_label_key(key.lower()):
         hint = typo_hint(key, [*_CONSTRAINT_KEYS, "node.labels.NAME"])
         raise ValueError(f"invalid constraint {text!r}: unknown key {key!r}; {hint}")
-    if key == "node.role" and match[3].lower() not in ("manager", "worker"):
+    if key.lower() == "node.role" and constraint.wanted.lower() not in ("manager", "worker"):
         raise ValueError(f"invalid constraint {text!r}: node.role must be manager or worker")
-    return f"{key} {match[2]} {match[3]}"
+    return f"{key} {'==' if constraint.equal else '!='} {constraint.wanted}"
+
+
+def _is_label_key(key: str) -> bool:
+    return any(key.startswith(prefix) and len(key) > len(prefix) for prefix in _LABEL_KEYS)
 
 
 def check_spread_label(text: str) -> str:
     """Validate the label of a placement preference, such as `node.labels.zone`."""
-    if not any(text.startswith(prefix) and len(text) > len(prefix) for prefix in _LABEL_KEYS):
+    if not _is_label_key(text):
         raise ValueError(f'cannot spread over {text!r}: expected a node label such as "node.labels.zone"')
     return text
 

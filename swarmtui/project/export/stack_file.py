@@ -176,12 +176,8 @@ def _unused_secret_conversions(root: Located, tables: Mapping[str, Any]) -> Iter
                 yield Conversion("", f"{kind}.{name}", Reason.UNUSED, "stored copy", "left out")
 
 
-def docker_refuses_name(name: str) -> bool:
-    return "." in name or not name[-1:].isalnum()
-
-
 def _note_refused_name(name: str, translation: Translation) -> None:
-    if docker_refuses_name(name):
+    if "." in name or not name[-1:].isalnum():
         translation.notes.append(f"{name}: rename it; Docker Swarm rejects names that contain a dot or end in - or _")
 
 

@@ -283,3 +283,24 @@ def test_a_killed_leader_is_survived_and_a_lost_quorum_is_reported(api):
     api.cluster.run("heal")
     wait_for("a whole cluster", lambda: is_whole(api.cluster))
     assert [config.name for config in api.sdk.configs.list()] == ["after"]
+
+
+def test_what_only_a_docker_swarm_refuses_is_accepted_with_one_warning(api):
+    options = ("--detach", "--name", "a.b", "--reserve-memory", "1M", "--constraint", "NODE.HOSTNAME == N2")
+    output = api.docker(*PROCESS, *options, "app:1", "sleep", "1000")
+    assert "a Docker swarm would refuse this service: invalid service name 'a.b'" in output
+    assert "the memory reservation is 1048576 bytes" in output
+    api.cluster.wait_running("a.b", 1)
+    assert api.docker("service", "ps", "a.b", "--format", "{{.Node}}") == "n2"
+    output = api.docker("service", "update", "--detach", "--limit-cpu", "0.0001", "a.b")
+    assert ("the CPU limit is 0.0001" in output, "invalid service name" in output) == (True, False)
+    api.docker("service", "rm", "a.b")
+
+
+def test_a_stack_deploy_shows_the_warning_that_the_docker_command_drops(api):
+    service = {"image": "app:1", "command": "sleep 1000", "deploy": {"labels": ["swarmtui.runtime=process"]}}
+    file = api.cluster.directory / "dotted.json"
+    file.write_text(json.dumps({"version": "3.9", "services": {"a.b": service}}))
+    done = api.cluster.run("docker", "stack", "deploy", "-c", str(file), "dotted")
+    assert (done.stdout + done.stderr).count("would refuse this service: invalid service name 'dotted_a.b'") == 1
+    api.docker("stack", "rm", "dotted")

@@ -308,3 +308,30 @@ def test_a_secret_that_is_edited_while_the_question_is_open_is_deployed_as_it_wa
     shell("--write stack deploy --resolve-image never", expect=1)
     (created,) = writes(fake_swarm)
     assert base64.b64decode(created.body["Data"]) == b"agreed"
+
+
+@pytest.mark.parametrize(
+    ("constraint", "is_warned"), [("node.labels.disk == ssd", True), ("node.hostname == n1", False)]
+)
+def test_a_constraint_that_no_node_meets_gets_a_warning(shell, constraint, is_warned):
+    placed = WEB | {"deploy": {"placement": {"constraints": [constraint]}}}
+    write({"web": placed, "new": placed})
+    errors = shell(DRY_RUN).err
+    assert [f"shop_{name}: no node meets {constraint}" in errors for name in ("web", "new")] == [is_warned] * 2
+
+
+def test_a_port_that_moves_gets_a_warning_and_an_exchange_is_refused(shell, fake_swarm):
+    fake_swarm.add_service("shop_api", stack="shop")
+    for service, number in zip(
+        sorted(fake_swarm.services.values(), key=lambda one: one["Spec"]["Name"]), (81, 80), strict=True
+    ):
+        service["Endpoint"] = {"Ports": [{"PublishedPort": number, "Protocol": "tcp", "PublishMode": "ingress"}]}
+    write({"web": WEB | {"ports": ["82:80"]}, "api": WEB | {"ports": ["80:80"]}})
+    assert "shop_api takes a port from shop_web" in shell(DRY_RUN).err
+    write({"web": WEB | {"ports": ["81:80"]}, "api": WEB | {"ports": ["80:80"]}})
+    assert "cannot exchange ports between shop_api, shop_web" in shell(DRY_RUN, expect=1).err
+
+
+def test_a_new_service_cannot_publish_a_port_in_a_swarm_without_an_ingress_network(shell):
+    write({"web": WEB, "new": WEB | {"ports": ["80:80"]}})
+    assert "new: the swarm has no ingress network" in shell(DRY_RUN, expect=1).err

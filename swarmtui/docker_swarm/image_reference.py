@@ -1,0 +1,25 @@
+"""Recognises the image names that Docker accepts: `[REGISTRY/]NAME[:TAG][@DIGEST]`."""
+
+from __future__ import annotations
+
+import re
+
+NAME_LENGTH_MAX = 255
+
+_LABEL = r"[A-Za-z0-9]++(?:-++[A-Za-z0-9]++)*+"
+_REGISTRY = re.compile(rf"(?:{_LABEL}(?:\.{_LABEL})*+|\[[A-Fa-f0-9:]+\])(?::[0-9]+)?")
+_PART = r"[a-z0-9]++(?:(?:__|[._]|-++)[a-z0-9]++)*+"
+_IMAGE = re.compile(
+    rf"(?P<name>{_PART}(?:/{_PART})*+)(?::\w[\w.-]{{0,127}})?"
+    r"(?:@(?:sha256:[a-f0-9]{64}|sha384:[a-f0-9]{96}|sha512:[a-f0-9]{128}))?",
+    re.ASCII,
+)
+_IMAGE_ID = re.compile(r"[a-f0-9]{64}")
+
+
+def is_image_reference(text: str) -> bool:
+    first, slash, rest = text.partition("/")
+    # Without a dot, a port or a capital, the first part is a user of Docker Hub.
+    has_registry = slash and _REGISTRY.fullmatch(first) and re.search(r"[.:A-Z]", first)
+    found = _IMAGE.fullmatch(rest if has_registry else text)
+    return found is not None and len(found["name"]) <= NAME_LENGTH_MAX and not _IMAGE_ID.fullmatch(text)
