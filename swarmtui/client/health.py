@@ -81,12 +81,20 @@ def _select_services(services: Sequence[Service], names: Collection[str]) -> lis
     return [known[name] for name in names]
 
 
-async def last_output(tasks: Tasks, services: Collection[str]) -> list[str]:
-    """Return each service's last output lines under a heading: from its newest failed task, or else its newest task."""
+async def last_output(tasks: Tasks, services: Collection[str] | None = None) -> list[str]:
+    """Return each service's last output lines under a heading: from its newest failed task, or else its newest task.
+
+    Without `services`, return those of each slot of every service: from its newest task, and its newest failed one.
+    """
     lines = []
     with trio.move_on_after(OUTPUT_TIMEOUT_S), suppress(ClientError):
         every = sorted(await tasks.list(), key=lambda task: (has_failed(task), task.spec_version))
-        for task in {task.service_name: task for task in every if task.service_name in services}.values():
+        if services is None:
+            shown = {(task.name, has_failed(task)): task for task in every}.values()
+            chosen = sorted(shown, key=lambda task: (task.name, task.spec_version))
+        else:
+            chosen = list({task.service_name: task for task in every if task.service_name in services}.values())
+        for task in chosen:
             with suppress(ClientError):
                 if output := [f"  {one.line.text}" async for one in tasks.output(task.id, tail=OUTPUT_LINES)]:
                     lines += [f"last output of {task.name}:", *output]

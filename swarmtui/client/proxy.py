@@ -67,12 +67,17 @@ class Proxy:
     def _find(self, name: str) -> Any:
         if name.startswith("_"):
             raise AttributeError(name)
+        if name == "manifest":  # it may be read from disk again, which needs trio's clock
+            return self._bridge.thread.start(partial(self._read, name)).done.result()
         found = getattr(self._target, name)
         if not (inspect.ismethod(found) or name in PARTS):
             return found
         bridged = _bridge_method(found, self._bridge) if inspect.ismethod(found) else Proxy(found, self._bridge)
         setattr(self, name, bridged)
         return bridged
+
+    async def _read(self, name: str) -> Any:
+        return getattr(self._target, name)
 
     if not TYPE_CHECKING:  # hidden from type checkers, which would otherwise accept any attribute
         __getattr__ = _find

@@ -11,6 +11,8 @@ from swarmtui.client.changes import change_service, change_spec, resume_update, 
 from swarmtui.client.errors import Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.secrets import reference_binder
+from swarmtui.client.targets import ServiceTarget, live_tasks
+from swarmtui.client.tasks import wait_until_ended
 from swarmtui.objects.addresses import published_address
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_label import with_image_label
@@ -77,10 +79,10 @@ class Services:
         raise Refused("absent", f"no such service: {service}; see swarmtui service ls")
 
     async def address(self, service: str, port: int | None = None) -> str:
-        """Return the service's published address, such as `127.0.0.1:8080`: the first, or the one for the TCP `port`
-        that the service listens on. Raises Refused if there is none."""
+        """Return the service's published address, such as `127.0.0.1:8080`: the first, or the one for the `port`
+        that the service listens on. TCP ports come before UDP ports. Raises Refused if there is none."""
         found = await self.inspect(service)
-        if address := published_address(found.spec, port):
+        if address := published_address(found.spec, port) or published_address(found.spec, port, "udp"):
             return address
         what = "a port" if port is None else f"port {port}"
         raise Refused("absent", f"{found.name} does not publish {what}; add it to the service's `ports`")
@@ -135,8 +137,11 @@ class Services:
             raise Refused("absent", str(error)) from None
 
     async def stop(self, service: str) -> None:
-        """Stop the service's tasks until `start` is called. The service is kept."""
-        await change_service(self._state, await self.inspect(service), apply_stop)
+        """Stop the service's tasks until `start` is called, and wait until they have ended. The service is kept."""
+        stopped = await change_service(self._state, await self.inspect(service), apply_stop)
+        await wait_until_ended(
+            self._state, live_tasks(await self._state.names(), ServiceTarget(stopped)), with_grace=True
+        )
 
     async def start(self, service: str) -> None:
         """Start new tasks for a service that was stopped or whose tasks will not be restarted."""

@@ -2,18 +2,21 @@
 
 A separate process, `swarmtui.commands.temporary`, creates and owns the cluster, so that it is removed even if the
 caller is killed. That process gets a `StartRequest` as its argument and prints a `StartReply` as one line of JSON,
-after one for each warning. When its standard input has a byte or is closed, it removes the cluster and exits. If the
-removal fails, it prints another reply.
+after one for each warning. When its standard input has a byte or is closed, or the caller exits, it removes the cluster
+and exits. If the removal fails, it prints another reply.
 """
 
 from __future__ import annotations
 
 import os
 import subprocess
+import sys
+import threading
 import warnings
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import attrs
 import trio
@@ -24,6 +27,9 @@ from swarmtui.client.connection import Connection
 from swarmtui.client.errors import ClientError, OldPortWarning, StartFailed
 from swarmtui.objects.codec import decode_json, encode_json
 from swarmtui.program import command
+
+if TYPE_CHECKING:
+    from swarmtui.client.blocking import BlockingCluster
 
 OWNER_MODULE = "swarmtui.commands.temporary"
 
@@ -38,6 +44,8 @@ class StartRequest:
     free_ports: bool = True
     allow_volumes: tuple[str, ...] = ()
     timeout_s: float | None = None
+    build: bool = False
+    held_ports: tuple[int, ...] = ()  # by clusters that cannot end while the caller waits for this one
 
 
 @attrs.frozen
@@ -53,6 +61,7 @@ class StartReply:
     directory: str = ""
     error: str = ""
     warning: PortWarning | None = None
+    fixed_ports: tuple[int, ...] = ()  # that the cluster holds because they cannot be replaced
 
 
 def start(
@@ -65,13 +74,16 @@ def start(
     free_ports: bool = True,
     allow_volumes: Sequence[str] = (),
     timeout_s: float | None = None,
+    build: bool = False,
 ) -> Connection:
     """Run a project on a temporary cluster, wait until it is healthy, and connect to it. Leaving the `with` or `async
-    with` block removes the cluster and its volumes. Raises StartFailed. Warns with OldPortWarning.
+    with` block removes the cluster and its volumes. An exception that leaves the block gets the services' last output
+    as a note. Raises StartFailed. Warns with OldPortWarning.
 
-    `files`, `services`, `profiles`, `managers`, `workers` and `timeout_s` are as for `swarmtui up`. `environment` is
-    added to this process's variables. `free_ports` replaces the published ports with free ones. `allow_volumes` names
-    the `external` or explicitly named volumes, and the data directories, that the cluster may share with others."""
+    `files`, `services`, `profiles`, `managers`, `workers`, `timeout_s` and `build` are as for `swarmtui up`.
+    `environment` is added to this process's variables. `free_ports` replaces the published ports with free ones.
+    `allow_volumes` names the `external` or explicitly named volumes, and the data directories, that the cluster may
+    share with others."""
     request = StartRequest(
         files=tuple(os.fspath(file) for file in files),
         services=as_names("services", services),
@@ -81,35 +93,112 @@ def start(
         free_ports=free_ports,
         allow_volumes=as_names("allow_volumes", allow_volumes),
         timeout_s=timeout_s,
+        build=build,
     )
     if timeout_s is not None and not timeout_s > 0:
         raise ValueError(f"timeout_s must be positive, not {timeout_s}")
     added = {key: as_text(f"the value of {key}", value) for key, value in (environment or {}).items()}
-    return Connection(_temporary_cluster(request, Path.cwd(), {**os.environ, **added}))
+    return TemporaryConnection(request, added)
 
 
-@asynccontextmanager
-async def _temporary_cluster(request: StartRequest, cwd: Path, environment: dict[str, str]) -> AsyncIterator[Cluster]:
-    owner = await trio.lowlevel.open_process(
-        command(OWNER_MODULE, encode_json(request)),
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        cwd=cwd,
-        env=environment,
-        start_new_session=True,  # Ctrl-C and a closed terminal must not interrupt the owner
-    )
-    try:
-        while (reply := await _read_reply(owner)).warning is not None:
-            warnings.warn(OldPortWarning(reply.warning.text, reply.warning.port), stacklevel=1)
-        if reply.error:
-            raise StartFailed(reply.error)
-        async with connect_to(Path(reply.directory)) as cluster:
-            yield cluster
-    finally:
-        with trio.CancelScope(shield=True):
-            error = await _remove_cluster(owner)
-    if error:  # not reached if the block raised, so that its exception takes precedence
-        raise ClientError(f"the temporary cluster was not removed, and the next start will try again: {error}")
+def _warn(warning: OldPortWarning) -> None:
+    warnings.warn(warning, stacklevel=1)
+
+
+@attrs.frozen
+class _Caller:
+    """Who entered a `start` block. `task` is None for a plain `with`, which blocks its whole thread."""
+
+    thread: threading.Thread
+    task: object = None
+    pid: int = attrs.field(factory=os.getpid)
+
+    def blocks(self, other: _Caller) -> bool:
+        """Whether `other` cannot leave its block while this caller waits."""
+        is_same_thread = self.thread is other.thread and self.pid == other.pid
+        return is_same_thread and (self.task is None or other.task in (None, self.task))
+
+
+_running: dict[TemporaryConnection, _Caller] = {}
+
+
+class TemporaryConnection(Connection):
+    """What `start` returns. The pytest plugin changes `directory`, `inherited` and `warn` before it enters."""
+
+    _caller: _Caller
+
+    def __init__(self, request: StartRequest, added: Mapping[str, str]) -> None:
+        super().__init__(self._run_cluster(request, added))
+        self.directory = Path.cwd()
+        self.inherited: Mapping[str, str] = dict(os.environ)
+        self.warn: Callable[[OldPortWarning], None] = _warn
+        self.fixed_ports: tuple[int, ...] = ()
+        self._error: BaseException | None = None
+
+    async def __aenter__(self) -> Cluster:
+        is_trio = trio.lowlevel.in_trio_task()
+        task = trio.lowlevel.current_task() if is_trio else sys.modules["asyncio"].current_task()
+        self._caller = _Caller(threading.current_thread(), task)
+        return await super().__aenter__()
+
+    async def __aexit__(self, *error: Any) -> None:
+        self._error = error[1]
+        await super().__aexit__(*error)
+
+    def __enter__(self) -> BlockingCluster:
+        self._caller = _Caller(threading.current_thread())
+        return super().__enter__()
+
+    def __exit__(self, *error: Any) -> None:
+        self._error = error[1] if error else None
+        super().__exit__(*error)
+
+    @asynccontextmanager
+    async def _run_cluster(self, request: StartRequest, added: Mapping[str, str]) -> AsyncIterator[Cluster]:
+        held = (one.fixed_ports for one, caller in _running.copy().items() if self._caller.blocks(caller))
+        request = attrs.evolve(request, held_ports=tuple(port for ports in held for port in ports))
+        owner = await trio.lowlevel.open_process(
+            command(OWNER_MODULE, encode_json(request)),
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            cwd=self.directory,
+            env={**self.inherited, **added},
+            start_new_session=True,  # Ctrl-C and a closed terminal must not interrupt the owner
+        )
+        try:
+            while (reply := await _read_reply(owner)).warning is not None:
+                self.warn(OldPortWarning(reply.warning.text, reply.warning.port))
+            if reply.error:
+                raise StartFailed(reply.error)
+            self.fixed_ports, _running[self] = reply.fixed_ports, self._caller
+            async with connect_to(Path(reply.directory)) as cluster:
+                try:
+                    yield cluster
+                finally:
+                    if self._error is not None and _is_failure(self._error):
+                        await _add_output_note(cluster, self._error)
+        finally:
+            _running.pop(self, None)
+            with trio.CancelScope(shield=True):
+                error = await _remove_cluster(owner)
+        if error:  # not reached if the block raised, so that its exception takes precedence
+            raise ClientError(f"the temporary cluster was not removed, and the next start will try again: {error}")
+
+
+def _is_failure(error: BaseException) -> bool:
+    """Whether the block failed rather than being interrupted. `pytest.fail` raises a BaseException too."""
+    asyncio = sys.modules.get("asyncio")  # importing it is slow
+    interruptions = (KeyboardInterrupt, SystemExit, GeneratorExit, trio.Cancelled)
+    return not isinstance(error, (*interruptions, asyncio.CancelledError) if asyncio else interruptions)
+
+
+async def _add_output_note(cluster: Cluster, error: BaseException) -> None:
+    from swarmtui.client.health import last_output  # loads the rules of health, which few programs need
+
+    lines = await last_output(cluster.tasks)
+    with suppress(AttributeError):  # a frozen class of exceptions
+        if lines:
+            error.add_note("\n".join(lines))
 
 
 async def _read_reply(owner: trio.Process) -> StartReply:

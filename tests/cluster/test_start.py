@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import shlex
 import signal
 import socket
 import subprocess
@@ -21,6 +22,7 @@ import trio
 import swarmtui
 from swarmtui.client import NotHealthy, Refused, StartFailed
 from swarmtui.client.temporary import OWNER_MODULE
+from swarmtui.datadir.temporary_clusters import running_temporary_clusters
 from swarmtui.objects.states import TaskState
 from tests.cluster.conftest import RealCluster, ended, is_alive
 from tests.container_engine import IMAGE, own_engine, why_unavailable
@@ -44,6 +46,12 @@ services:
   web:
     command: [sh, -c, "echo waiting for the database; touch started; exec sleep 100"]
     healthcheck: {test: "false", start_period: 100s}
+"""
+SLOW_TO_STOP = """
+services:
+  db:
+    command: [sh, -c, "trap 'sleep 0.5; touch stopped; exit' TERM; echo ready; while :; do sleep 0.1; done"]
+    healthcheck: {output: ready}
 """
 
 
@@ -88,8 +96,11 @@ def test_a_project_runs_inside_the_block_and_an_exception_removes_it(project: Re
             assert temporary_processes(project)
             raise LookupError("of the test")
 
-    with pytest.raises(LookupError, match="of the test"):
+    with pytest.raises(LookupError, match="of the test") as raised:
         use()
+    (note,) = raised.value.__notes__
+    assert note.startswith("last output of web.1:\n")
+    assert "GET /word" in note
     assert sorted(path.name for path in project.directory.iterdir()) == ["compose.yaml", "state", "word"]
     assert list(project.directory.glob("state/swarmtui/[co]*/*")) == []
 
@@ -124,9 +135,56 @@ def test_cancelling_an_asyncio_task_removes_the_cluster(project: RealCluster, fi
     asyncio.run(cancel())
 
 
-def start_caller(project: RealCluster) -> subprocess.Popen[bytes]:
+@slow
+@pytest.mark.parametrize("library", ["trio", "asyncio"])
+def test_an_async_block_adds_the_output_to_an_exception_and_cannot_wait_for_its_own_port(
+    project: RealCluster, library: str
+) -> None:
+    async def use() -> None:
+        async with swarmtui.start(), swarmtui.start():
+            pytest.fail("it started")
+
+    port = free_port()
+    service = f"command: python -m http.server -b 127.0.0.1 {port}, ports: ['{port}:{port}']"
+    Path("compose.yaml").write_text(f"services: {{db: {{{service}, healthcheck: {{output: Serving}}}}}}")
+    with pytest.raises(StartFailed, match=f"port {port}, which is taken by a cluster that this test has") as raised:
+        trio.run(use) if library == "trio" else asyncio.run(use())
+    assert raised.value.__notes__[0].startswith("last output of db.1:\n  Serving HTTP")
+
+
+@slow
+def test_stop_returns_when_the_tasks_have_ended(project: RealCluster) -> None:
+    Path("compose.yaml").write_text(SLOW_TO_STOP)
+    with swarmtui.start() as cluster:
+        cluster.services.stop("db")
+        assert Path("stopped").exists()
+        assert [task.status.state.is_terminal for task in cluster.services.tasks("db")] == [True]
+
+
+@slow
+@pytest.mark.parametrize("obstacle", ["a space", "another user"])
+def test_a_task_can_use_its_volume_wherever_the_state_directory_is(project: RealCluster, obstacle: str) -> None:
+    if obstacle == "another user" and os.geteuid() != 0:
+        pytest.skip("needs root")
+    state = project.directory / ("Application Support" if obstacle == "a space" else "private")
+    state.mkdir(mode=0o700)
+    script = shlex.quote("touch $$SWARMTUI_VOLUME_DATA/file && echo written && exec sleep 100")
+    user = ", user: nobody" if obstacle == "another user" else ""
+    Path("compose.yaml").write_text(
+        f"services: {{db: {{command: [sh, -c, {script}], healthcheck: {{output: written}}{user}}}}}"
+    )
+    with swarmtui.start(environment={"XDG_STATE_HOME": str(state)}) as cluster:
+        assert (cluster.directory / "volumes/data/file").exists()
+        found = running_temporary_clusters(state / "swarmtui/temporary", project.directory)
+        assert [one.id for one in found] == [cluster.manifest.id]
+    assert not cluster.directory.parent.exists()
+    assert [path.name for path in state.glob("swarmtui/temporary/*")] == ["ports.lock"]
+
+
+def start_caller(project: RealCluster, first: str = "pass") -> subprocess.Popen[bytes]:
     """Start a program that blocks inside `swarmtui.start`, and wait until one of its tasks runs."""
-    script = "import swarmtui, time\nwith swarmtui.start():\n open('started', 'w').close(); time.sleep(100)"
+    block = f"{first}; open('started', 'w').close(); time.sleep(100)"
+    script = f"import os, swarmtui, time\nwith swarmtui.start():\n {block}"
     caller = subprocess.Popen([sys.executable, "-c", script], env=project.environment, start_new_session=True)
     wait_for("the start", Path("started").exists)
     return caller
@@ -146,6 +204,16 @@ def test_the_cluster_of_a_killed_caller_is_removed_at_once(project: RealCluster)
     with start_caller(project) as caller:
         os.killpg(caller.pid, signal.SIGKILL)
     wait_for("the removal", lambda: not temporary_directories(project))
+
+
+@slow
+def test_a_child_that_the_killed_caller_forked_does_not_keep_the_cluster(project: RealCluster) -> None:
+    with start_caller(project, "os.fork()") as caller:
+        try:
+            caller.kill()
+            wait_for("the removal", lambda: not temporary_directories(project))
+        finally:
+            os.killpg(caller.pid, signal.SIGKILL)
 
 
 @slow
@@ -355,3 +423,22 @@ def test_containers_take_no_volume_or_name_of_the_project(project: RealCluster) 
         with swarmtui.start(*files, services=["db"], environment=variables, allow_volumes=["shop_data"]) as cluster:
             assert page(cluster.services.address("db")).split() == ["compose", "development", "allowed"]
         assert "shop_data" in objects()
+
+
+@slow
+@pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
+def test_build_runs_the_current_source_and_the_default_the_existing_image(project: RealCluster) -> None:
+    def version_run(source: str, *, build: bool) -> list[str]:
+        Path("app/version").write_text(f"{source}\n")
+        with swarmtui.start(environment={"DOCKER_HOST": engine.address}, build=build) as cluster:
+            assert cluster.services.address("app", 53) == cluster.services.address("app")
+            return [one.line.text for one in cluster.tasks.output("app.1")]
+
+    Path("app").mkdir()
+    Path("app/Dockerfile").write_text(f"FROM {IMAGE}\nCOPY version /\nCMD cat /version; exec sleep 100\n")
+    service = "build: app, stop_signal: SIGKILL, ports: ['5300:53/udp'], healthcheck: {output: version}"
+    Path("compose.yaml").write_text(f"services: {{app: {{{service}}}}}")
+    with own_engine() as engine:
+        assert version_run("version 1", build=False) == ["version 1"]
+        assert version_run("version 2", build=False) == ["version 1"]
+        assert version_run("version 2", build=True) == ["version 2"]

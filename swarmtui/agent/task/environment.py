@@ -20,6 +20,7 @@ from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.other_user import account_variables, can_switch_user, chown_volumes, find_account, run_as
 from swarmtui.agent.task.programs import runs_swarmtui_module
 from swarmtui.agent.task.secret_files import SECRETS_NAME, chown_secrets, with_real_paths
+from swarmtui.agent.task.shell_lines import expand_words
 from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.agent.task.volume_claims import WritableVolume
@@ -104,8 +105,8 @@ def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, add
     except OSError as error:
         raise TaskRejected(f"cannot create the task's volumes: {error.strerror or error}") from None
 
-    def expand(text: str) -> str:
-        return expand_templates(text, task, env.node, port, volumes.path)
+    def expand(text: str, volume: Callable[[str], str] = volumes.path) -> str:
+        return expand_templates(text, task, env.node, port, volume)
 
     shell = _inheritable_variables(with_saved_shell(env.state_directory, env.shell_variables))
     dotenv = _read_default_env(env.env_file, shell)
@@ -126,7 +127,7 @@ def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, add
     cwd = resolve_path(expand(container.dir), env.state_directory, env.manifest)
     if not os.path.isdir(cwd):
         raise TaskRejected(f"working directory {cwd} does not exist")
-    argv = [expand(argument) for argument in container.args]
+    argv = expand_words(container.args, expand, volumes.path)
     if runs_swarmtui_module(argv):
         argv = program_command(*argv[2:])  # Avoid PYTHONPATH, which the user's programs would inherit.
     else:
@@ -134,7 +135,7 @@ def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, add
     if container.tty:
         environ.setdefault("TERM", "xterm")
     check = enabled_health_check(container)
-    test = _resolve_health_check([expand(arg) for arg in check.test], cwd, environ["PATH"]) if check is not None else ()
+    test = _resolve_health_check(expand_words(check.test, expand, volumes.path), cwd, environ["PATH"]) if check else ()
     if account is not None:
         argv = list(run_as(account, argv))
         test = (Kind.COMMAND, *run_as(account, test[1:])) if test[:1] == (Kind.COMMAND,) else test

@@ -3,6 +3,7 @@
     directory   creates a temporary cluster's directory, and deletes it with everything that ran in it
     isolation   changes a project so that it shares no name, volume or network with its other clusters
     ports       gives it published ports of its own
+    addresses   updates the addresses that refer to the old ports
     old_ports   finds what listens on the ports that it replaced
     project     starts it like `up -d`, and describes a failure
 

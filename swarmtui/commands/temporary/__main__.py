@@ -21,16 +21,19 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Recorder
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.temporary.directory import temporary_directory
-from swarmtui.commands.temporary.ports import Reservations, open_reservations
-from swarmtui.commands.temporary.project import start_project
+from swarmtui.commands.temporary.ports import Reservations, fixed_ports, open_reservations
+from swarmtui.commands.temporary.project import IsolatedProject, read_isolated_project, start_project
 from swarmtui.datadir.temporary_clusters import temporary_root
 from swarmtui.objects.codec import decode_json
 from swarmtui.util.exception_groups import open_unwrapping_nursery
+
+CALLER_POLL_S = 0.5
 
 Reply = Callable[[StartReply], None]
 
 
 def main() -> None:
+    caller = os.getppid()
     request = decode_json(sys.argv[1], StartRequest)
     reply = partial(_send_reply, os.dup(sys.stdout.fileno()))
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keeps build output out of the reply pipe
@@ -38,8 +41,13 @@ def main() -> None:
     context = Context(out=Recorder(), place=Place(None, Path.cwd(), os.environ), machine=ThisMachine())
     root = temporary_root()
     try:
-        with open_reservations(root) as reservations, temporary_directory(context, root) as base:
-            trio.run(_run_until_stopped, partial(_start_and_keep_cluster, context, request, base, reservations, reply))
+        project = read_isolated_project(context, request)
+        with (
+            open_reservations(root) as reservations,
+            temporary_directory(context, root, for_other_users=project.switches_user) as base,
+        ):
+            work = partial(_start_and_keep_cluster, context, request, project, base, reservations, reply)
+            trio.run(_run_until_stopped, work, caller)
     except (CommandFailed, ClientError) as error:
         reply(StartReply(error=str(error)))
         sys.exit(1)
@@ -51,14 +59,25 @@ def _send_reply(descriptor: int, reply: StartReply) -> None:
 
 
 async def _start_and_keep_cluster(
-    context: Context, request: StartRequest, base: Path, reservations: Reservations, reply: Reply
+    context: Context,
+    request: StartRequest,
+    project: IsolatedProject,
+    base: Path,
+    reservations: Reservations,
+    reply: Reply,
 ) -> None:
-    directory = await start_project(context, request, base, reservations, lambda one: reply(StartReply(warning=one)))
-    reply(StartReply(directory=str(directory)))
+    directory = await start_project(
+        context, request, project, base, reservations, lambda one: reply(StartReply(warning=one))
+    )
+    reply(
+        StartReply(
+            directory=str(directory), fixed_ports=tuple(fixed_ports(project.file, free_ports=request.free_ports))
+        )
+    )
     await trio.sleep_forever()
 
 
-async def _run_until_stopped(work: Callable[[], Awaitable[None]]) -> None:
+async def _run_until_stopped(work: Callable[[], Awaitable[None]], caller: int) -> None:
     async def cancel_after(wait: Callable[[], Awaitable[object]]) -> None:
         await wait()
         nursery.cancel_scope.cancel()
@@ -67,7 +86,14 @@ async def _run_until_stopped(work: Callable[[], Awaitable[None]]) -> None:
         async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(cancel_after, partial(anext, signals))
             nursery.start_soon(cancel_after, partial(trio.lowlevel.wait_readable, sys.stdin))
+            nursery.start_soon(cancel_after, partial(_wait_for_exit, caller))
             await work()
+
+
+async def _wait_for_exit(caller: int) -> None:
+    """Standard input does not show that the caller has exited while a child that it forked keeps the pipe open."""
+    while os.getppid() == caller:  # noqa: ASYNC110 (no event for this works on every system)
+        await trio.sleep(CALLER_POLL_S)
 
 
 if __name__ == "__main__":

@@ -2,20 +2,27 @@
 
 The directory is locked while it is in use. An unlocked directory was left behind by a killed program, and is removed
 when the next temporary cluster is created.
+
+Tasks use paths inside the directory. If they could not use a path below the root, the directory is created elsewhere,
+and the root has a link to it.
 """
 
 from __future__ import annotations
 
 import fcntl
 import os
+import re
 import shutil
+import stat
 import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
+import platformdirs
 import trio
 
+from swarmtui.agent.task.other_user import allow_traversal
 from swarmtui.client.discovery import holds_cluster
 from swarmtui.client.errors import ClientError
 from swarmtui.commands.down.deletion import delete_data
@@ -27,24 +34,62 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.datadir.cluster_records import describe_cluster
 
 LOCK_NAME = "lesson.lock"  # must match swarmtui 0.6.0, or its running lessons would look abandoned
+_SPECIAL_TO_SHELLS = re.compile(r"""[\s'"$`\\*?\[\]()&;|<>]""")
 
 
 @contextmanager
-def temporary_directory(context: Context, root: Path) -> Iterator[Path]:
-    """Yield a new directory below `root` for a cluster, and delete it afterwards. Raises CommandFailed."""
+def temporary_directory(context: Context, root: Path, *, for_other_users: bool = False) -> Iterator[Path]:
+    """Yield a new directory for a cluster, listed in `root`, and delete it afterwards. Raises CommandFailed.
+
+    With `for_other_users`, processes that run as another user can reach what they own inside it.
+    """
     with ExitStack() as stack:
         try:
             root.mkdir(mode=0o700, parents=True, exist_ok=True)
-            base = Path(tempfile.mkdtemp(dir=root, prefix="")).resolve()
+            parent = next((one for one in _possible_parents(root) if _suits_tasks(one, for_other_users)), root)
+            base = Path(tempfile.mkdtemp(dir=parent, prefix="" if parent == root else "swarmtui-")).resolve()
             stack.enter_context(_lock_directory(base))
+            if for_other_users:
+                allow_traversal([base])
+            if parent != root:
+                (root / base.name).symlink_to(base)
         except OSError as error:
             raise CommandFailed(f"cannot create a temporary cluster in {root}: {error.strerror}") from None
+        stack.callback(_remove_stale_links, root)
         stack.callback(trio.run, _delete_cluster, context, base)
+        _remove_stale_links(root)
         # Delete abandoned clusters. A directory without a cluster is skipped: it may be new and about to be locked.
         for left in list(root.glob(f"*/{CLUSTER_DIRECTORY}")):
             with suppress(OSError, CommandFailed, ClientError), _lock_directory(left.parent):
-                trio.run(_delete_cluster, context, left.parent)
+                trio.run(_delete_cluster, context, left.parent.resolve())
         yield base
+
+
+def _possible_parents(root: Path) -> Iterator[Path]:
+    """The home directory comes first, because some engines in a virtual machine can mount nothing outside it."""
+    yield root
+    with suppress(RuntimeError):  # no home directory
+        yield platformdirs.user_cache_path()
+    with suppress(OSError):
+        yield Path(tempfile.gettempdir())
+    yield Path("/tmp")
+
+
+def _suits_tasks(parent: Path, for_other_users: bool) -> bool:
+    """Whether a script can use paths in this directory without quoting them, and other users can if they must."""
+    path = parent.resolve()
+    if _SPECIAL_TO_SHELLS.search(str(path)) or not os.access(path, os.W_OK):
+        return False
+    return not for_other_users or all(one.stat().st_mode & stat.S_IXOTH for one in (path, *path.parents))
+
+
+def _remove_stale_links(root: Path) -> None:
+    """Remove the links whose directory is gone. In a shared directory, another user may have taken its name since."""
+    for link in root.glob("swarmtui-*"):
+        with suppress(OSError):
+            target = link.readlink()
+            if not os.path.lexists(target) or target.lstat().st_uid != link.lstat().st_uid:
+                link.unlink()
 
 
 @contextmanager

@@ -16,7 +16,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.machine.port_holders import host_at_port
 from swarmtui.commands.temporary.ports import moved_ports
 from swarmtui.datadir.host_info import is_same_directory, running_host
-from swarmtui.datadir.temporary_clusters import project_directory, temporary_root
+from swarmtui.datadir.temporary_clusters import project_directory
 from swarmtui.platforms import IS_LINUX
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
@@ -56,9 +56,8 @@ def _is_guarded(context: Context, port: int, project: Path) -> bool:
     host = running_host(directory) if directory is not None else None
     if directory is None or host is None or rank(host.version) < rank(FIRST_GUARDING_RELEASE):
         return False
-    if directory.is_relative_to(temporary_root().resolve()):
-        return False
     # A cluster that is not listed here has another state directory, so it does not find the temporary clusters.
     if not any(is_same_directory(one.directory, directory) for one in context.machine.clusters()):
         return False
-    return is_same_directory(project_directory(directory, context.machine.manifest(directory)), project)
+    manifest = context.machine.manifest(directory)
+    return not manifest.is_temporary and is_same_directory(project_directory(directory, manifest), project)

@@ -9,11 +9,9 @@ The new ports are reserved, because another temporary cluster could choose the s
 from __future__ import annotations
 
 import fcntl
-import re
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
 from typing import IO
 
@@ -22,35 +20,20 @@ import trio
 
 from swarmtui.agent.task.ports import is_free
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.temporary.addresses import PortChange, with_new_addresses
 from swarmtui.commands.temporary.isolation import with_container
 from swarmtui.host.provision.create import CreationFailed, free_port
 from swarmtui.objects.addresses import LOOPBACK, slot_ports
 from swarmtui.objects.fixed_ports import fixed_target_port
-from swarmtui.objects.health import Kind
 from swarmtui.objects.specs import EPHEMERAL_PORTS, EndpointSpec, PortConfig, ServiceSpec
+from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
 
 LOCK_NAME = "ports.lock"
 RETRY_S = 0.1
-LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]", "0.0.0.0")  # connecting to 0.0.0.0 also reaches this machine
-ENGINE_HOSTS = ("host.docker.internal", "host.containers.internal")
-_ADDRESS = re.compile(r"(?<![\w.-])(\[::1\]|[\w.-]+):(\d{1,5})(?!\w)")
-_PORT_VARIABLE = re.compile(r"(\w+PORT)=(\d{1,5})")  # such as PGPORT; the host is assumed to be this machine
-# Connection strings of libpq, PDO and .NET, such as `host=localhost port=5432`.
-_HOST_KEYWORD = re.compile(r"(?<![\w.-])(?:host|hostaddr|server) *= *'?([\w.-]+)", re.IGNORECASE)
-_PORT_KEYWORD = re.compile(r"(?<![\w.-])(port *= *'?)(\d{1,5})(?!\w)", re.IGNORECASE)
 
 Reserver = Callable[[int], int]
 """Reserves the given number of consecutive free ports, and returns the first."""
-
-
-@attrs.frozen
-class _PortChange:
-    """A port that was replaced, and the service that it belongs to."""
-
-    service: ServiceSpec
-    old: int
-    new: int
 
 
 class Reservations:
@@ -64,7 +47,7 @@ class Reservations:
         """Reserve `count` consecutive free ports and return the first. Raises CommandFailed."""
         try:
             return free_port(
-                lambda first: not all(is_free(n) and self._try_lock_port(n) for n in range(first, first + count))
+                lambda first: not all(_is_unused(n) and self._try_lock_port(n) for n in range(first, first + count))
             )
         except CreationFailed as error:
             raise CommandFailed(str(error)) from None
@@ -86,6 +69,10 @@ class Reservations:
             return False
         self._own.add(port)
         return True
+
+
+def _is_unused(port: int) -> bool:
+    return is_free(port) and not bind_error(LOOPBACK, port, "udp")
 
 
 @contextmanager
@@ -114,8 +101,8 @@ def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
 
 def moved_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
     """Return the TCP ports that `with_own_ports` replaces, each with its service's name."""
-    changes = (change for spec in file.services.values() for change in _with_new_ports(spec, _no_port, free_ports)[1])
-    return {change.old: change.service.name for change in changes}
+    changes = (one for spec in file.services.values() for one in _with_new_ports(spec, _no_port, free_ports, {})[1])
+    return {change.old: change.service.name for change in changes if change.protocol == "tcp"}
 
 
 def _no_port(_count: int) -> int:
@@ -129,11 +116,12 @@ def with_own_ports(
 
     `inherited` are the variables that processes get from the shell and `.env`.
     """
-    services, moves = {}, list[_PortChange]()
+    services, moves, chosen = {}, list[PortChange](), dict[int, int]()
+    kept = fixed_ports(file, free_ports=free_ports)
     for name, spec in file.services.items():
-        services[name], moved = _with_new_ports(spec, reserve, free_ports)
-        moves += moved
-    readdressed = {name: _with_new_addresses(spec, moves, inherited) for name, spec in services.items()}
+        services[name], moved = _with_new_ports(spec, reserve, free_ports, chosen)
+        moves += [move for move in moved if move.protocol == "tcp" or move.old not in kept]
+    readdressed = {name: with_new_addresses(spec, moves, inherited) for name, spec in services.items()}
     nodes = tuple(attrs.evolve(node, address=f"{LOOPBACK}:{reserve(1)}") for node in file.nodes)
     return attrs.evolve(file, services=readdressed, nodes=nodes)
 
@@ -142,72 +130,27 @@ def _should_replace_port(port: PortConfig, free_ports: bool) -> bool:
     return bool(port.published_range) or (free_ports and fixed_target_port(port) != port.published_port)
 
 
-def _with_new_ports(spec: ServiceSpec, reserve: Reserver, free_ports: bool) -> tuple[ServiceSpec, list[_PortChange]]:
+def _with_new_ports(
+    spec: ServiceSpec, reserve: Reserver, free_ports: bool, chosen: dict[int, int]
+) -> tuple[ServiceSpec, list[PortChange]]:
+    """`chosen` collects the new ports by old port. TCP and UDP get the same, because an address names no protocol."""
     if free_ports and not spec.endpoint_spec.ports and (old := slot_ports(spec)):  # a Procfile service
         first, container = reserve(len(old)), spec.task_template.container_spec
         variable = f"PORT={{{{add {first - 1} .Task.Slot}}}}"
         env = tuple(variable if entry.startswith("PORT=") else entry for entry in container.env)
-        moves = [_PortChange(spec, port, first + slot) for slot, port in enumerate(old)]
+        moves = [PortChange(spec, port, first + slot) for slot, port in enumerate(old)]
         return with_container(spec, attrs.evolve(container, env=env)), moves
     ports, moves = [], []
     for port in spec.endpoint_spec.ports:
         if _should_replace_port(port, free_ports):
-            ports.append(attrs.evolve(port, published_port=reserve(1), published_range=()))
+            old_port = port.published_port
+            new = (
+                reserve(1) if port.published_range else chosen.get(old_port) or chosen.setdefault(old_port, reserve(1))
+            )
+            ports.append(attrs.evolve(port, published_port=new, published_range=()))
             # Skip ephemeral ports: no address in the project can refer to one.
-            if port.protocol == "tcp" and port.published_range != EPHEMERAL_PORTS:
-                moves.append(_PortChange(spec, port.published_port, ports[-1].published_port))
+            if port.published_range != EPHEMERAL_PORTS:
+                moves.append(PortChange(spec, old_port, new, port.protocol))
         else:
             ports.append(port)
     return attrs.evolve(spec, endpoint_spec=EndpointSpec(tuple(ports))), moves
-
-
-def _with_new_addresses(spec: ServiceSpec, changes: list[_PortChange], inherited: Mapping[str, str]) -> ServiceSpec:
-    container = spec.task_template.container_spec
-    new_ports = {
-        (host.lower(), move.old): move.new for move in changes for host in _reachable_host_names(move.service, spec)
-    }
-
-    changed = partial(_with_ports_replaced, new_ports)
-    variables = () if spec.task_template.is_container else (f"{key}={value}" for key, value in inherited.items())
-    if (check := container.healthcheck) is not None:
-        check = attrs.evolve(
-            check, test=_health_check_with_new_ports(spec, check.test, changes) or tuple(map(changed, check.test))
-        )
-    container = attrs.evolve(
-        container,
-        args=tuple(map(changed, container.args)),
-        command=tuple(map(changed, container.command)),
-        env=tuple(map(changed, (*(entry for entry in variables if changed(entry) != entry), *container.env))),
-        healthcheck=check,
-    )
-    return with_container(spec, container)
-
-
-def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], text: str) -> str:
-    if variable := _PORT_VARIABLE.fullmatch(text):
-        return f"{variable[1]}={new_ports.get((LOOPBACK, int(variable[2])), variable[2])}"
-    if len(hosts := set(_HOST_KEYWORD.findall(text.lower()))) == 1:
-        (host,) = hosts
-        text = _PORT_KEYWORD.sub(lambda found: f"{found[1]}{new_ports.get((host, int(found[2])), found[2])}", text)
-    return _ADDRESS.sub(lambda found: f"{found[1]}:{new_ports.get((found[1].lower(), int(found[2])), found[2])}", text)
-
-
-def _health_check_with_new_ports(
-    spec: ServiceSpec, test: tuple[str, ...], changes: list[_PortChange]
-) -> tuple[str, ...]:
-    """Return a `tcp` or `http` health check with the service's ports replaced, or () for other checks."""
-    targets = {port.target_port for port in spec.endpoint_spec.ports}
-    own = {move.old: move.new for move in changes if move.service.name == spec.name and move.old not in targets}
-    match test:
-        case (Kind.TCP, port) if port.isdecimal():
-            return Kind.TCP, str(own.get(int(port), port))
-        case (Kind.HTTP, url):
-            return Kind.HTTP, _with_ports_replaced({(host, old): own[old] for host in LOCAL_HOSTS for old in own}, url)
-    return ()
-
-
-def _reachable_host_names(service: ServiceSpec, caller: ServiceSpec) -> tuple[str, ...]:
-    """Return the host names under which `caller` reaches the service's published ports."""
-    if not caller.task_template.is_container or caller.task_template.container_spec.network_mode == "host":
-        return (*LOCAL_HOSTS, service.name)
-    return ENGINE_HOSTS if service.task_template.is_container else (*ENGINE_HOSTS, service.name)

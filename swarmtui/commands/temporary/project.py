@@ -11,6 +11,7 @@ from pathlib import Path
 import attrs
 import trio
 
+from swarmtui.agent.task.other_user import can_switch_user
 from swarmtui.client.errors import ClientError
 from swarmtui.client.health import has_failed, last_output
 from swarmtui.client.temporary import PortWarning, StartRequest
@@ -26,7 +27,7 @@ from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.commands.temporary.isolation import isolate_project
-from swarmtui.commands.temporary.old_ports import OldPorts, survey_old_ports
+from swarmtui.commands.temporary.old_ports import survey_old_ports
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
 from swarmtui.commands.up.bring_up import prepare, up_detached
 from swarmtui.objects.records import Task
@@ -40,15 +41,55 @@ from swarmtui.util.errors import ExpectedError
 PORT_WAIT_S = 120.0  # default wait for another test to release a fixed port
 
 
+@attrs.frozen
+class IsolatedProject:
+    """A project with names of its own, which still has its published ports."""
+
+    file: ClusterFile
+    paths: tuple[Path, ...]
+
+    @property
+    def switches_user(self) -> bool:
+        processes = (one.task_template for one in self.file.services.values() if not one.task_template.is_container)
+        return can_switch_user() and any(one.container_spec.user for one in processes)
+
+
+def read_isolated_project(context: Context, request: StartRequest) -> IsolatedProject:
+    """Read the project, ignoring its existing cluster. Raises CommandFailed."""
+    place = context.place
+    paths = select(context, Scope.FILES, ProjectOptions(request.files)).files
+    if not paths:
+        raise CommandFailed(f"{NO_PROJECT}; pass its path to swarmtui.start")
+    project, choice = paths[0].parent, Choice(profiles=request.profiles, services=request.services)
+    file = read_project_files(
+        paths, choice, place.start, place.environment, cluster_name_for(project.name), request.managers, request.workers
+    )
+    file = isolate_project(file, project, request.allow_volumes)
+    refuse_port_conflicts(file.services)
+    return IsolatedProject(file, paths)
+
+
 async def start_project(
-    context: Context, request: StartRequest, base: Path, reservations: Reservations, warn: Callable[[PortWarning], None]
+    context: Context,
+    request: StartRequest,
+    project: IsolatedProject,
+    base: Path,
+    reservations: Reservations,
+    warn: Callable[[PortWarning], None],
 ) -> Path:
     """Start the project in `base`, wait until it is healthy, and return its `.swarmtui/`.
 
     `warn` is called before any task starts. Raises CommandFailed with the errors, notes and last task output.
     """
-    options = UpOptions(names=request.services, detach=True, quiet_build=True, wait_timeout=request.timeout_s)
-    loaded, old_ports = await _load_isolated_project(context, request, base, reservations)
+    options = UpOptions(
+        names=request.services, detach=True, build=request.build, quiet_build=True, wait_timeout=request.timeout_s
+    )
+    file, directory = project.file, project.paths[0].parent
+    await _reserve_fixed_ports(context, request, file, reservations)
+    inherited = _inherited_variables(file, directory, context.place.environment)
+    moved = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
+    loaded = LoadedProject(base, moved, project.paths)
+    old_ports = survey_old_ports(context, file, directory, free_ports=request.free_ports)
     for warning in old_ports.warnings:
         warn(warning)
     recorder = Recorder()
@@ -65,33 +106,17 @@ async def start_project(
     return loaded.directory
 
 
-async def _load_isolated_project(
-    context: Context, request: StartRequest, base: Path, reservations: Reservations
-) -> tuple[LoadedProject, OldPorts]:
-    """Read the project, ignoring its existing cluster, and give it its own names and ports."""
-    place = context.place
-    paths = select(context, Scope.FILES, ProjectOptions(request.files)).files
-    if not paths:
-        raise CommandFailed(f"{NO_PROJECT}; pass its path to swarmtui.start")
-    project, choice = paths[0].parent, Choice(profiles=request.profiles, services=request.services)
-    file = read_project_files(
-        paths, choice, place.start, place.environment, cluster_name_for(project.name), request.managers, request.workers
-    )
-    file = isolate_project(file, project, request.allow_volumes)
-    refuse_port_conflicts(file.services)
-    await _reserve_fixed_ports(context, request, file, reservations)
-    inherited = _inherited_variables(file, project, place.environment)
-    moved = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
-    return LoadedProject(base, moved, paths), survey_old_ports(context, file, project, free_ports=request.free_ports)
-
-
 async def _reserve_fixed_ports(
     context: Context, request: StartRequest, file: ClusterFile, reservations: Reservations
 ) -> None:
     """Reserve the fixed ports, waiting for other tests that hold them. Ascending order prevents deadlocks."""
     deadline = time.monotonic() + (request.timeout_s or PORT_WAIT_S)
     advice = 'stop it, or publish "PORT:auto", listen on $PORT and leave free_ports on'
-    for port, service in sorted(fixed_ports(file, free_ports=request.free_ports).items()):
+    needed = fixed_ports(file, free_ports=request.free_ports)
+    if port := min(needed.keys() & request.held_ports, default=0):
+        holder = "a cluster that this test has already started"
+        raise CommandFailed(f"{needed[port]} needs port {port}, which is taken by {holder}; {advice}")
+    for port, service in sorted(needed.items()):
         if not await reservations.reserve_when_free(port, deadline):
             holder = "another temporary cluster"
         elif bind_error(loopback.IPV4, port) == errno.EADDRINUSE:

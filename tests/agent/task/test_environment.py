@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import socket
+import subprocess
 import sys
 from pathlib import Path
 from typing import Any
@@ -16,7 +17,7 @@ from swarmtui.agent.task.ports import Ports, is_free
 from swarmtui.objects.health import needs_task_port
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import ContainerSpec, Mount, PortConfig, TaskSpec
+from swarmtui.objects.specs import ContainerSpec, HealthConfig, Mount, PortConfig, TaskSpec
 from swarmtui.objects.states import MountType
 from tests.agent.fakes import NODE, make_task
 from tests.ports import free_ports
@@ -183,6 +184,28 @@ def test_a_volume_is_created_when_a_service_mentions_it(tmp_path: Path) -> None:
     again = make(task_of("sh", "-c", "ls $SWARMTUI_VOLUME_PG_DATA"), task_env)
     assert again.env["SWARMTUI_VOLUME_PG_DATA"] == f"{volumes}/pg-data"
     assert len(list(volumes.iterdir())) == 2
+
+
+@pytest.mark.parametrize("directory", ["plain", "Application Support", 'it\'s "$HOME" `id` \\ (*)'])
+@pytest.mark.parametrize(
+    "line",
+    [
+        "printf %s VOLUME/file",
+        'printf %s "VOLUME/file"',
+        "printf %s 'VOLUME/file'",
+        'printf %s "$(printf %s VOLUME)/file"',
+        'printf %s "$(true)VOLUME/file"',
+        """: "it's" \\" VOLUME; printf %s VOLUME/file""",
+        "# it's a comment\nprintf %s VOLUME/file",
+        "tr -d '\\n' <<'END'\nVOLUME/file\nEND",
+    ],
+)
+def test_a_shell_reads_the_path_of_a_volume_as_one_word(tmp_path: Path, directory: str, line: str) -> None:
+    line = line.replace("VOLUME", '{{.Volume "data"}}')
+    container = ContainerSpec(args=("sh", "-ec", line), healthcheck=HealthConfig(test=("CMD-SHELL", line)))
+    program = make(make_task("t1", spec=TaskSpec(container)), task_environment(tmp_path / directory))
+    for argv in (program.argv, program.test[1:]):
+        assert subprocess.check_output(argv, text=True) == f"{tmp_path / directory}/.swarmtui/volumes/data/file"
 
 
 @pytest.mark.parametrize("name", ["../x", "", ".hidden", "a/b"])

@@ -103,6 +103,8 @@ services:
         ("host=example.com port=5432", "host=example.com port=5432"),
         ("host=localhost port=54321 support=5432", "host=localhost port=54321 support=5432"),
         ("dbname=shop port=5432", "dbname=shop port=5432"),  # a Unix socket
+        ("postgresql://db:5432@elsewhere/", "postgresql://db:5432@elsewhere/"),  # a password
+        ("postgresql://db:5432-x@db:5432/?user=a@b", "postgresql://db:5432-x@db:100/?user=a@b"),
     ],
 )
 def test_a_connection_string_follows_a_replaced_port(written: str, changed: str) -> None:
@@ -113,6 +115,46 @@ services:
 """)
     web = container(moved(file), "web")
     assert (web.args[1], web.env) == (changed, (f"DSN={changed}",))
+
+
+@pytest.mark.parametrize(
+    ("caller", "variables", "port"),
+    [
+        ("command", {"SMTP_PORT": "2525"}, "100"),
+        ("command", {"SMTP_PORT": "2525", "SMTP_HOST": "mail.example.com"}, "2525"),
+        ("command", {"SMTP_PORT": "2525", "SMTP_SERVER": "mail.example.com"}, "2525"),
+        ("command", {"SMTP_PORT": "2525", "SMTP_HOST": "LocalHost"}, "100"),
+        ("command", {"SMTP_PORT": "2525", "SMTP_HOST": "::1"}, "100"),
+        ("command", {"SMTP_PORT": "2525", "SMTP_HOST": "localhost:2525"}, "100"),
+        ("command", {"SMTP_PORT": "2525", "SMTP_HOST": "mail"}, "100"),
+        ("command", {"SMTP_PORT": "2525", "OTHER_HOST": "example.com"}, "100"),
+        ("command", {"FROM_SHELL_PORT": "2525"}, "2525"),
+        ("image", {"SMTP_PORT": "2525"}, "2525"),  # perhaps its own
+        ("image", {"MAIL_PORT": "2525"}, "100"),
+        ("image", {"MAIL_PORT": "2525", "MAIL_HOST": "example.com"}, "2525"),
+        ("image", {"SMTP_PORT": "2525", "SMTP_HOST": "mail"}, "100"),
+        ("image", {"SMTP_PORT": "2525", "SMTP_HOST": "host.docker.internal"}, "100"),
+        ("image", {"SMTP_PORT": "2525", "SMTP_HOST": "localhost"}, "2525"),
+    ],
+)
+def test_a_port_variable_follows_only_if_its_host_does(caller: str, variables: dict[str, str], port: str) -> None:
+    file = read(f"""
+services:
+  mail: {{command: x, ports: ["2525:auto"]}}
+  web: {{{caller}: x, environment: {variables}}}
+""")
+    web = container(moved(file, {"FROM_SHELL_HOST": "example.com"}), "web")
+    assert dict(entry.split("=") for entry in web.env)[next(iter(variables))] == port
+
+
+def test_a_udp_port_is_followed_and_keeps_the_same_number_as_its_tcp_port() -> None:
+    file = read("""
+services:
+  dns: {image: x, ports: ["5353:53/udp", "5353:53", "8125:8125/udp"]}
+  web: {command: [serve, "localhost:5353", "udp://localhost:8125"]}
+""")
+    assert [port.published_port for port in moved(file).services["dns"].endpoint_spec.ports] == [100, 100, 200]
+    assert container(moved(file), "web").args == ("serve", "localhost:100", "udp://localhost:200")
 
 
 def test_a_container_follows_only_the_ports_that_it_reaches_through_this_machine() -> None:

@@ -1,0 +1,98 @@
+"""Updates the addresses in a service's command, variables and health check after published ports were replaced."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from functools import partial
+
+import attrs
+
+from swarmtui.commands.temporary.isolation import with_container
+from swarmtui.objects.addresses import LOOPBACK
+from swarmtui.objects.health import Kind
+from swarmtui.objects.specs import ServiceSpec
+
+LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]", "0.0.0.0")  # connecting to 0.0.0.0 also reaches this machine
+ENGINE_HOSTS = ("host.docker.internal", "host.containers.internal")
+HOST_SUFFIXES = ("HOST", "HOSTNAME", "HOSTADDR", "SERVER")  # of the variable that goes with one that ends in PORT
+_ADDRESS = re.compile(r"(?<![\w.-])(\[::1\]|[\w.-]+):(\d{1,5})(?!\w|[\w.~%!$*+-]*@)")  # but not `user:password@`
+_PORT_VARIABLE = re.compile(r"(\w+)PORT=(\d{1,5})")  # such as PGPORT
+# Connection strings of libpq, PDO and .NET, such as `host=localhost port=5432`.
+_HOST_KEYWORD = re.compile(r"(?<![\w.-])(?:host|hostaddr|server) *= *'?([\w.-]+)", re.IGNORECASE)
+_PORT_KEYWORD = re.compile(r"(?<![\w.-])(port *= *'?)(\d{1,5})(?!\w)", re.IGNORECASE)
+
+
+@attrs.frozen
+class PortChange:
+    """A port that was replaced, and the service that it belongs to."""
+
+    service: ServiceSpec
+    old: int
+    new: int
+    protocol: str = "tcp"
+
+
+def with_new_addresses(spec: ServiceSpec, changes: Sequence[PortChange], inherited: Mapping[str, str]) -> ServiceSpec:
+    container = spec.task_template.container_spec
+    new_ports = {
+        (host.lower(), move.old): move.new for move in changes for host in _reachable_host_names(move.service, spec)
+    }
+    from_shell = [] if spec.task_template.is_container else [f"{key}={value}" for key, value in inherited.items()]
+    entries = (entry.partition("=") for entry in (*from_shell, *container.env, *container.args))
+    changed = partial(_with_ports_replaced, new_ports, {key: value for key, _, value in entries})
+    if (check := container.healthcheck) is not None:
+        check = attrs.evolve(
+            check, test=_health_check_with_new_ports(spec, check.test, changes) or tuple(map(changed, check.test))
+        )
+    container = attrs.evolve(
+        container,
+        args=tuple(map(changed, container.args)),
+        command=tuple(map(changed, container.command)),
+        env=tuple(map(changed, (*(entry for entry in from_shell if changed(entry) != entry), *container.env))),
+        healthcheck=check,
+    )
+    return with_container(spec, container)
+
+
+def _with_ports_replaced(new_ports: Mapping[tuple[str, int], int], variables: Mapping[str, str], text: str) -> str:
+    if variable := _PORT_VARIABLE.fullmatch(text):
+        prefix, old = variable[1], int(variable[2])
+        new = (new_ports[host, old] for host in _hosts_of_port_variable(prefix, variables) if (host, old) in new_ports)
+        return f"{prefix}PORT={next(new, variable[2])}"
+    if len(hosts := set(_HOST_KEYWORD.findall(text.lower()))) == 1:
+        (host,) = hosts
+        text = _PORT_KEYWORD.sub(lambda found: f"{found[1]}{new_ports.get((host, int(found[2])), found[2])}", text)
+    return _ADDRESS.sub(lambda found: f"{found[1]}:{new_ports.get((found[1].lower(), int(found[2])), found[2])}", text)
+
+
+def _hosts_of_port_variable(prefix: str, variables: Mapping[str, str]) -> tuple[str, ...]:
+    """Return the hosts that DB_PORT may belong to: the one in DB_HOST, or else this machine and the service `db`."""
+    for suffix in HOST_SUFFIXES:
+        if host := variables.get(prefix + suffix, "").lower():
+            address = _ADDRESS.fullmatch(host)
+            return (address[1],) if address else (host, f"[{host}]")
+    name = prefix.lower().removesuffix("_")
+    return LOOPBACK, name, name.replace("_", "-")
+
+
+def _health_check_with_new_ports(
+    spec: ServiceSpec, test: tuple[str, ...], changes: Sequence[PortChange]
+) -> tuple[str, ...]:
+    """Return a `tcp` or `http` health check with the service's ports replaced, or () for other checks."""
+    targets = {port.target_port for port in spec.endpoint_spec.ports}
+    own = {move.old: move.new for move in changes if move.service.name == spec.name and move.old not in targets}
+    match test:
+        case (Kind.TCP, port) if port.isdecimal():
+            return Kind.TCP, str(own.get(int(port), port))
+        case (Kind.HTTP, url):
+            new_ports = {(host, old): own[old] for host in LOCAL_HOSTS for old in own}
+            return Kind.HTTP, _with_ports_replaced(new_ports, {}, url)
+    return ()
+
+
+def _reachable_host_names(service: ServiceSpec, caller: ServiceSpec) -> tuple[str, ...]:
+    """Return the host names under which `caller` reaches the service's published ports."""
+    if not caller.task_template.is_container or caller.task_template.container_spec.network_mode == "host":
+        return (*LOCAL_HOSTS, service.name)
+    return ENGINE_HOSTS if service.task_template.is_container else (*ENGINE_HOSTS, service.name)
