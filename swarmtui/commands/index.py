@@ -15,6 +15,9 @@ if TYPE_CHECKING:
 
 FILE = os.path.join(os.path.dirname(__file__), "index.json")
 
+USE_DOCKER_COMMAND = ""
+"""In a command's `foreign`, the reason for an option that works if the command is given to docker instead."""
+
 
 class IndexedParameter(NamedTuple):
     """The fields of a `command.Parameter` that parsing and help need."""

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
-from swarmtui.commands.index import INDEX, IndexedCommand, IndexedParameter, common_options
+from swarmtui.commands.index import INDEX, USE_DOCKER_COMMAND, IndexedCommand, IndexedParameter, common_options
 from swarmtui.interpreter.compose_alternatives import ARGUMENTS as COMPOSE_ARGUMENTS
 from swarmtui.interpreter.compose_alternatives import COMMANDS as COMPOSE_COMMANDS
 from swarmtui.interpreter.compose_alternatives import find_alternative
@@ -31,6 +31,11 @@ if TYPE_CHECKING:
 SYNONYMS = {"backup": "raft snapshot save FILE", "restore": "up --restore FILE", "init": "up"}
 SUGGESTIONS_MAX = 2
 COMPOSE_PROGRAMS = ("compose", "docker-compose")
+DOCKER_COMMANDS = (
+    *("info", "network", "swarm update"),
+    *(f"{noun} {verb}" for noun in ("service", "node", "stack", "secret", "config") for verb in ("list", "remove")),
+)
+"""The commands that work only through `swarmtui docker`."""
 
 
 class UsageProblem(ExpectedError):
@@ -131,7 +136,7 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
         return Parsed(command.name, help=command_help(command))
     if "docker" in options:
         command = _with_detach_off(command)
-    parsed = _parse_arguments(command, rest, cluster, form)
+    parsed = _parse_arguments(_with_docker_advice(command, options.get("docker")), rest, cluster, form)
     is_plain = options.get("ansi") == "never" or options.get("progress") == "plain"
     return parsed._replace(project=project, is_plain=is_plain or bool(parsed.values.get("no_color")))
 
@@ -140,6 +145,13 @@ def _with_detach_off(command: IndexedCommand) -> IndexedCommand:
     """Turn `--detach` off by default, so that with `--docker` even `stack deploy` waits for its result."""
     parameters = (one._replace(default=False) if one.name == "detach" else one for one in command.parameters)
     return command._replace(parameters=tuple(parameters))
+
+
+def _with_docker_advice(command: IndexedCommand, context: str | None) -> IndexedCommand:
+    """Fill in the command line that has the options which only docker has."""
+    advice = f"use: {f'docker --context {context}' if context else f'{PROGRAM} docker'} {command.words}"
+    foreign = {flag: advice if reason == USE_DOCKER_COMMAND else reason for flag, reason in command.foreign.items()}
+    return command._replace(foreign=foreign)
 
 
 def _find_command(words: list[str]) -> tuple[IndexedCommand | None, list[str]]:
@@ -175,6 +187,8 @@ def subcommands(prefix: tuple[str, ...]) -> tuple[str, ...]:
 def _suggest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str]) -> str:
     if not prefix and word in SYNONYMS:
         return f"; use: {PROGRAM} {SYNONYMS[word]}"
+    if (words := " ".join((*prefix, word))) in DOCKER_COMMANDS:
+        return f"; use: {PROGRAM} docker {words}"
     if not prefix and word in COMPOSE_PROGRAMS:
         return f"; leave that word out, as in: {PROGRAM} up"
     elsewhere = [repr(" ".join(name)) for name in INDEX if word in name[1:]]
@@ -200,7 +214,7 @@ def _suggestion_text(word: str, choices: Sequence[str]) -> str:
 
 
 def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | None, form: str | None) -> Parsed:
-    rest_parameter = next((parameter for parameter in command.parameters if parameter.rest), None)
+    rest_parameter = _choose_rest_parameter(command, words)
     after: tuple[str, ...] = ()
     if rest_parameter is not None and rest_parameter.bare:
         words, after = _split_off_program(command, words)
@@ -228,8 +242,7 @@ def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | N
             text = f"{text.rstrip('.')}; {COMPOSE_ARGUMENTS[command.words]}"
         raise UsageProblem(text, command.name) from None
     values: dict[str, Any] = {**context.params, **switched}
-    if rest_parameter is not None:
-        values[rest_parameter.name] = after
+    values |= {one.name: after if one is rest_parameter else () for one in command.parameters if one.rest}
     own_cluster = values.pop("cluster", None)
     cluster = cluster if own_cluster is None else own_cluster
     if cluster == "":  # probably an unset shell variable, which must not select the default cluster
@@ -237,6 +250,25 @@ def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | N
     form = values.pop("format", None) or form
     values.pop("help", None)
     return Parsed(command.name, values, cluster, _parse_format_option(form, command.name))
+
+
+def _choose_rest_parameter(command: IndexedCommand, words: list[str]) -> IndexedParameter | None:
+    """Return the parameter that takes the program and its arguments.
+
+    `service create` has two: one for the words that follow the image, and one for those after `--`. A `--` within the
+    first, as in `node npm test -- -u`, belongs to the program.
+    """
+    by_bare = {one.bare: one for one in command.parameters if one.rest}
+    if len(by_bare) < 2:
+        return next(iter(by_bare.values()), None)
+    if "--" not in words:
+        return by_bare[_split_off_program(command, words)[1] not in (("-h",), ("--help",))]
+    position = words.index("--")
+    program = _split_off_program(command, words[:position])[1]
+    is_bare = bool(program) and not program[0].startswith("-")
+    if not is_bare and not words[position + 1 :]:
+        raise UsageProblem("missing command after --", command.name)
+    return by_bare[is_bare]
 
 
 def _extract_boolean_flags(command: IndexedCommand, words: list[str]) -> tuple[list[str], dict[str, bool]]:

@@ -6,9 +6,12 @@ import re
 
 import pytest
 
-from swarmtui.interpreter.grammar import UsageProblem, parse, split_line
+from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.interpreter.grammar import UsageProblem
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import PortConfig
+
+USAGE_ERRORS = (UsageProblem, WrongUsage)  # the latter for a port that a container could have
 
 
 @pytest.mark.parametrize(
@@ -36,12 +39,12 @@ async def test_publish_accepts_dockers_long_form(run_command, cluster, words, po
         ("published=99999,target=80", "invalid port"),
     ],
 )
-def test_an_invalid_long_form_port_is_refused(words, sentence):
-    with pytest.raises(UsageProblem, match=re.escape(sentence)):
-        parse(split_line(f"service create --name web -p {words} -- sleep 100"))
+async def test_an_invalid_long_form_port_is_refused(run_command, words, sentence):
+    with pytest.raises(USAGE_ERRORS, match=re.escape(sentence)):
+        await run_command(f"service create --name web -p {words} -- sleep 100")
 
 
 @pytest.mark.parametrize("text", ["0:auto", "0:80", "127.0.0.1::80", "127.0.0.1:0:auto", "target=80,published=0"])
-def test_publish_requires_a_published_port_number(text: str) -> None:
-    with pytest.raises(UsageProblem, match="a free port is chosen only for a project's file; give a port"):
-        parse(split_line(f"service create -p {text} -- sleep 1"))
+async def test_publish_requires_a_published_port_number(run_command, text: str) -> None:
+    with pytest.raises(USAGE_ERRORS, match="a free port is chosen only for a project's file; give a port"):
+        await run_command(f"service create -p {text} -- sleep 1")

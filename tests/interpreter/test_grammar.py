@@ -97,7 +97,9 @@ def test_valid_command_lines_are_parsed(line, name, values):
         ("down --cluster ''", "--cluster needs a value"),
         ("service scale web", "expected SERVICE=REPLICAS, such as web=5"),
         ("service scale web=-1", "must be a whole number from 0 to"),
-        ("service create --name x sleep 100", "the command to run goes after --"),
+        ("service update web sleep 100", "the command to run goes after --"),
+        ("service create web:1 --", "missing command after --"),
+        ("service create web:1 --nmae x -- serve", "no such option '--nmae'"),
         ("service create --name a/b -- x", "invalid service name"),
         ("service create -p 80:x -- x", "invalid port '80:x'"),
         ("service create --constraint node.lables.a==b -- x", "unknown key 'node.lables.a'"),
@@ -121,16 +123,15 @@ def test_valid_command_lines_are_parsed(line, name, values):
         ("status --format {{.A", "is missing a closing"),
         (
             "service create --mount type=bind,src=/,dst=/x -- x",
-            "Docker's --mount is not supported: service create runs processes; define containers in a Compose file. "
-            "See",
+            "Docker's --mount is not supported: use: swarmtui docker service create. See",
         ),
         (
             "service create --no-resolve-image -- x",
-            "Docker's --no-resolve-image is not supported: a process's IMAGE is only a version",
+            "Docker's --no-resolve-image is not supported: use: swarmtui docker service create",
         ),
         (
             "service create -ud -- x",
-            "Docker's -u is not supported: service create runs processes; define containers in a Compose file. See",
+            "Docker's -u is not supported: use: swarmtui docker service create. See",
         ),
         (
             "service update --sysctl-add x web",
@@ -141,7 +142,11 @@ def test_valid_command_lines_are_parsed(line, name, values):
             "'rollback' must be pause or continue: a rollback cannot be rolled back",
         ),
         ("service logs --details web", "Docker's --details is not supported: there are no log driver details"),
-        ("service update --network-add x web", "a container's networks are set in the project's file"),
+        ("service update --network-add x web", "use: swarmtui docker service update"),
+        ("--docker prod service update --network-add x web", "use: docker --context prod service update"),
+        ("node inspect -f x n1", "use --format, or give the command to swarmtui docker"),
+        ("network ls", "use: swarmtui docker network"),
+        ("service remove web", "use: swarmtui docker service remove"),
         ("service update --nonsense web", "no such option '--nonsense'"),
         ("--claster x status", "no such option: --claster; did you mean '--cluster'?"),
         ("--cluster", "--cluster needs a value"),

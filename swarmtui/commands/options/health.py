@@ -6,6 +6,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Arguments, Parameter, flag, option
 from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.objects.health import Kind
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import ContainerSpec, HealthConfig
 from swarmtui.project.compose.healthcheck import parse_retries, parse_test
@@ -45,16 +46,17 @@ _FIELDS = {
 }
 
 
-def with_health_options(container: ContainerSpec, arguments: Arguments) -> ContainerSpec:
+def with_health_options(container: ContainerSpec, arguments: Arguments, is_container: bool) -> ContainerSpec:
     """Apply the given health check options to `container`, keeping the other settings. Raises WrongUsage."""
     written = {field: value for field, name in _FIELDS.items() if (value := arguments.by_name(name)) is not None}
     if arguments.get_flag("no_healthcheck"):
         if written:
             raise WrongUsage("--no-healthcheck cannot be used with --health-* options")
-        return attrs.evolve(container, healthcheck=None)
+        # Without a check of its own, a container has its image's.
+        return attrs.evolve(container, healthcheck=HealthConfig((Kind.NONE,)) if is_container else None)
     if not written:
         return container
     health = attrs.evolve(container.healthcheck or HealthConfig(), **written)
-    if not health.test:
+    if not health.test and not is_container:
         raise WrongUsage("the service has no health check; set one with --health-cmd")
     return attrs.evolve(container, healthcheck=health)

@@ -15,24 +15,26 @@ import attrs
 
 from swarmtui.commands.framework.command import Arguments, Parameter, flag, option
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.index import USE_DOCKER_COMMAND
 from swarmtui.commands.options.health import HEALTH, with_health_options
 from swarmtui.commands.options.mode import JOB, MODE, new_service_mode, with_job_options
 from swarmtui.commands.options.scale import REPLICAS
 from swarmtui.commands.options.secrets import CREATE_FILES, UPDATE_FILES, with_secret_options
 from swarmtui.commands.options.update import POLICIES, with_update_options
+from swarmtui.docker_swarm.image_reference import is_image_reference
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.notations import check_service_name, check_signal, merge_env, parse_port_number, parse_replicas
 from swarmtui.objects.quantities import parse_duration_ns, parse_memory_bytes, parse_nano_cpus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, ServiceSpec, TaskSpec, replicas_of
-from swarmtui.objects.states import RestartCondition
+from swarmtui.objects.states import RestartCondition, Runtime
 from swarmtui.objects.templates import as_template, check_template
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.tables import as_choice
 from swarmtui.parsing.text_files import invalid_utf8_message
 from swarmtui.project.compose.deploy import check_constraint, parse_preference
 from swarmtui.project.compose.modes import with_setting
-from swarmtui.project.compose.ports import parse_port
+from swarmtui.project.compose.ports import parse_container_port, parse_port
 from swarmtui.project.compose.resources import parse_pids
 from swarmtui.project.compose.service import ServiceInputs
 
@@ -69,24 +71,41 @@ def parse_published(text: str) -> PortConfig:
     """Parse a port in Docker's short form, or in its long form `published=8080,target=80,protocol=tcp,mode=ingress`."""
     if _ANY_PUBLISHED_PORT.search(text):
         raise ValueError(f"{text!r}: a free port is chosen only for a project's file; give a port, as in 8080:auto")
+    return parse_port(_short_form(text, is_container=False))
+
+
+def _parse_container_published(text: str) -> PortConfig:
+    return parse_container_port(_short_form(text, is_container=True))
+
+
+def _short_form(text: str, is_container: bool) -> str:
     if "=" not in text:
-        return parse_port(text)
+        return text
     fields = dict(pair.partition("=")[::2] for pair in text.split(","))
     unknown = set(fields) - {"published", "target", "protocol", "mode"}
-    if unknown or "published" not in fields:
+    if unknown or ("target" if is_container else "published") not in fields:
         raise ValueError(f'invalid port {text!r}: expected "published=8080,target=80" or 8080:80')
     if fields.get("mode", "ingress") != "ingress":
         raise ValueError(f"invalid port {text!r}: only mode=ingress is supported")
-    return parse_port(f"{fields['published']}:{fields.get('target', 'auto')}/{fields.get('protocol', 'tcp')}")
+    return f"{fields.get('published', '0')}:{fields.get('target', 'auto')}/{fields.get('protocol', 'tcp')}"
+
+
+def check_published(text: str) -> str:
+    """Accept a port of a container or of a process. `build_spec` parses it, once it knows which the tasks are."""
+    try:
+        _parse_container_published(text)
+    except ValueError:
+        parse_published(text)
+    return text
 
 
 PUBLISH_ADD = option("--publish-add", "Publish a port", metavar="PORT", repeated=True, reader=parse_published)
 PUBLISH = option(
     "-p --publish",
-    "Publish a port: 8080:auto, 8080:80; with 8000:8000 the program listens on it directly",
+    "Publish a port: 8080:80; for a process also 8080:auto, and with 8000:8000 it listens on the port directly",
     metavar="PORT",
     repeated=True,
-    reader=parse_published,
+    reader=check_published,
 )
 
 
@@ -108,7 +127,7 @@ def parse_attempts(text: str) -> int:
 
 # Options shared by `create` and `update`. None has a default, so that `update` keeps omitted settings.
 COMMON: tuple[Parameter, ...] = (
-    option("-w --workdir", "Working directory (default: the cluster file's directory)", metavar="DIR"),
+    option("-w --workdir", "Working directory (default: the image's, or the cluster file's directory)", metavar="DIR"),
     REPLICAS,
     *JOB,
     option("--replicas-max-per-node", "Maximum tasks per node, 0 for no limit", metavar="N", reader=parse_replicas),
@@ -157,7 +176,7 @@ CREATE: tuple[Parameter, ...] = (
 
 UPDATE: tuple[Parameter, ...] = (
     ARGS,
-    option("--image", "Version label", metavar="IMAGE"),
+    option("--image", "Image, or a process's version label", metavar="IMAGE"),
     option("--env-add", "Add or change a variable", metavar="KEY=VALUE", repeated=True, reader=parse_env),
     option("--env-rm", "Remove a variable", metavar="KEY", repeated=True),
     *UPDATE_FILES,
@@ -179,19 +198,16 @@ UPDATE: tuple[Parameter, ...] = (
 )
 
 
-# Docker's options that are not supported, each with the reason shown to the user.
-_NOT_A_CONTAINER = "service create runs processes; define containers in a Compose file"
-_NO_NETWORKS = "processes use this machine's network, and a container's networks are set in the project's file"
-_NO_REGISTRY = "a process's IMAGE is only a version label, and nodes pull container images with your logins"
-
+# Docker's options that only the docker command has.
 _CONTAINER_FLAGS = (
     "-u --cap-add --cap-drop --credential-spec --endpoint-mode --generic-resource --group --host --hostname --init "
     "--isolation --log-driver --log-opt --mount --read-only --sysctl --ulimit "
-    "--user --dns --dns-option --dns-search --oom-score-adj"
+    "--user --dns --dns-option --dns-search --oom-score-adj --entrypoint --network "
+    "--with-registry-auth --no-resolve-image"
 )
 _EDITABLE_CONTAINER_FLAGS = (
     "--cap --credential-spec --dns --dns-option --dns-search --generic-resource --group "
-    "--host --mount --sysctl --ulimit"
+    "--host --mount --network --sysctl --ulimit"
 )
 
 
@@ -199,13 +215,9 @@ def _add_and_rm_flags(names: str) -> Iterable[str]:
     return (f"{name}-{verb}" for name in names.split() for verb in ("add", "rm"))
 
 
-FOREIGN: Mapping[str, str] = {
-    **dict.fromkeys(_CONTAINER_FLAGS.split(), _NOT_A_CONTAINER),
-    **dict.fromkeys(_add_and_rm_flags(_EDITABLE_CONTAINER_FLAGS), _NOT_A_CONTAINER),
-    **dict.fromkeys(("--with-registry-auth", "--no-resolve-image"), _NO_REGISTRY),
-    **dict.fromkeys(("--network", *_add_and_rm_flags("--network")), _NO_NETWORKS),
-    "--entrypoint": "put the whole command after --",
-}
+FOREIGN: Mapping[str, str] = dict.fromkeys(
+    (*_CONTAINER_FLAGS.split(), *_add_and_rm_flags(_EDITABLE_CONTAINER_FLAGS), "-t", "--tty"), USE_DOCKER_COMMAND
+)
 
 NO_SURROUNDINGS = ServiceInputs({})
 
@@ -217,16 +229,22 @@ def build_spec(
     warn: Callable[[str], None] = lambda text: None,
 ) -> Spec:
     """Build the spec for `service create`, passing warnings to `warn`. Raises WrongUsage or CommandFailed."""
-    args = arguments.get_texts("command")
-    if not args:
-        raise WrongUsage("missing command; put it after --, for example: service create --name web -- sleep 1000")
+    image, is_container = arguments.get_text("image"), not arguments.get_texts("command")
+    if is_container and not image:
+        example = "service create --name web -- sleep 1000"
+        raise WrongUsage(f"missing image or command; for a process, put it after --, for example: {example}")
+    if is_container and not is_image_reference(image):
+        raise WrongUsage(f"invalid image {image!r}; to run a program on this machine, put it after --")
+    if image and not is_container:
+        warn(f"{name} runs as a process on this machine, and {image} is only its label; for a container, omit the --")
+    args = arguments.get_texts("container_command" if is_container else "command")
     _check_command(args)
     spec = Spec(
         name=name,
         labels=dict(arguments.repeated(LABEL)),
         task_template=TaskSpec(
             container_spec=ContainerSpec(
-                image=arguments.get_text("image"),
+                image=image,
                 args=args,
                 env=merge_env(
                     _env_from_files(arguments.get_texts("env_file"), surroundings, warn),
@@ -234,14 +252,16 @@ def build_spec(
                 ),
                 labels=dict(arguments.repeated(CONTAINER_LABEL)),
                 tty=arguments.get_flag("tty"),
-            )
+                stop_signal="" if is_container else ContainerSpec().stop_signal,  # empty means the image's
+            ),
+            runtime=Runtime.CONTAINER if is_container else Runtime.PROCESS,
         ),
         mode=new_service_mode(arguments),
     )
     spec = _with_common_options(spec, arguments)
     constraints, preferences = arguments.get_texts("constraint"), arguments.get_texts("placement_pref")
     placement = attrs.evolve(spec.task_template.placement, constraints=constraints, preferences=preferences)
-    spec = _with_ports(spec, arguments.repeated(PUBLISH))
+    spec = _with_ports(spec, _parse_ports(arguments.repeated(PUBLISH), is_container))
     template = attrs.evolve(spec.task_template, placement=placement)
     return _check_fixed_port(attrs.evolve(spec, task_template=with_image_label(template)))
 
@@ -305,7 +325,7 @@ def _with_common_options(spec: Spec, arguments: Arguments) -> Spec:
         stop_signal="stop_signal",
         stop_grace_period_ns="stop_grace_period",
     )
-    container = with_secret_options(with_health_options(container, arguments), arguments)
+    container = with_secret_options(with_health_options(container, arguments, template.is_container), arguments)
     restart = _with_given_options(
         template.restart_policy,
         arguments,
@@ -336,8 +356,15 @@ def _with_given_options(instance: Any, arguments: Arguments, **options: str) -> 
     return attrs.evolve(instance, **changes)
 
 
+def _parse_ports(texts: Iterable[str], is_container: bool) -> tuple[PortConfig, ...]:
+    try:
+        return tuple(map(_parse_container_published if is_container else parse_published, texts))
+    except ValueError as error:
+        raise WrongUsage(str(error)) from None
+
+
 def _with_ports(spec: Spec, ports: tuple[PortConfig, ...]) -> Spec:
-    published = [port.binding for port in ports]
+    published = [port.binding for port in ports if not port.published_range]
     twice = next((port[0] for port in published if published.count(port) > 1), None)
     if twice is not None:
         raise WrongUsage(f"port {twice} is published twice")

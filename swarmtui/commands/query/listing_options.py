@@ -27,6 +27,7 @@ STATUS = option("--status", f"Filter by state: {', '.join(ContainerState)}", met
 QUIET = flag("-q --quiet", "Only show IDs")
 NO_TRUNC = flag("--no-trunc", "Do not truncate output")
 NO_RESOLVE = flag("--no-resolve", "Show node IDs instead of names")
+INSPECT_FOREIGN = {"-f": "use --format, or give the command to swarmtui docker"}
 CONSISTENT = flag("--consistent", "Fail instead of showing possibly stale state")
 
 

@@ -19,6 +19,7 @@ from swarmtui.commands.query.inspect_json import manager_fields, to_api_json
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
     FILTER,
+    INSPECT_FOREIGN,
     NO_RESOLVE,
     NO_TRUNC,
     QUIET,
@@ -212,6 +213,7 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, NODES),
         run=run_inspect,
         on_docker=run_docker_inspect,
+        foreign=INSPECT_FOREIGN,
         brief=True,
     ),
     Command(

@@ -18,7 +18,14 @@ from swarmtui.commands.framework.output import Column, Inspection, Line, Listing
 from swarmtui.commands.options.service import LABEL
 from swarmtui.commands.query.filters import Match, apply_filters, label_matches
 from swarmtui.commands.query.inspect_json import to_api_json
-from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, QUIET, look_up_all, report_missing
+from swarmtui.commands.query.listing_options import (
+    CONSISTENT,
+    FILTER,
+    INSPECT_FOREIGN,
+    QUIET,
+    look_up_all,
+    report_missing,
+)
 from swarmtui.commands.query.listings import STALE
 from swarmtui.commands.query.pretty import pretty_secret_or_config
 from swarmtui.commands.query.views import fetch_for_listing
@@ -177,6 +184,7 @@ def _make_commands(kind: str) -> tuple[Command, ...]:
             summary=f"Show one or more {kind}s, {'without' if kind == SECRET else 'with'} their values",
             parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, names),
             run=partial(run_inspect, kind),
+            foreign=INSPECT_FOREIGN,
             brief=True,
         ),
         Command(

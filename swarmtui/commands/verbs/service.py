@@ -27,6 +27,7 @@ from swarmtui.commands.options.update import refuse_changes_with_rollback
 from swarmtui.commands.query.inspect_json import to_api_json, with_defaults
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
+    INSPECT_FOREIGN,
     look_up_all,
     report_missing,
 )
@@ -71,6 +72,10 @@ async def run_logs(context: Context, arguments: Arguments) -> None:
 async def run_create(context: Context, arguments: Arguments) -> None:
     name = arguments.get_text("name") or random_service_name()
     spec = build_spec(arguments, name, _service_inputs(context), lambda text: context.out.show(Note(text)))
+    if spec.task_template.is_container:
+        from swarmtui.commands.deploy.port_choice import with_chosen_ports
+
+        spec = (await with_chosen_ports(context, {name: spec}))[name]
     with_secret_and_config_ids = await make_id_resolver(context, arguments)
     service = Service(id=new_id(), spec=with_secret_and_config_ids(spec))
     await context.cluster.transact(Transaction((Create(service),)))
@@ -223,19 +228,32 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("service", "create"),
         summary="Create a service",
-        detail="The command goes after --. IMAGE is a version label; "
-        "the default is the program and a digest of the spec.",
+        detail="With IMAGE [COMMAND], the tasks are containers, as in Docker, and options go before IMAGE. With -- "
+        "COMMAND, they are processes on this machine, and an IMAGE is only a version label.",
         parameters=(
             *CREATE,
-            positional("image", "Version label", required=False),
-            Parameter(name="command", rest=True, metavar="COMMAND [ARG...]", help="Command that each task runs"),
+            positional("image", "The containers' image, or a version label for processes", required=False),
+            Parameter(
+                name="container_command",
+                rest=True,
+                bare=True,
+                required=False,
+                metavar="COMMAND...",
+                help="Command that each container runs (default: the image's)",
+            ),
+            Parameter(
+                name="command", rest=True, required=False, metavar="COMMAND...", help="After --, command of a process"
+            ),
         ),
         run=run_create,
         foreign=FOREIGN,
         risk=Risk.CHANGE,
         undo="service rm SERVICE",
         interrupted=CONTINUES_IN_BACKGROUND,
-        examples=("service create --name web --replicas 3 -p 8080:auto -- app --port {{.Task.Port}}",),
+        examples=(
+            "service create --name web --replicas 3 -p 8080:80 nginx",
+            "service create --name web --replicas 3 -p 8080:auto -- app --port {{.Task.Port}}",
+        ),
     ),
     Command(
         name=("service", "inspect"),
@@ -243,6 +261,7 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, SERVICES),
         run=run_inspect,
         on_docker=run_docker_inspect,
+        foreign=INSPECT_FOREIGN,
         brief=True,
     ),
     Command(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 from urllib.request import urlopen
 
@@ -16,6 +16,7 @@ from tests.cluster.conftest import BARE
 from tests.commands.docker_api.conftest import served_cluster
 from tests.container_engine import IMAGE, own_engine, why_unavailable
 from tests.docker_swarm.real_swarm import real_swarm
+from tests.ports import free_port
 from tests.waiting import wait_for
 
 pytestmark = [
@@ -208,3 +209,22 @@ def test_a_stack_runs_and_deploying_it_again_changes_nothing(ours):
 
     ours.docker("stack", "rm", "shop")
     assert all("shop" not in ours.docker(kind, "ls") for kind in ("service", "secret", "network"))
+
+
+def test_our_own_service_create_runs_an_image_in_a_container(ours):
+    run, notes, ports = ours.cluster.run, ours.cluster.directory / "notes.txt", (free_port(), free_port())
+    notes.write_text("keep")
+    script = "rm -f notes.txt; echo $GREETING > /tmp/index.html; exec httpd -f -p 80 -h /tmp"
+    options = ("--name", "own", "-e", "GREETING=hello", "--stop-grace-period", "0s", "--update-monitor", "100ms")
+    run("service", "create", *options, "-p", f"{ports[0]}:80", "-p", "target=81", IMAGE, "sh", "-c", script)
+
+    def is_served(port):
+        with suppress(OSError), urlopen(f"http://127.0.0.1:{port}", timeout=10) as response:
+            return response.read() == b"hello\n"
+
+    wait_for("the first port", lambda: is_served(ports[0]))
+    assert ours.stored("own").spec.endpoint_spec.ports[1].published_port >= 30_000
+    run("service", "update", "--image", "box:2", "--publish-add", f"{ports[1]}:80", "own")
+    wait_for("the added port", lambda: is_served(ports[1]))
+    assert notes.read_text() == "keep"
+    run("service", "rm", "own")

@@ -454,3 +454,50 @@ async def test_a_variable_that_is_removed_and_added_has_the_new_value(run_comman
     await run_command("service create -d --name web -e A=1 -- sleep 1")
     await run_command("service update -d --env-rm A --env-add A=2 web")
     assert cluster.service("web").spec.task_template.container_spec.env == ("A=2",)
+
+
+@pytest.mark.parametrize(
+    ("words", "is_container", "args"),
+    [
+        ("alpine", True, ""),
+        ("alpine rm notes.txt", True, "rm notes.txt"),
+        ("-t -e A=1 alpine df -h", True, "df -h"),
+        ("redis --name other", True, "--name other"),
+        ("node npm test -- -u", True, "npm test -- -u"),
+        ("-- sleep 1 -- 2", False, "sleep 1 -- 2"),
+        ("web:1 -- serve -h", False, "serve -h"),
+        ("web:1 --replicas 2 -- serve", False, "serve"),
+    ],
+)
+async def test_create_runs_a_container_unless_the_command_follows_two_dashes(
+    run_command, cluster, words, is_container, args
+):
+    await run_command(f"service create -d --name web {words}")
+    task = cluster.service("web").spec.task_template
+    assert (task.is_container, task.container_spec.args) == (is_container, tuple(args.split()))
+
+
+async def test_create_says_that_a_process_does_not_run_the_image_that_is_named(run_command):
+    out = await run_command("service create -d --name web alpine -- rm notes.txt")
+    assert out.items[0].text.startswith("web runs as a process on this machine, and alpine is only its label")
+
+
+async def test_a_container_has_the_stop_signal_and_health_check_of_its_image(run_command, cluster):
+    await run_command("service create -d --name web --health-interval 1s nginx")
+    container = cluster.service("web").spec.task_template.container_spec
+    assert (container.stop_signal, container.healthcheck.test, container.healthcheck.interval_ns) == ("", (), 10**9)
+    await run_command("service update -d --no-healthcheck web")
+    assert cluster.service("web").spec.task_template.container_spec.healthcheck.test == ("NONE",)
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        ("./app.py", "invalid image './app.py'; to run a program on this machine, put it after --"),
+        ("-p 8080:auto nginx", "invalid port '8080:auto'"),
+        ("-p 5353:53/udp -- serve", "only tcp can be published"),
+    ],
+)
+async def test_create_refuses_what_only_the_other_kind_of_task_can_have(run_command, words, message):
+    with pytest.raises(WrongUsage, match=message):
+        await run_command(f"service create -d {words}")
