@@ -13,11 +13,13 @@ import trio
 
 from swarmtui.datadir.host_info import read_info
 from swarmtui.datadir.layout import Layout, NodeLayout
+from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.records import Task
 from swarmtui.wire.certificates import HOST_ID, NotCertified, load_credentials
 from swarmtui.wire.dial import DialFailed, dial
 from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, DrainTask
+from swarmtui.wire.node_calls import Done
 from swarmtui.wire.rpc import Caller, CallFailed
 
 
@@ -31,15 +33,22 @@ class PortDrain:
         self._caller: Caller | None = None
         self._dialling = trio.Lock()
 
-    async def drain(self, task: Task) -> None:
-        """Have the host stop routing to the task, and wait up to CONNECTION_DRAIN_S for its connections to close."""
-        if all(map(is_bound_directly, task.ports)):
-            return
+    async def drain(self, task: Task) -> bool:
+        """Have the host stop routing to the task, and wait up to CONNECTION_DRAIN_S for its connections to close.
+
+        Return whether the task should leave its service's names next. That would close the connections that remain,
+        and is of no use if the whole cluster stops.
+        """
+        is_forwarded = not all(map(is_bound_directly, task.ports))
+        if not is_forwarded and (not task.spec.is_container or is_compose_container(task.spec)):
+            return False
         with trio.move_on_after(CONNECTION_DRAIN_S), suppress(DialFailed, CallFailed, NotCertified, OSError):
             async with self._dialling:
                 if self._caller is None or self._caller.connection.ended is not None:
                     self._caller = await self._nursery.start(self._connect)
-            await self._caller.call(DrainTask(task.id))
+            answer = await self._caller.call(DrainTask(task.id))
+            return isinstance(answer, Done) and not answer.refused
+        return not is_forwarded
 
     async def _connect(self, task_status: trio.TaskStatus[Caller]) -> None:
         host = read_info(self._cluster)

@@ -6,7 +6,8 @@
                     +-> REJECTED (an error before the start; later errors give FAILED)
 
 The desired state only advances: READY prepares the task, RUNNING starts it, and SHUTDOWN or REMOVE stops it. Before any
-stop, the task gets time to finish its requests (`port_drain`). It gets its stop signal only once.
+stop, the task gets time to finish its requests (`port_drain`), and leaves its service's names. It gets its stop
+signal only once.
 
 A task stays READY while its predecessor still uses its data (`task.volume_claims`), and STARTING until its health check
 passes. A task that becomes unhealthy is stopped and marked FAILED. It keeps running instead, with the failure in its
@@ -74,7 +75,7 @@ class TaskRunner:
         warn: Callable[[Task, str], None],
         has_leader: Callable[[], bool] = lambda: True,
         secrets: TaskSecrets | None = None,
-        drain: Callable[[Task], Awaitable[None]] | None = None,
+        drain: Callable[[Task], Awaitable[bool]] | None = None,
         claims: VolumeClaims | None = None,
     ) -> None:
         self.task = task
@@ -221,8 +222,8 @@ class TaskRunner:
         if self._is_stopping:
             return  # Many programs take a second signal as an order to exit at once.
         self._is_stopping = True
-        if self._drain is not None:
-            await self._drain(self.task)
+        if self._drain is not None and await self._drain(self.task):
+            await workload.leave_service()
         await workload.stop()
 
     async def _stop_when_unhealthy(self, workload: Workload, timing: HealthTiming) -> None:
@@ -236,15 +237,19 @@ class TaskRunner:
             began, failure = trio.current_time(), f"the health check timed out after {timing.timeout_s:g} s"
             with trio.move_on_after(timing.timeout_s):
                 failure = await workload.probe()
+            now = trio.current_time()
+            if not (failure or self._paused or self._is_stopping):
+                failure = await workload.set_healthy(True)  # before the report, which lets an update stop the old task
             if self._should_stop():
                 return
             if not self._paused:
-                now = trio.current_time()
                 health.record_probe(began, now, failure)
                 self._probe_failed = bool(failure)
                 if not failure:
                     self._last_passed_at, self._healthy_from = now, min(now, self._healthy_from)
                 self._report_health(health)
+                if health.state is HealthState.UNHEALTHY and not self._would_be_replaced():
+                    await workload.set_healthy(False)  # The next probe repeats this if it fails.
         self._unhealthy = health.failure
         await self._stop(workload)
 

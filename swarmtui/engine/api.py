@@ -317,6 +317,9 @@ class Engine:
         request_body = {"Container": container, "EndpointConfig": endpoint}
         await self._request("POST", f"/networks/{name}/connect", None, request_body)
 
+    async def disconnect_network(self, name: str, container: str) -> None:
+        await self._request("POST", f"/networks/{name}/disconnect", None, {"Container": container})
+
     async def remove_network(self, id: str) -> None:
         """Remove a network if it exists."""
         try:

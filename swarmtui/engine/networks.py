@@ -8,8 +8,12 @@ from __future__ import annotations
 
 import hashlib
 import json
+import secrets
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
+
+import trio
 
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, COMPOSE_NETWORK, COMPOSE_PROJECT, compose_name, name_with_id, network_labels
@@ -18,6 +22,8 @@ from swarmtui.objects.networks import NetworkSpec
 from swarmtui.objects.stacks import prefix_of
 
 DEFINITION = "swarmtui.definition"  # a label with the digest of the network's settings; absent for default settings
+FIXED_SUBNET = "swarmtui.fixed-subnet"  # a label; see `has_fixed_subnet`
+SUBNET_ATTEMPTS_MAX = 4
 ENABLE_IPV4_MINOR = 48  # API versions before 1.48 ignore EnableIPv4
 
 
@@ -53,8 +59,13 @@ async def find_network(
     return found
 
 
-async def ensure_network(engine: Engine, spec: NetworkSpec, manifest: Manifest, stack: str) -> dict[str, Any]:
-    """Return a network's description like `find_network`, creating the network if it is missing."""
+async def ensure_network(
+    engine: Engine, spec: NetworkSpec, manifest: Manifest, stack: str, *, fix_subnet: bool = False
+) -> dict[str, Any]:
+    """Return a network's description like `find_network`, creating the network if it is missing.
+
+    With `fix_subnet`, a new bridge lets its containers ask for an address (`has_fixed_subnet`).
+    """
     if found := await find_network(engine, spec, manifest, stack):
         return found
     labels = {
@@ -64,18 +75,42 @@ async def ensure_network(engine: Engine, spec: NetworkSpec, manifest: Manifest, 
     }
     if not spec.enable_ipv4:
         await engine.use_version(ENABLE_IPV4_MINOR)
+    settings = {**_network_settings(spec), "Labels": labels}
     try:
-        if name := preferred_name(spec, manifest, stack):
-            for_compose = {COMPOSE_PROJECT: manifest.compose_project, COMPOSE_NETWORK: spec.key}
-            if created := await _create_if_free(
-                engine, name, {**_network_settings(spec), "Labels": labels | for_compose}
-            ):
-                return created
-        return await engine.create_network(
-            network_name(spec, manifest, stack), {**_network_settings(spec), "Labels": labels}
-        )
+        if fix_subnet and (spec.driver, spec.ipam_driver) == ("bridge", "default") and not await engine.is_podman():
+            for _ in range(SUBNET_ATTEMPTS_MAX):
+                fixed = await _with_fixed_subnet(engine, settings, manifest)
+                with suppress(EngineRefused):  # Another network has taken the subnet meanwhile.
+                    return await _create(engine, spec, manifest, stack, fixed)
+        return await _create(engine, spec, manifest, stack, settings)
     except EngineRefused as error:
         raise EngineRefused(error.status, f"cannot create network {spec.key}: {error}") from None
+
+
+def has_fixed_subnet(network: Mapping[str, Any]) -> bool:
+    """Whether a container may ask for an address. Docker refuses that on a network whose subnet it chose itself."""
+    return FIXED_SUBNET in (network.get("Labels") or {})
+
+
+async def _with_fixed_subnet(engine: Engine, settings: Mapping[str, Any], manifest: Manifest) -> dict[str, Any]:
+    """Return the settings with the subnets that the engine would choose, which a short-lived network reveals."""
+    trial = await engine.create_network(name_with_id(f"subnet-{secrets.token_hex(4)}", manifest), settings)
+    with trio.CancelScope(shield=True):
+        await engine.remove_network(trial["Id"])
+    # An older engine reports an IPv6 gateway with a prefix length, which it then refuses.
+    pools = [{**one, "Gateway": one.get("Gateway", "").partition("/")[0]} for one in trial["IPAM"]["Config"]]
+    ipam = {**settings.get("IPAM", {}), "Config": list(map(without_empty_values, pools))}
+    return {**settings, "IPAM": ipam, "Labels": {**settings["Labels"], FIXED_SUBNET: "true"}}
+
+
+async def _create(
+    engine: Engine, spec: NetworkSpec, manifest: Manifest, stack: str, settings: Mapping[str, Any]
+) -> dict[str, Any]:
+    if name := preferred_name(spec, manifest, stack):
+        for_compose = {COMPOSE_PROJECT: manifest.compose_project, COMPOSE_NETWORK: spec.key}
+        if created := await _create_if_free(engine, name, {**settings, "Labels": settings["Labels"] | for_compose}):
+            return created
+    return await engine.create_network(network_name(spec, manifest, stack), settings)
 
 
 async def _create_if_free(engine: Engine, name: str, settings: Mapping[str, Any]) -> dict[str, Any] | None:

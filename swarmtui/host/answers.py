@@ -113,8 +113,9 @@ class CallHandlers:
         return Done(refused="" if self._host.power.renew_slow_motion(call.holder) else "slow motion has already ended")
 
     async def _drain(self, node_id: str, task_id: str) -> Done:
-        if not self._host.is_shutting_down:  # `down` does not wait for clients
-            await self._host.ports.drain(node_id, task_id)
+        if self._host.is_shutting_down:  # `down` does not wait for clients
+            return Done(refused="the cluster is shutting down")
+        await self._host.ports.drain(node_id, task_id)
         return Done()
 
     async def _shut_down(self) -> Done:

@@ -157,7 +157,7 @@ class NodeControl:
             # The table is updated first, so that the fault's event precedes the events that it causes.
             now = self._now()
             self._set_table(self._table.add_power_fault(kind, name, now, call.for_s, call.order))
-        stop_limit_s = host_calls.CONNECTION_DRAIN_S + self.stop_limit_s(supervisor.node.id)
+        stop_limit_s = host_calls.CONNECTION_DRAIN_S + host_calls.LEAVE_LIMIT_S + self.stop_limit_s(supervisor.node.id)
         match call.action:
             case "kill":
                 await supervisor.kill()

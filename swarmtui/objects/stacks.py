@@ -12,6 +12,7 @@ from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec
 from swarmtui.objects.states import MountType
 
 STACK_LABEL = "com.docker.stack.namespace"
+TASKS_PREFIX = "tasks."  # before a service's name, for looking up the addresses of its tasks
 
 
 def stack_of(labels: Mapping[str, str]) -> str:

@@ -15,6 +15,7 @@ from swarmtui.objects.traffic import End, TrafficRule
 from swarmtui.wire.node_calls import LinkFault, RecordsChanged
 
 CONNECTION_DRAIN_S = 2.0  # how long a node waits for the answer to DrainTask
+LEAVE_LIMIT_S = 8.0  # how long a container may then take to leave its service's names
 
 PowerAction = Literal["kill", "stop", "start", "restart", "pause", "resume"]
 
@@ -247,7 +248,7 @@ class Undo:
 class DrainTask:
     """Stop forwarding new connections to a task that the calling node is about to stop.
 
-    Answered by Done once the task's open connections have closed.
+    Answered by Done once the task's open connections have closed. It is refused while the cluster shuts down.
     """
 
     task_id: str

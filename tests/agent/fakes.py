@@ -49,7 +49,7 @@ class FakeWorkload:
         self.engine_and_container_id, self.image_id = ("", ""), ""
         self.volumes = executor.volumes
         self.actions: list[str] = []
-        self.released = False
+        self.released = self.has_names = False
         self._executor = executor
         self._ended = trio.Event()
         self._exit = Exit(0)
@@ -68,6 +68,13 @@ class FakeWorkload:
         await trio.lowlevel.checkpoint()
         self.actions.append("probe")
         return self._executor.probe_failure
+
+    async def set_healthy(self, is_healthy: bool) -> str:
+        self.has_names = is_healthy and not self._executor.naming_failure
+        return self._executor.naming_failure
+
+    async def leave_service(self) -> None:
+        self.actions.append("leave")
 
     async def wait(self) -> Exit:
         await self._ended.wait()
@@ -95,7 +102,7 @@ class FakeExecutor:
         self.prepare_error: Exception | None = None
         self.start_error: Exception | None = None
         self.ignores_stop = False
-        self.probe_failure = ""
+        self.probe_failure = self.naming_failure = ""
         self.notes: tuple[str, ...] = ()
         self.volumes: tuple[WritableVolume, ...] = ()
         self.gate: trio.Event | None = None

@@ -37,6 +37,32 @@ async def test_every_stop_waits_for_the_drain(autojump_clock, reason: str) -> No
     ] == ["drained", "stop"]
 
 
+@pytest.mark.parametrize(("may_leave", "actions"), [(True, ["leave", "stop"]), (False, ["stop"])])
+async def test_a_drained_task_leaves_its_names_before_it_is_signalled(autojump_clock, may_leave, actions) -> None:
+    async def drain(task: Task) -> bool:
+        return may_leave
+
+    harness = RunnerHarness(drain=drain)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(harness.runner.run)
+        await trio.sleep(1)
+        harness.runner.set_desired_state(TaskState.SHUTDOWN)
+    assert [one for one in harness.executor.workloads["t1"].actions if one in ("leave", "stop")] == actions
+
+
+async def test_a_task_is_not_running_until_it_has_its_names(autojump_clock) -> None:
+    harness = RunnerHarness()
+    harness.executor.naming_failure = "cannot join the names of web"
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(harness.runner.run)
+        await trio.sleep(3)
+        assert (harness.state, harness.executor.workloads["t1"].has_names) == (TaskState.STARTING, False)
+        harness.executor.naming_failure = ""
+        await trio.sleep(10)
+        assert (harness.state, harness.executor.workloads["t1"].has_names) == (TaskState.RUNNING, True)
+        harness.runner.set_desired_state(TaskState.SHUTDOWN)
+
+
 async def test_a_kill_ends_the_drain(autojump_clock) -> None:
     async def drain(task: Task) -> None:
         await trio.sleep(10)

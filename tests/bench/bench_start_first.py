@@ -1,14 +1,15 @@
 """Counts the HTTP requests lost during start-first updates and drains: `python -m tests.bench.bench_start_first`.
 
 Each request takes 20 ms and has its own connection. The server does not stop gracefully: any request that it holds when
-it is signalled is lost. `--containers` needs what `tests.container_engine` needs; `--swarmtui PATH` measures another
-version.
+it is signalled is lost. With `--by-name` the clients run in another service's container and use the service's
+name. That and `--containers` need what `tests.container_engine` needs. `--swarmtui PATH` measures another version.
 """
 
 from __future__ import annotations
 
 import argparse
 import http.client
+import subprocess
 import tempfile
 import threading
 import time
@@ -50,6 +51,19 @@ workers = 1
 healthcheck = {{ http = "/cgi-bin/hello" }}
 deploy.update_config = {{ order = "start-first", monitor = "1s" }}
 """
+SLOW_START = "sh -c 'sleep 1; exec httpd -f -p 80 -h /site'"
+CALLER = f"""[services.caller]
+image = "{IMAGE}"
+runtime = "container"
+command = "sleep 9999"
+volumes = [".:/site"]
+stop_signal = "SIGKILL"
+deploy.mode = "global"
+deploy.placement.constraints = ["node.role == manager"]
+"""
+CALLS = f"""for client in $(busybox seq {CLIENTS}); do
+    until test -e /site/done; do wget -Y off -qO- http://web/cgi-bin/hello || echo lost; done &
+done; wait"""
 
 
 def is_answered(port: int) -> bool:
@@ -84,8 +98,30 @@ def load(port: int) -> Iterator[list[bool]]:
 
 
 @contextmanager
-def serving(cluster: RealCluster, containers: bool) -> Iterator[int]:
-    """Run the service `web` while the block runs, and yield its published port."""
+def load_by_name(cluster: RealCluster) -> Iterator[list[bool]]:
+    """Like `load`, but from the container of the service `caller`."""
+    answers: list[bool] = []
+    command = [*cluster.command, "exec", "-T", "caller", "sh", "-c", CALLS]
+    pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE}
+    with subprocess.Popen(command, cwd=cluster.directory, env=cluster.environment, **pipes) as clients:
+
+        def read() -> None:
+            for line in clients.stdout:
+                answers.append(line == b"hello\n")
+
+        reader = threading.Thread(target=read)
+        reader.start()
+        try:
+            wait_for("the first answer", lambda: answers)
+            yield answers
+        finally:
+            (cluster.directory / "done").touch()
+            reader.join()
+
+
+@contextmanager
+def serving(cluster: RealCluster, containers: bool, by_name: bool = False) -> Iterator[int]:
+    """Run the service `web` while the block runs, and yield its published port. `by_name` adds the service `caller`."""
     port = free_port()
     (cluster.directory / "server.py").write_text(SERVER)
     script = cluster.directory / "cgi-bin" / "hello"
@@ -96,7 +132,11 @@ def serving(cluster: RealCluster, containers: bool) -> Iterator[int]:
         if containers:
             cluster.environment["DOCKER_HOST"] = stack.enter_context(own_engine()).address
         stack.callback(ended, cluster)
-        cluster.up(FILE.format(program=(CONTAINER if containers else PROCESS).format(port=port, image=IMAGE)))
+        file = FILE.format(program=(CONTAINER if containers else PROCESS).format(port=port, image=IMAGE))
+        if by_name:  # `web` starts slowly, and keeps off the manager so that no drain moves the caller
+            file = file.replace("workers = 1", "workers = 2").replace("httpd -f -p 80 -h /site", SLOW_START)
+            file += f'deploy.placement.constraints = ["node.role == worker"]\n{CALLER}'
+        cluster.up(file)
         yield port
 
 
@@ -111,7 +151,7 @@ def update_and_drain(cluster: RealCluster) -> None:
 
     def alive() -> int:
         tasks = cluster.ask(lambda client: client.records("task")).records
-        return sum(not task.status.state.is_terminal for task in tasks)
+        return sum(not task.status.state.is_terminal for task in tasks if task.service_name == "web")
 
     wait_for("the end of the old tasks", lambda: alive() == 1)
 
@@ -121,6 +161,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=10, help="minimum number of updates, and of drains")
     parser.add_argument("--requests", type=int, default=10_000, help="minimum number of requests")
     parser.add_argument("--containers", action="store_true")
+    parser.add_argument("--by-name", action="store_true")
     parser.add_argument("--swarmtui", metavar="PATH")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory:
@@ -128,7 +169,10 @@ def main() -> None:
         if options.swarmtui:
             cluster.command = [options.swarmtui]
             cluster.environment.pop("PYTHONPATH", None)
-        with serving(cluster, options.containers) as port, load(port) as answers:
+        with (
+            serving(cluster, options.containers or options.by_name, options.by_name) as port,
+            load_by_name(cluster) if options.by_name else load(port) as answers,
+        ):
             while rounds < options.rounds or len(answers) < options.requests:
                 update_and_drain(cluster)
                 rounds += 1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.bench.bench_start_first import FILE, SERVER, is_answered, load, serving, update_and_drain
+from tests.bench.bench_start_first import FILE, SERVER, is_answered, load, load_by_name, serving, update_and_drain
 from tests.cluster.conftest import RealCluster
 from tests.container_engine import why_unavailable
 from tests.ports import free_port
@@ -19,6 +19,13 @@ def test_an_update_and_a_drain_lose_no_request(cluster: RealCluster, containers:
     with serving(cluster, containers) as port, load(port) as answers:
         update_and_drain(cluster)
     assert answers
+    assert answers.count(False) == 0
+
+
+@needs_engine
+def test_an_update_and_a_drain_lose_no_request_between_two_services(cluster: RealCluster) -> None:
+    with serving(cluster, containers=True, by_name=True), load_by_name(cluster) as answers:
+        update_and_drain(cluster)
     assert answers.count(False) == 0
 
 

@@ -7,6 +7,7 @@ networks, volumes    create and attach networks and volumes, serialized by `clus
 data_uses            finds other containers that write to the same volumes and directories
 hidden_state         hides `.swarmtui/` from the container
 reuse, naming        pass a stopped container, and its name, on to the slot's next task
-probe                runs health checks
+probe, hooks         run health checks and lifecycle commands
+discovery            lets a service's names lead only to its healthy tasks
 cleanup              has containers removed when their node dies
 """

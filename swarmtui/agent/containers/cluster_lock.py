@@ -1,30 +1,67 @@
-"""A file lock that keeps two nodes from creating the same network or volume at once."""
+"""File locks that keep the nodes from creating the same network or volume, and from taking each other's addresses."""
 
 from __future__ import annotations
 
 import contextlib
+import enum
 import fcntl
 import os
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
+from pathlib import Path
 
 import trio
 
 from swarmtui.agent.task.environment import TaskEnvironment
 
 LOCK_PAUSE_S = 0.01
+ADDRESS_WAIT_S = 10.0  # after this, the holder is taken to be a paused node and is ignored
+ADDRESS_LOCKS_NAME = "address-locks"
+
+
+class AddressUse(enum.StrEnum):
+    TAKE = enum.auto()  # a container starts, and gets the lowest free address
+    KEEP = enum.auto()  # a container is reconnected, so its address is free for a moment
 
 
 @contextlib.asynccontextmanager
 async def cluster_lock(env: TaskEnvironment) -> AsyncIterator[None]:
     """Hold an exclusive lock on the directory that contains all nodes. Raises OSError."""
-    descriptor = os.open(env.directory.parent, os.O_RDONLY | os.O_CLOEXEC)
-    try:
-        while True:
-            try:
-                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                break
-            except BlockingIOError:
-                await trio.sleep(LOCK_PAUSE_S)
+    with _opened(env.directory.parent) as descriptor:
+        await _lock(descriptor, fcntl.LOCK_EX)
         yield
+
+
+@contextlib.asynccontextmanager
+async def address_lock(env: TaskEnvironment, use: AddressUse) -> AsyncIterator[None]:
+    """Hold a lock that is shared with the same `use` and excludes the other. Raises OSError.
+
+    Each use has a directory that its holders lock. Their parent is locked while waiting, so neither use waits forever.
+    """
+    parent = env.state_directory / ADDRESS_LOCKS_NAME
+    parent.mkdir(exist_ok=True)
+    for one in AddressUse:
+        (parent / one).mkdir(exist_ok=True)
+    (other_use,) = set(AddressUse) - {use}
+    with _opened(parent / use) as own:
+        with trio.move_on_after(ADDRESS_WAIT_S), _opened(parent) as turn, _opened(parent / other_use) as other:
+            await _lock(turn, fcntl.LOCK_EX)
+            await _lock(other, fcntl.LOCK_EX)
+            await _lock(own, fcntl.LOCK_SH)
+        yield
+
+
+@contextlib.contextmanager
+def _opened(directory: Path) -> Iterator[int]:
+    descriptor = os.open(directory, os.O_RDONLY | os.O_CLOEXEC)
+    try:
+        yield descriptor
     finally:
         os.close(descriptor)
+
+
+async def _lock(descriptor: int, kind: int) -> None:
+    while True:
+        try:
+            return fcntl.flock(descriptor, kind | fcntl.LOCK_NB)
+        except BlockingIOError:
+            await trio.sleep(LOCK_PAUSE_S)

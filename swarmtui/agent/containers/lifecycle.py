@@ -13,13 +13,15 @@ import contextlib
 import os
 import signal as signals
 import tempfile
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable
 from typing import Any, TypeVar
 
 import attrs
 import trio
 
 from swarmtui.agent.containers.cleanup import record_engine, register_removal
+from swarmtui.agent.containers.discovery import Discovery
+from swarmtui.agent.containers.hooks import run_hooks
 from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.networks import Networking, prepare_networking
 from swarmtui.agent.containers.options import create_container
@@ -38,7 +40,7 @@ from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output, Signa
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.engine.synced_archive import files_outside_binds, pack_tar
 from swarmtui.objects.quantities import SECOND_NS
-from swarmtui.objects.specs import HealthConfig, Hook, PortConfig
+from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.util.threads import run_in_thread
 
 T = TypeVar("T")
@@ -50,7 +52,6 @@ SHUTDOWN_LIMIT_S = 15.0  # how long an engine waits for its containers when it s
 RESTART_LIMIT_S = 2.0  # how long `docker restart` may take between killing and starting a container
 RESTART_POLL_S = 0.2
 LAST_EVENTS_LIMIT_S = 1.0  # how long to wait for events that the engine sent before it became unreachable
-HOOK_LIMIT_S = 300.0  # limits `post_start` and `pre_stop` commands, since a starting task cannot be stopped
 _REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # Linux's numbers, which engines use on every platform
 KILLED_CODES = (137, 143, 255)  # exit codes after SIGKILL, SIGTERM, and a crash of the engine's machine
 CANNOT_RUN = 125  # the exit code of `docker run` when it cannot run a container
@@ -110,6 +111,7 @@ class ContainerWorkload:
         self._output: Output | None = None
         self._signals: Signals | None = None
         self._networking = Networking()
+        self._discovery = Discovery(engine, env, plan, {})
         self._failure = ""  # why swarmtui stopped the container on its own initiative
         self._ended = trio.Event()
         self._wait_scope = trio.CancelScope()
@@ -192,14 +194,15 @@ class ContainerWorkload:
             return
         if state is None:
             self._id = await self._create()
+            self._discovery = Discovery(self._engine, self._env, self._plan, self._networking.named)
         self._output = await self._engine.output(self._id, is_terminal=self._plan.config["Tty"])
         await self._subscribe_to_signals()
         if state is None or not state.get("Running"):
             await rename_container(self._engine, self._id, self._plan.config["Labels"])
             await self._networking.connect(self._engine, self._id)
             await self._copy_synced_files()
-            await self._engine.start(self._id)
-            await _run_hooks(self._engine, self._id, "post_start", self._plan.task.spec.container_spec.post_start)
+            await self._discovery.start(self._id)
+            await run_hooks(self._engine, self._id, "post_start", self._plan.task.spec.container_spec.post_start)
         self._interrupted = False
 
     async def _subscribe_to_signals(self) -> None:
@@ -436,12 +439,18 @@ class ContainerWorkload:
 
     # ---- stopping and signals ----
 
+    async def set_healthy(self, is_healthy: bool) -> str:
+        return await self._discovery.set_healthy(self._id, is_healthy)
+
+    async def leave_service(self) -> None:
+        await self._discovery.leave(self._id)
+
     async def stop(self) -> None:
         spec = self._plan.task.spec.container_spec
         with trio.move_on_after(spec.stop_grace_period_ns / SECOND_NS):
             try:
                 self._stop_requested = True  # The hook itself may make the container exit.
-                await _run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
+                await run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
             except (EngineAway, EngineRefused) as error:
                 self._on_progress(f"stopping anyway: {error}")
         grace_s = spec.stop_grace_period_ns / SECOND_NS
@@ -478,17 +487,3 @@ class ContainerWorkload:
 
     def release(self) -> None:
         self._release()
-
-
-async def _run_hooks(engine: Engine, container: str, key: str, hooks: Iterable[Hook]) -> None:
-    """Run `post_start` or `pre_stop` commands in the container. Raises EngineRefused and EngineAway."""
-    for hook in hooks:
-        settings = {"User": hook.user, "Privileged": hook.privileged, "WorkingDir": hook.dir, "Env": list(hook.env)}
-        program = await engine.create_exec(container, hook.command, settings)
-        with trio.move_on_after(HOOK_LIMIT_S) as limit:
-            last_line = await engine.run_exec(program)
-        if limit.cancelled_caught:
-            raise EngineRefused(500, f"{key} hook {hook.command[0]} timed out after {HOOK_LIMIT_S:g} s")
-        if code := await engine.exec_exit_code(program):
-            text = f"{key} hook {hook.command[0]} exited with code {code}: {last_line}"
-            raise EngineRefused(500, text.removesuffix(": "))

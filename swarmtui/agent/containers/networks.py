@@ -11,6 +11,7 @@ import attrs
 import trio
 
 from swarmtui.agent.containers.cluster_lock import cluster_lock
+from swarmtui.agent.containers.discovery import NamedEndpoint, starts_with_names
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
@@ -23,10 +24,11 @@ from swarmtui.engine.hosts_file import (
     wait_for_bridge_listener,
 )
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, compose_container_name
-from swarmtui.engine.networks import ensure_network, find_network, without_empty_values
+from swarmtui.engine.networks import ensure_network, find_network, has_fixed_subnet, without_empty_values
+from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.networks import CONTAINER_MODE, DEFAULT_NETWORK, NetworkAttachment, network_owner
 from swarmtui.objects.specs import ALIASES_LABEL
-from swarmtui.objects.stacks import prefix_of, service_aliases
+from swarmtui.objects.stacks import TASKS_PREFIX, prefix_of, service_aliases
 from swarmtui.storage.files import replace_file
 
 HOSTS = "/etc/hosts"
@@ -54,12 +56,16 @@ class Peer:
 
 @attrs.frozen
 class Networking:
-    """A container's network settings. `mode` is the engine's NetworkMode; `endpoints` is keyed by network name."""
+    """A container's network settings. `mode` is the engine's NetworkMode; `endpoints` is keyed by network name.
+
+    `named` has those of the endpoints on which the service's names follow the task's health.
+    """
 
     mode: str = "default"
     endpoints: Mapping[str, Mapping[str, Any]] = {}
     hosts: HostsFile | None = None
     peer: Peer | None = None
+    named: Mapping[str, NamedEndpoint] = {}
 
     def add_to(self, config: Mapping[str, Any]) -> dict[str, Any]:
         """Return `config` with the first network added. Before Docker 25, creation accepts only one network."""
@@ -99,19 +105,27 @@ async def prepare_networking(
         return Networking(spec.network_mode)
     if not cluster_runs:
         return await _external_networking(engine, plan)
-    endpoints, bridge = {}, ""
+    endpoints, named, bridge = {}, {}, ""
+    has_swarm_rules = not is_compose_container(plan.task.spec)
     async with cluster_lock(env):
         for one in spec.attachments:
-            network = await ensure_network(engine, one.network, env.manifest, plan.stack)
-            identity = _service_aliases_and_addresses(one, plan, env) if as_service else {}
-            endpoints[network["Name"]] = _endpoint_settings(one, plan) | identity
+            network = await ensure_network(engine, one.network, env.manifest, plan.stack, fix_subnet=has_swarm_rules)
+            name, settings = network["Name"], _endpoint_settings(one, plan)
+            if as_service:
+                endpoint = _service_endpoint(one, plan, env)
+                settings = endpoint.with_names()
+                # A container of `run` has no node, which could add the names later.
+                if has_swarm_rules and has_fixed_subnet(network) and plan.task.node_id:
+                    named[name] = endpoint
+                    settings = settings if starts_with_names(plan) else endpoint.without_names(plan.name)
+            endpoints[name] = settings
             # Do not expose process tasks on an external network, unless it is the project's default network.
             if not one.network.external or one.network.key == DEFAULT_NETWORK:
                 bridge = bridge or local_bridge_address(network)
         if bridge:
             _register_bridge(bridge, env.state_directory, plan.stack)
     hosts = await _create_hosts_file(bridge, env, plan) if bridge else None
-    return Networking(next(iter(endpoints)), endpoints, hosts)
+    return Networking(next(iter(endpoints)), endpoints, hosts, named=named)
 
 
 async def _external_networking(engine: Engine, plan: ContainerPlan) -> Networking:
@@ -131,16 +145,21 @@ def _endpoint_settings(one: NetworkAttachment, plan: ContainerPlan) -> dict[str,
     return without_empty_values({"Links": links, "DriverOpts": dict(one.driver_opts), "GwPriority": one.gw_priority})
 
 
-def _service_aliases_and_addresses(one: NetworkAttachment, plan: ContainerPlan, env: TaskEnvironment) -> dict[str, Any]:
+def _service_endpoint(one: NetworkAttachment, plan: ContainerPlan, env: TaskEnvironment) -> NamedEndpoint:
     task = plan.task
-    names = [*service_aliases(plan.stack, task.service_name), *plan.config["Labels"].get(ALIASES_LABEL, "").split()]
+    shared = dict.fromkeys((*service_aliases(plan.stack, task.service_name), *one.aliases))
+    if not is_compose_container(task.spec):
+        shared |= dict.fromkeys([TASKS_PREFIX + name for name in shared])
+    own = plan.config["Labels"].get(ALIASES_LABEL, "").split()
     if task.slot and not plan.stack:
-        names.append(compose_container_name(task.service_name, task.slot, env.manifest))
+        own.append(compose_container_name(task.service_name, task.slot, env.manifest))
     addresses = {"IPv4Address": one.ipv4_address, "IPv6Address": one.ipv6_address, "LinkLocalIPs": one.link_local_ips}
-    aliases = list(dict.fromkeys((*names, *one.aliases)))
-    return without_empty_values(
-        {"Aliases": aliases, "IPAMConfig": without_empty_values(addresses), "MacAddress": one.mac_address}
-    )
+    identity = {
+        "Aliases": [name for name in dict.fromkeys(own) if name not in shared],
+        "IPAMConfig": without_empty_values(addresses),
+        "MacAddress": one.mac_address,
+    }
+    return NamedEndpoint(_endpoint_settings(one, plan) | without_empty_values(identity), tuple(shared))
 
 
 def _register_bridge(bridge: str, directory: Path, stack: str) -> None:

@@ -183,6 +183,12 @@ class ProcessWorkload:
     async def probe(self) -> str:
         return await self._probe() if self._probe is not None else ""
 
+    async def set_healthy(self, is_healthy: bool) -> str:
+        return ""  # A process is reached by name through its published ports, which already follow its health.
+
+    async def leave_service(self) -> None:
+        return
+
     async def wait(self) -> Exit:
         if self._child is None:
             raise TaskFailed("the task was not started")

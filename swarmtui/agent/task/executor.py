@@ -142,6 +142,14 @@ class Workload(Protocol):
         """Run the health check once. Return "" if it passes, or else the reason. Safe to cancel."""
         ...
 
+    async def set_healthy(self, is_healthy: bool) -> str:
+        """Let its service's names lead to the task, or not. Return why that failed, or ""."""
+        ...
+
+    async def leave_service(self) -> None:
+        """Take the task out of its service's names for good, and give its callers time to finish."""
+        ...
+
     async def wait(self) -> Exit:
         """Wait until the task and all its processes have exited."""
         ...

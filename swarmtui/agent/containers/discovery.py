@@ -1,0 +1,142 @@
+"""Adds a task to its service's names while it is healthy, and takes it out before it is stopped.
+
+The names are aliases in the engine's DNS, which can be set only when a container is connected to a network. So the
+container is disconnected, and connected again with other aliases. It asks for the addresses that it had, so its open
+connections survive. An engine grants that only on a network with a configured subnet (`engine.networks`). On any other
+network the task has the names for as long as it runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+
+import attrs
+import trio
+
+from swarmtui.agent.containers.cluster_lock import AddressUse, address_lock
+from swarmtui.agent.containers.request import ContainerPlan
+from swarmtui.agent.task.environment import TaskEnvironment
+from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+from swarmtui.engine.labels import CLUSTER, SERVICE
+from swarmtui.engine.networks import without_empty_values
+from swarmtui.engine.responses import Json
+from swarmtui.objects.fixed_ports import is_bound_directly
+from swarmtui.objects.stacks import TASKS_PREFIX
+from swarmtui.wire.host_calls import LEAVE_LIMIT_S
+
+RECONNECT_LIMIT_S = 20.0
+CALLERS_WAIT_S = 2.0  # as in Docker; enough for a caller to repeat a packet that the reconnection lost
+
+
+@attrs.frozen
+class NamedEndpoint:
+    """A container's settings on one network, and the names of its service that it has there only while healthy."""
+
+    settings: Json
+    names: tuple[str, ...]
+
+    def with_names(self) -> Json:
+        return {**self.settings, "Aliases": [*self.settings.get("Aliases", ()), *self.names]}
+
+    def without_names(self, container_name: str) -> Json:
+        """Return the settings with links by which the container, and no other, finds itself under those names."""
+        own = [f"{container_name}:{name}" for name in self.names if not name.startswith(TASKS_PREFIX)]
+        return {**self.settings, "Links": [*self.settings.get("Links", ()), *own]}
+
+    def has_names(self, inspected: Json) -> bool:
+        # The last name starts with `tasks.`, so it is not the host name, which an engine adds to the aliases.
+        return self.names[-1] in (inspected.get("Aliases") or ())
+
+
+def with_same_addresses(settings: Json, inspected: Json) -> Json:
+    """Return an endpoint's settings with the addresses that it has now. Peers have cached its MAC address too."""
+    addresses = {"IPv4Address": inspected.get("IPAddress"), "IPv6Address": inspected.get("GlobalIPv6Address")}
+    wanted = {**settings.get("IPAMConfig", {}), **without_empty_values(addresses)}
+    return {**settings, **without_empty_values({"IPAMConfig": wanted, "MacAddress": inspected.get("MacAddress")})}
+
+
+def starts_with_names(plan: ContainerPlan) -> bool:
+    return plan.check is None
+
+
+class Discovery:
+    """Gives a task's container its service's names, and takes them away. `endpoints` is keyed by network name."""
+
+    def __init__(
+        self, engine: Engine, env: TaskEnvironment, plan: ContainerPlan, endpoints: Mapping[str, NamedEndpoint]
+    ) -> None:
+        self._engine, self._env, self._plan, self._endpoints = engine, env, plan, endpoints
+        self._is_wanted = starts_with_names(plan)
+        self._is_settled = True  # whether the engine is known to agree with `_is_wanted`
+        self._was_reconnected = False
+        self._has_left = False
+        self._lock = trio.StrictFIFOLock()
+
+    async def start(self, container: str) -> None:
+        """Start the container while no other is being reconnected. Raises EngineAway, EngineRefused and OSError."""
+        async with self._lock:
+            if self._was_reconnected:  # The engine has restarted, and others may have the addresses that it asked for.
+                now = await self._inspect_networks(container)
+                await self._reconnect(container, list(self._endpoints), now, keeps_addresses=False)
+                self._was_reconnected, self._is_settled = False, True
+        async with address_lock(self._env, AddressUse.TAKE):
+            await self._engine.start(container)
+
+    async def set_healthy(self, container: str, is_healthy: bool) -> str:
+        """Add or remove the names, unless the task has left. Return why that failed, or ""."""
+        try:
+            async with self._lock:
+                if not self._has_left:
+                    await self._set_names(container, is_healthy)
+        except (EngineAway, EngineRefused, OSError) as error:
+            return f"cannot {'join' if is_healthy else 'leave'} the names of {self._plan.task.service_name}: {error}"
+        return ""
+
+    async def leave(self, container: str) -> None:
+        """Remove the names for good. If another task can take over, give callers time to finish their requests."""
+        task = self._plan.task
+        if not self._endpoints or any(map(is_bound_directly, task.ports)):
+            return  # Reconnecting would close the connections to a port that the engine publishes.
+        with trio.move_on_after(LEAVE_LIMIT_S), suppress(EngineAway, EngineRefused, OSError):  # It stops in any case.
+            async with self._lock:
+                had_names, self._has_left = self._is_wanted, True
+                await self._set_names(container, False)
+            labels = {CLUSTER: self._env.manifest.id, SERVICE: task.service_name}
+            if had_names and len(await self._engine.list_containers(labels, status=["running"])) > 1:
+                await trio.sleep(CALLERS_WAIT_S)
+
+    async def _set_names(self, container: str, is_wanted: bool) -> None:
+        if not self._endpoints or (self._is_settled and is_wanted == self._is_wanted):
+            return
+        self._is_wanted, self._is_settled = is_wanted, False
+        async with address_lock(self._env, AddressUse.KEEP):
+            now = await self._inspect_networks(container)
+            due = [
+                network
+                for network, endpoint in self._endpoints.items()
+                if network not in now or endpoint.has_names(now[network]) != is_wanted
+            ]
+            self._was_reconnected = True
+            await self._reconnect(container, due, now, keeps_addresses=True)
+        self._is_settled = True
+
+    async def _inspect_networks(self, container: str) -> Json:
+        return (await self._engine.inspect(container))["NetworkSettings"]["Networks"] or {}
+
+    async def _reconnect(self, container: str, networks: Sequence[str], now: Json, *, keeps_addresses: bool) -> None:
+        for network in networks:
+            endpoint = self._endpoints[network]
+            settings = endpoint.with_names() if self._is_wanted else endpoint.without_names(self._plan.name)
+            same = with_same_addresses(settings, now.get(network, {})) if keeps_addresses else settings
+            # A cancellation between the two requests would leave the container without this network.
+            with trio.move_on_after(RECONNECT_LIMIT_S) as limit:
+                limit.shield = True
+                if network in now:
+                    await self._engine.disconnect_network(network, container)
+                try:
+                    await self._engine.connect_network(network, container, same)
+                except EngineRefused:  # A container that no node started has just taken the address.
+                    await self._engine.connect_network(network, container, settings)
+            if limit.cancelled_caught:
+                raise EngineAway(f"network {network} was not connected after {RECONNECT_LIMIT_S:g} s")
