@@ -107,7 +107,7 @@ def load_by_name(cluster: RealCluster) -> Iterator[list[bool]]:
 
         def read() -> None:
             for line in clients.stdout:
-                answers.append(line == b"hello\n")
+                answers.append(line == b"hello\n")  # noqa: PERF401  (read while it grows)
 
         reader = threading.Thread(target=read)
         reader.start()

@@ -62,7 +62,7 @@ def read_spec(
         program = attrs.evolve(program, command=(), args=program.command + args)
     if any(port.publish_mode is PublishMode.HOST and port.protocol == "tcp" for port in spec.endpoint_spec.ports):
         ignored.append("EndpointSpec.Ports.PublishMode")
-    if fields.get("EndpointSpec", {}).get("Mode", "vip") != "vip":
+    if fields.get("EndpointSpec", {}).get("Mode", "vip") not in ("vip", "dnsrr" if is_container else "vip"):
         ignored.append("EndpointSpec.Mode")
     template = attrs.evolve(spec.task_template, container_spec=program, runtime=runtime)
     ports = tuple(_with_publish_mode(port, is_container) for port in spec.endpoint_spec.ports)

@@ -280,6 +280,8 @@ def _service_json(service: Service) -> dict[str, Any]:
     if service.previous_spec is not None:
         shown["PreviousSpec"] = service_spec_json(service.previous_spec)
     endpoint = _endpoint_spec_json(service.spec.endpoint_spec)
+    if service.spec.task_template.is_container:  # `Spec` stays `vip`, because Docker refuses `dnsrr` with a port
+        endpoint["Mode"] = "dnsrr"
     shown["Endpoint"] = {"Spec": endpoint, "Ports": endpoint["Ports"]}
     if service.update_status is not None:
         shown["UpdateStatus"] = _update_status_json(service.update_status)

@@ -65,6 +65,8 @@ def pretty_service(service: Service, *, on_docker: bool = False) -> str:
     networks = ", ".join(" ".join((one.network.key, *one.addresses)) for one in container.networks)
     lines += [("Networks", networks)] if networks else []
     lines += [("NetworkMode", container.network_mode)] if container.network_mode else []
+    if spec.task_template.is_container and not (on_docker or container.network_mode):
+        lines.append(("Endpoint Mode", "dnsrr (the name resolves to the tasks; there is no virtual IP)"))
     ports = format_ports(spec.endpoint_spec) if on_docker else format_local_ports(spec)
     lines += [("Ports", ports)] if ports else []
     return _align_columns(lines)
