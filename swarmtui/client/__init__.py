@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from swarmtui.client.errors import (
         ClientError,
         Conflict,
+        FaultMissedWarning,
         NoCluster,
         NoHost,
         NoLeader,
@@ -58,6 +59,7 @@ if TYPE_CHECKING:
     )
     from swarmtui.client.key_changes import KeyChange
     from swarmtui.client.locks import Fence, LockHeld, LockLost
+    from swarmtui.client.targets import NoSuchTarget
     from swarmtui.client.temporary import start
     from swarmtui.wire.node_calls import Consistency
 
@@ -67,6 +69,7 @@ __all__ = [
     "Cluster",
     "Conflict",
     "Consistency",
+    "FaultMissedWarning",
     "Fence",
     "KeyChange",
     "LockHeld",
@@ -75,6 +78,7 @@ __all__ = [
     "NoHost",
     "NoLeader",
     "NoQuorum",
+    "NoSuchTarget",
     "NotHealthy",
     "NotReached",
     "OldPortWarning",
@@ -92,6 +96,7 @@ _HOMES = {
     "connect": "connection",
     "start": "temporary",
     "Consistency": "kv",
+    "NoSuchTarget": "targets",
     "KeyChange": "key_changes",
     "Fence": "locks",
     "LockHeld": "locks",

@@ -15,6 +15,12 @@ def as_text(what: str, value: object) -> str:
     return value
 
 
+def as_number(what: str, value: object) -> float:
+    if not isinstance(value, int | float):
+        raise wrong_type(what, "a number", value)
+    return float(value)
+
+
 def as_bytes(value: object) -> bytes:
     if isinstance(value, bytes):
         return value

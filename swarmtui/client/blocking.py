@@ -97,6 +97,7 @@ if TYPE_CHECKING:
         power = _call(HostClient.power)
         partition = _call(HostClient.partition)
         link = _call(HostClient.link)
+        faults = _call(HostClient.faults)
         make = _call(HostClient.make)
         forget = _call(HostClient.forget)
         move = _call(HostClient.move)

@@ -38,8 +38,13 @@ if TYPE_CHECKING:
 
 
 @asynccontextmanager
-async def connect_to(path: Path, role: str = "", *, prefers_socket: bool = False) -> AsyncIterator[Cluster]:
-    """Connect to the cluster in a known `.swarmtui/` directory. For `prefers_socket`, see `wire.admin_socket`."""
+async def connect_to(
+    path: Path, role: str = "", *, prefers_socket: bool = False, warns: bool = False, is_temporary: bool = False
+) -> AsyncIterator[Cluster]:
+    """Connect to the cluster in a known `.swarmtui/` directory. For `prefers_socket`, see `wire.admin_socket`.
+
+    `warns` turns on FaultMissedWarning. The faults of a temporary cluster end with the block.
+    """
     manifest = read_manifest(path)
     role = role or _default_role(path)
     try:
@@ -49,7 +54,10 @@ async def connect_to(path: Path, role: str = "", *, prefers_socket: bool = False
         raise NoCluster(f"cannot read the {role} certificate in {path}: {reason}") from None
     credentials.prefers_socket = prefers_socket
     async with open_unwrapping_nursery() as nursery:
-        yield Cluster(path, manifest, credentials, nursery)
+        cluster = Cluster(path, manifest, credentials, nursery)
+        cluster.host._injected.warns = warns
+        yield cluster
+        await cluster.host._injected.warn_of_misses(scan=True, all_end=is_temporary)
         nursery.cancel_scope.cancel()
 
 

@@ -20,7 +20,7 @@ def connect(directory: Path | str | None = None, *, role: str = "") -> Connectio
     `async with` in trio and asyncio, or `with` for blocking calls. `role` selects the certificate: `admin` has full
     access, `observer` can read everything (including `kv`) except environment and config values, and `task` can only
     use `kv`. The default is `admin`, or `task` inside a task. Raises NoCluster."""
-    return Connection(connect_to(find_cluster(directory), role))
+    return Connection(connect_to(find_cluster(directory), role, warns=True))
 
 
 class Connection:

@@ -96,5 +96,9 @@ class OldPortWarning(UserWarning):
         self.port = port
 
 
+class FaultMissedWarning(UserWarning):
+    """A network fault does not affect traffic that it should, so a test may pass without having met it."""
+
+
 class StartFailed(ClientError):
     """`start` could not run the project. If a service failed, the message ends with its last output."""

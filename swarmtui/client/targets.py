@@ -17,7 +17,7 @@ from swarmtui.client.errors import Refused
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.traffic import NODE_ROLES, End, EndKind, Place, TrafficRule
+from swarmtui.objects.traffic import NODE_ROLES, OUTSIDE, OUTSIDE_END, End, EndKind, Place, TrafficRule
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
 LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # what `status` shows for a voting manager that responds
@@ -74,6 +74,8 @@ LISTED_NAMES_MAX = 20  # the most names that an error message lists
 
 
 class NoSuchTarget(Refused):
+    """No node, service or task has this name."""
+
     def __init__(self, reason: str) -> None:
         super().__init__("no-such-target", reason)
 
@@ -154,6 +156,10 @@ def refuse_shared_host_name(argument: str, nodes: Sequence[Node]) -> None:
 
 def resolve_end(argument: str, view: Names) -> End:
     """Resolve one end of a network fault. For compatibility, a node's name, ID or role wins over a service's name."""
+    if argument == OUTSIDE:
+        return OUTSIDE_END
+    if f"@{argument}" == OUTSIDE and all(target.name != argument for target in _all_targets(view)):
+        raise NoSuchTarget(f"no such service: {argument}; write {OUTSIDE} for the callers outside the cluster")
     if refers_to_node(argument, view):
         return End(EndKind.NODE, resolve(argument, view, (Kind.NODE,)).name)
     match target := resolve(argument, view):
@@ -189,6 +195,8 @@ def resolve_sides(sides: Sequence[Sequence[str]], view: Names) -> tuple[tuple[En
     """Resolve the sides of a fault. Raises NoSuchTarget, SeveralTargets, or Refused if they mix nodes and services."""
     ends = {argument: resolve_end(argument, view) for side in sides for argument in side}
     nodes = [argument for argument, end in ends.items() if end.kind is EndKind.NODE]
+    if nodes and OUTSIDE in ends:
+        raise Refused("mixed-targets", f"{nodes[0]} means a node; name the services or tasks that {OUTSIDE} calls")
     if nodes and len(nodes) < len(ends):
         services = {service.name for service in view.services}
         argument = next((argument for argument in nodes if argument in services), nodes[0])
@@ -201,7 +209,7 @@ def resolve_sides(sides: Sequence[Sequence[str]], view: Names) -> tuple[tuple[En
 
 def argument_for(end: End) -> str:
     """Return an argument that `resolve_end` resolves unambiguously to this end."""
-    if end.kind is EndKind.NODE:
+    if end.kind is EndKind.NODE or end == OUTSIDE_END:
         return end.name
     return f"{Kind.TASK if end.slot else Kind.SERVICE}{KIND_SEPARATOR}{end}"
 

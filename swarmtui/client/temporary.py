@@ -171,10 +171,11 @@ class TemporaryConnection(Connection):
             if reply.error:
                 raise StartFailed(reply.error)
             self.fixed_ports, _running[self] = reply.fixed_ports, self._caller
-            async with connect_to(Path(reply.directory)) as cluster:
+            async with connect_to(Path(reply.directory), warns=True, is_temporary=True) as cluster:
                 try:
                     yield cluster
                 finally:
+                    cluster.host._injected.warns = self._error is None  # a filter can make a warning replace the error
                     if self._error is not None and _is_failure(self._error):
                         await _add_output_note(cluster, self._error)
         finally:

@@ -55,6 +55,8 @@ class CallHandlers:
         match call:
             case host_calls.GetHost():
                 return self._report()
+            case host_calls.GetFaults():
+                return power.find_faults(call)
             case Observe():
                 return self._host.events.read(call.after_seq, follow=call.follow)
             case host_calls.ReadJournal():

@@ -181,7 +181,10 @@ class BridgePorts:
             self._free_slots += 1
 
     async def _forward_to_program(self, connection: Connection, address: str, port: int) -> None:
-        await self._proxy.filter_reachable(connection, _listening_tasks(self._view(), port)[:1])
-        await connection.relay.wait_open()
+        while True:
+            await self._proxy.filter_reachable(connection, _listening_tasks(self._view(), port)[:1])
+            if not connection.relay.is_cut:
+                break
+            await connection.relay.wait_open()
         async with await trio.open_tcp_stream(address, port) as backend:
             await connection.relay.run(backend)

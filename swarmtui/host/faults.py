@@ -20,7 +20,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 import attrs
 
 from swarmtui.objects.slow_motion import PACE_MAX
-from swarmtui.objects.traffic import NODE_ROLES, Delay, End, EndKind, TrafficRule
+from swarmtui.objects.traffic import NODE_ROLES, OUTSIDE_END, Delay, End, EndKind, TrafficRule
 from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import DELAY_MS_MAX, LinkFault
 
@@ -210,17 +210,18 @@ class FaultTable:
         return self._add_fault(FaultKind.LINK, text, now, for_s, self._in_node_order({source, target}), wires)
 
     def add_traffic_fault(self, rule: TrafficRule, now: float, for_s: float | None = None) -> FaultTable:
-        """Add a partition, network cut or delay between services or slots."""
+        """Add a partition, network cut or link fault between services or slots."""
         _validate_traffic_rule(rule)
         sides = [" ".join(map(self._format_end, side)) or "other tasks" for side in rule.sides]
         one_way = ["--one-way"] * rule.one_way
         if rule.has_rest:
             kind, words = FaultKind.PARTITION, [" / ".join(sides)]
-        elif rule.delay is None:
+        elif rule.is_cut:
             kind, words = FaultKind.CUT, [*sides, *one_way]
         else:
-            amounts = _check_link_settings(rule.delay.delay_ms, rule.delay.jitter_ms)
-            kind, words = FaultKind.LINK, [*sides, *one_way, amounts]
+            amounts = [_check_link_settings(rule.delay.delay_ms, rule.delay.jitter_ms)] if rule.delay else []
+            failures = ["reset"] * rule.resets + ["refuse"] * rule.refuses
+            kind, words = FaultKind.LINK, [*sides, *one_way, *amounts, *failures]
         table = self._add_fault(kind, " ".join([kind, *words]), now, for_s, ())
         return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], between_services=rule)))
 
@@ -239,6 +240,9 @@ class FaultTable:
 
     def undo(self) -> FaultTable:
         return attrs.evolve(self, faults=self.faults[:-1])
+
+    def without(self, id: int) -> FaultTable:
+        return attrs.evolve(self, faults=tuple(fault for fault in self.faults if fault.id != id))
 
     def heal(self, nodes: Iterable[str] = ()) -> FaultTable:
         """Remove all faults, or only those of `nodes`. A partition continues between the remaining nodes."""
@@ -406,7 +410,8 @@ def _is_affected_by_rule(rule: TrafficRule, end: End) -> bool:
     if any(end.includes(one) for one in named):
         return True
     is_healed = any(one.includes(end) for one in rule.healed)
-    return not is_healed and (rule.has_rest or any(one.includes(end) for one in named))
+    is_in_rest = rule.has_rest and end != OUTSIDE_END
+    return not is_healed and (is_in_rest or any(one.includes(end) for one in named))
 
 
 def _validate_traffic_rule(rule: TrafficRule) -> None:
@@ -419,6 +424,8 @@ def _validate_traffic_rule(rule: TrafficRule) -> None:
         raise InvalidFault("a partition needs services or tasks on each side")
     if not rule.has_rest and [len(side) for side in rule.sides] != [1, 1]:
         raise InvalidFault("a link has two ends")
+    if rule.has_rest and not rule.is_cut:
+        raise InvalidFault("a partition cannot delay, reset or refuse connections")
 
 
 def _check_link_settings(delay_ms: float, jitter_ms: float, loss: float = 0.0) -> str:

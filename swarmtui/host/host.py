@@ -44,6 +44,7 @@ from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.pinned_images import PinnedImages
+from swarmtui.host.port_targets import is_usable
 from swarmtui.host.ports import PublishedPorts
 from swarmtui.host.provision.create import repair_node
 from swarmtui.host.retries import retry_with_backoff
@@ -60,7 +61,7 @@ from swarmtui.util.threads import run_in_thread
 from swarmtui.version import __version__
 from swarmtui.wire.admission import Refusal
 from swarmtui.wire.connection import Connection
-from swarmtui.wire.host_calls import HostReport, Power
+from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.listener import serve
 from swarmtui.wire.node_calls import SetLinkFaults
 from swarmtui.wire.responder import answer_calls
@@ -106,7 +107,7 @@ class Host:
         )
         self.node_registry.set_dependencies(self.power, self._feed, self._node_client, self._start_supervisor)
         guard = Guard(manifest.id, project_directory(directory, manifest), events)
-        self.ports = PublishedPorts(lambda: self._feed.best, self._is_node_usable, events, self._network.proxy, guard)
+        self.ports = PublishedPorts(lambda: self._feed.best, self.power.power_state, events, self._network.proxy, guard)
         self._bridge = BridgePorts(
             directory, lambda: self._feed.best, lambda: self._records, self._try_write, self.ports, self._network.proxy
         )
@@ -311,8 +312,7 @@ class Host:
         await trio.sleep(LAST_RESPONSE_DELAY_S)
 
     def _is_node_usable(self, node_id: str) -> bool:
-        """Whether the node is running. Nodes on other machines are assumed to be."""
-        return self.power.power_state(node_id) in (Power.RUNNING, None)
+        return is_usable(self.power.power_state(node_id))
 
     def _node_pids(self) -> set[int]:
         return {name.pid for supervisor in self.power.supervisors.values() if (name := supervisor.process_name)}

@@ -8,16 +8,18 @@ and each change is resent until the node confirms it. Consensus and the dispatch
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from time import monotonic
 from time import time as wall_time
 from typing import Protocol
 
+import attrs
 import trio
 
 from swarmtui.host.events import HOST_NAME, YOU, EventRing
 from swarmtui.host.fault_events import fault_events
-from swarmtui.host.faults import Fault, FaultKind, FaultTable, InvalidFault
+from swarmtui.host.faults import FAULTS_MAX, Fault, FaultKind, FaultTable, InvalidFault
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.pacing import Pacing
 from swarmtui.host.supervisor import STOP_GRACE_S, NodeSupervisor, NotReached, PowerRefused
@@ -29,6 +31,7 @@ from swarmtui.wire.node_calls import Done, LinkFault, SetLinkFaults
 
 PUSH_TIMEOUT_S = 1.0  # a link command returns after this even if a node has not confirmed the change
 PUSH_RETRY_S = 0.1
+ENDED_FAULTS_MAX = 2 * FAULTS_MAX  # how many ended network faults are remembered; one `heal` may end FAULTS_MAX
 
 STOP_MARGIN_S = 2.0  # for the node's own shutdown, added to its tasks' longest grace period
 
@@ -68,7 +71,8 @@ class NodeControl:
         self._scopes: dict[str, trio.CancelScope] = {}  # the cancel scope of each `_push_link_faults`, by node name
         self._calls = calls
         self._tasks = tasks
-        tasks.set_faults(table.faults)
+        tasks.set_faults(table.faults, are_restored=True)
+        self._ended: deque[host_calls.FaultReport] = deque(maxlen=ENDED_FAULTS_MAX)
         self._events = events
         self._save = save
         self._grace_s = grace_s
@@ -90,6 +94,12 @@ class NodeControl:
     def faults(self) -> tuple[host_calls.FaultReport, ...]:
         self._now()
         return tuple(map(self._tasks.with_traffic_findings, self._table.reports()))
+
+    async def find_faults(self, call: host_calls.GetFaults) -> host_calls.FaultReports:
+        if call.scan:
+            await self._tasks.survey()
+        ids = set(call.ids)
+        return host_calls.FaultReports(tuple(one for one in (*self._ended, *self.faults()) if one.id in ids))
 
     def _now(self) -> float:
         """Return the wall time. If the clock was set, shift the faults' start times so that their durations hold."""
@@ -180,12 +190,12 @@ class NodeControl:
                 )
         return f"{name} is {supervisor.power.value}"
 
-    async def cut(self, call: host_calls.CutLinks) -> str:
+    async def cut(self, call: host_calls.CutLinks) -> Done:
         """Partition the nodes. Raises InvalidFault."""
         now = self._now()
         return await self._begin_fault(self._table.partition(call.groups, now, call.for_s))
 
-    async def set_link(self, call: host_calls.SetLink) -> str:
+    async def set_link(self, call: host_calls.SetLink) -> Done:
         """Cut one link, or add delay or loss to it. Raises InvalidFault."""
         now = self._now()
         if call.cut:
@@ -203,12 +213,15 @@ class NodeControl:
             )
         return await self._begin_fault(table)
 
-    async def set_traffic(self, call: host_calls.SetTraffic) -> str:
-        """Add a partition, cut or delay between services. Raises InvalidFault."""
+    async def set_traffic(self, call: host_calls.SetTraffic) -> Done:
+        """Add a partition, cut or link fault between services. Raises InvalidFault."""
         # Validate the rule before anything is applied; the resulting table is discarded.
         self._table.add_traffic_fault(call.rule, self._now(), call.for_s)
         await self._tasks.prepare(call.rule)
-        return await self._begin_fault(self._table.add_traffic_fault(call.rule, self._now(), call.for_s))
+        done = await self._begin_fault(self._table.add_traffic_fault(call.rule, self._now(), call.for_s))
+        if call.rule.is_momentary:
+            self._set_table(self._table.without(done.fault_id), "a reset happens only once")
+        return done
 
     async def set_pace(self, call: host_calls.SetPace) -> str:
         """Start, change or end slow motion. Raises InvalidFault."""
@@ -235,6 +248,7 @@ class NodeControl:
         """End all faults, or those of the named nodes, services and slots. Also start nodes that exited by
         themselves.
         """
+        await self._tasks.survey()
         is_all = not (call.nodes or call.services)
         names = list(self.supervisors) if is_all else [self._find_supervisor(name).node.name for name in call.nodes]
         down = [name for name in names if self.supervisors[name].power in DOWN_WITHOUT_FAULT]
@@ -253,6 +267,7 @@ class NodeControl:
         return _format_result("healed", done, refusals)
 
     async def undo(self) -> Done:
+        await self._tasks.survey()
         return _format_result("undone", *await self._end_faults(self._table.undo()))
 
     def clear_faults(self) -> None:
@@ -312,6 +327,7 @@ class NodeControl:
         before, self._table = self._table, table
         if table == before:
             return []
+        self._remember_ended(before, table)
         self._save(table)
         self._pacing.set_target(table.pace, stop=table.stops_timers)
         self._tasks.set_faults(table.faults)
@@ -320,11 +336,16 @@ class NodeControl:
         self.wake_waiters()
         return before.ended_faults(table)
 
-    async def _begin_fault(self, table: FaultTable) -> str:
+    def _remember_ended(self, before: FaultTable, after: FaultTable) -> None:
+        ids = {fault.id for fault in before.ended_faults(after) if fault.traffic}
+        reports = (self._tasks.with_traffic_findings(report) for report in before.reports() if report.id in ids)
+        self._ended.extend(attrs.evolve(report, held=0, ended=self._wall()) for report in reports)
+
+    async def _begin_fault(self, table: FaultTable) -> Done:
         self._set_table(table)
         await self._wait_until_nodes_confirm()
         await self._tasks.wait_settled()
-        return table.faults[-1].text
+        return Done(table.faults[-1].text, fault_id=table.faults[-1].id)
 
     async def _end_faults(self, table: FaultTable) -> tuple[list[str], list[str]]:
         """Install a table with fewer faults. Return descriptions of the ended faults, and any node start errors."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Collection, Iterable
 
 import attrs
 
@@ -12,6 +12,7 @@ from swarmtui.objects.health import fails_health_check, is_unhealthy
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState
+from swarmtui.wire.host_calls import Power
 
 
 @attrs.frozen
@@ -47,6 +48,23 @@ def select_targets(tasks: Iterable[Task], config: PortConfig) -> list[Target]:
         elif is_compose_container(task.spec) and (target.is_starting or fails_health_check(task)):
             others.append(target)
     return healthy or others
+
+
+def is_usable(power: Power | None) -> bool:
+    """Whether a node in this state is running. Nodes on other machines (None) are assumed to be."""
+    return power in (Power.RUNNING, None)
+
+
+def started_tasks(tasks: Iterable[Task], power: Callable[[str], Power | None]) -> set[str]:
+    """Return the IDs of the tasks that have a program."""
+    started = (task for task in tasks if TaskState.STARTING <= task.status.state <= TaskState.RUNNING)
+    return {task.id for task in started if power(task.node_id) is not Power.KILLED}
+
+
+def killed_tasks(tasks: Iterable[Task], started: Collection[str], power: Callable[[str], Power | None]) -> list[Task]:
+    """Return those of the formerly `started` tasks that the user has ended, alone or with their node."""
+    known = (task for task in tasks if task.id in started)
+    return [task for task in known if task.status.ended_by_user or power(task.node_id) is Power.KILLED]
 
 
 def _local_port_of_task(task: Task, config: PortConfig) -> int:

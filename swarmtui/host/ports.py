@@ -8,6 +8,9 @@ hang. A connection that finds no task waits briefly, so replacing a task causes 
 drains a task here before stopping it. A connection that a network fault cuts off from every task waits until the fault
 ends (`network.proxy`). The tasks of the project's temporary clusters are refused (`network.guard`).
 
+An injected kill is not hidden in that way. The port is closed until a task is ready, and until one has accepted a
+connection, those that find no task are reset at once.
+
 Connections have no idle timeout, and each costs two descriptors. All ports share a pool of connection slots. A port
 accepts a connection only while it uses fewer slots than remain free, so one busy port cannot starve the others. Further
 clients wait at that port, and an event reports it.
@@ -26,15 +29,15 @@ from swarmtui.host.feed import View
 from swarmtui.host.network.guard import Guard
 from swarmtui.host.network.proxy import Connection, Proxy
 from swarmtui.host.network.relay import BROKEN
-from swarmtui.host.port_targets import Target, is_forwarded, select_targets
-from swarmtui.objects.records import Service
+from swarmtui.host.port_targets import Target, is_forwarded, is_usable, killed_tasks, select_targets, started_tasks
+from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import PublishMode, TaskState
 from swarmtui.platforms.ports import check_before_bind
 from swarmtui.util import descriptors, loopback
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.connection_slots import slot_limit_for
-from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, PublishedPort
+from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, Power, PublishedPort
 
 ADDRESS = "127.0.0.1"
 CONNECTIONS_MAX = 4096  # for all published ports together; lower if the descriptor limit is low
@@ -55,7 +58,8 @@ class _Published:
     """The state of one published port.
 
     `problem` is why the host cannot listen on it, `full` is why new connections have to wait, and `unresponsive_task`
-    is the ID of a running task that accepted no connection.
+    is the ID of a running task that accepted no connection. `killed` is a task that was killed since the port last
+    reached a task.
     """
 
     port: int
@@ -67,20 +71,29 @@ class _Published:
     bind_errno: int = 0
     full: str = ""
     unresponsive_task: str = ""
+    killed: Task | None = None
     full_reported_at: float = float("-inf")  # on trio's clock
     connections: int = 0
     turn: Iterator[int] = attrs.field(factory=itertools.count)
 
 
 class PublishedPorts:
-    """All published ports. `view` returns the known services and tasks, and `usable` whether a node is running."""
+    """All published ports. `view` returns the known services and tasks, and `power` a node's state.
+
+    The state of a node on another machine is None.
+    """
 
     def __init__(
-        self, view: Callable[[], View], usable: Callable[[str], bool], events: EventRing, proxy: Proxy, guard: Guard
+        self,
+        view: Callable[[], View],
+        power: Callable[[str], Power | None],
+        events: EventRing,
+        proxy: Proxy,
+        guard: Guard,
     ) -> None:
         self._proxy, self.guard = proxy, guard
         self._view = view
-        self._usable = usable
+        self._power = power
         self._events = events
         self._changed = trio.Event()
         self._published: dict[int, _Published] = {}
@@ -91,6 +104,7 @@ class PublishedPorts:
         self._forwarded: dict[_TaskKey, set[trio.CancelScope]] = {}  # the open connections of each task
         self._drained: set[_TaskKey] = set()  # tasks that their nodes are stopping
         self._listening: set[_TaskKey] = set()  # tasks that are not healthy yet, but known to accept connections
+        self._started: set[str] = set()  # the IDs of the tasks that had a program at the last change
 
     # ---------------------------------------------------------------------------------------------------------- queries
 
@@ -105,13 +119,28 @@ class PublishedPorts:
             (_not_listening_message(target) for target in targets if target.task.id == published.unresponsive_task), ""
         )
         return PublishedPort(
-            published.port, published.service.name, len(targets), published.listening, trouble, published.bind_errno
+            published.port,
+            published.service.name,
+            len(targets),
+            published.listening,
+            trouble,
+            published.bind_errno,
+            is_killed=self._is_closed(published),
         )
+
+    def _usable(self, node_id: str) -> bool:
+        return is_usable(self._power(node_id))
 
     def _usable_targets(self, published: _Published) -> list[Target]:
         own = (task for task in self._view().tasks.values() if task.service_id == published.service.id)
         tasks = (task for task in own if self._usable(task.node_id) and (task.node_id, task.id) not in self._drained)
-        return select_targets(tasks, published.config)
+        return [one for one in select_targets(tasks, published.config) if not (published.killed and one.is_starting)]
+
+    def _is_closed(self, published: _Published) -> bool:
+        """Whether the kernel should refuse new connections. During a cut it must not: some callers get no answer."""
+        if published.killed is None or published.service.wants_none or published.service.is_job:
+            return False
+        return not (self._usable_targets(published) or self._proxy.may_be_cut_off(published.killed))
 
     # ------------------------------------------------------------------------------------------------------- changes
 
@@ -120,12 +149,26 @@ class PublishedPorts:
         self._changed.set()
         self._changed = trio.Event()
         self._proxy.wake()
+        self._note_kills()
         for (node_id, _), scopes in self._forwarded.items():
             if not self._usable(node_id):
                 for scope in scopes:
                     scope.cancel()
         self._drained = set(filter(self._is_task_alive, self._drained))
         self._listening = set(filter(self._is_task_alive, self._listening))
+
+    def _note_kills(self) -> None:
+        services = {id for id, service in self._view().services.items() if service.spec.endpoint_spec.ports}
+        tasks = [task for task in self._view().tasks.values() if task.service_id in services]
+        undrained = (task for task in tasks if (task.node_id, task.id) not in self._drained)
+        for task in killed_tasks(undrained, self._started, self._power):
+            self._set_killed(task.service_id, task)
+        self._started = started_tasks(tasks, self._power)
+
+    def _set_killed(self, service_id: str, task: Task | None) -> None:
+        for published in self._published.values():
+            if published.service.id == service_id:
+                published.killed = task
 
     def _is_task_alive(self, key: _TaskKey) -> bool:
         task = self._view().tasks.get(key[1])
@@ -134,6 +177,8 @@ class PublishedPorts:
     async def drain(self, node_id: str, task_id: str) -> None:
         """Stop forwarding new connections to this task, and wait until its open ones are closed."""
         self._drained.add((node_id, task_id))
+        if task := self._view().tasks.get(task_id):
+            self._set_killed(task.service_id, None)  # an update or a restart holds connections, also after a kill
         while (node_id, task_id) in self._forwarded:
             await self._connection_closed.wait()
 
@@ -150,6 +195,8 @@ class PublishedPorts:
                     known = self._published.get(port)
                     if known is not None:
                         known.service, known.config = service, config
+                        if known.killed:
+                            self._proxy.wake()  # the new settings may open the port
                         continue
                     self._published[port] = _Published(port, service, config, trio.CancelScope())
                     nursery.start_soon(self._serve, self._published[port], nursery)
@@ -175,22 +222,33 @@ class PublishedPorts:
     # ----------------------------------------------------------------------------------------------------- listening
 
     async def _serve(self, published: _Published, connections: trio.Nursery) -> None:
-        """Accept connections on one port. Open connections outlive the listener, so that requests can finish."""
+        """Listen on one port, except while it is closed after a kill."""
         with published.scope:
-            listener = await self._listen(published)
-            async with listener:
-                while True:
-                    if not self._has_free_slot(published):
-                        await trio.lowlevel.wait_readable(listener.socket)  # wait for a client
-                        await self._wait_for_capacity(published)
-                    try:
-                        client = await listener.accept()
-                    except OSError:
-                        await trio.sleep(ACCEPT_RETRY_S)
-                        continue
-                    published.connections += 1
-                    self._free_slots -= 1
-                    connections.start_soon(self._serve_connection, client, published)
+            while True:
+                async with trio.open_nursery() as accepting:
+                    accepting.start_soon(self._accept, published, connections)
+                    while not self._is_closed(published):
+                        await self._proxy.changed.wait()
+                    accepting.cancel_scope.cancel()
+                published.listening = False
+                while self._is_closed(published):
+                    await self._proxy.changed.wait()
+
+    async def _accept(self, published: _Published, connections: trio.Nursery) -> None:
+        """Accept connections on one port. Open connections outlive the listener, so that requests can finish."""
+        async with await self._listen(published) as listener:
+            while True:
+                if not self._has_free_slot(published):
+                    await trio.lowlevel.wait_readable(listener.socket)  # wait for a client
+                    await self._wait_for_capacity(published)
+                try:
+                    client = await listener.accept()
+                except OSError:
+                    await trio.sleep(ACCEPT_RETRY_S)
+                    continue
+                published.connections += 1
+                self._free_slots -= 1
+                connections.start_soon(self._serve_connection, client, published)
 
     def _has_free_slot(self, published: _Published) -> bool:
         return published.connections < self._free_slots
@@ -230,10 +288,10 @@ class PublishedPorts:
                 published.problem, published.bind_errno = problem, error.errno or 0
                 await trio.sleep(LISTEN_RETRY_S)
                 continue
-            published.listening, published.bind_errno = True, 0
-            self._events.emit(
-                "host", f"{name}: port {port} is published", about=published.service.id, data={"port": port}
-            )
+            if published.problem or not published.killed:
+                text = f"{name}: port {port} is published"
+                self._events.emit("host", text, about=published.service.id, data={"port": port})
+            published.listening, published.problem, published.bind_errno = True, "", 0
             return listener
 
     # ---------------------------------------------------------------------------------------------------- forwarding
@@ -241,7 +299,7 @@ class PublishedPorts:
     async def forward_from_bridge(self, connection: Connection, port: int) -> bool:
         """Forward a container's connection to a published port's tasks. Return False if the port is not served here."""
         published = self._published.get(port)
-        if published is None or not published.listening:
+        if published is None or not (published.listening or self._is_closed(published)):
             return False
         await self._forward(connection, published)
         return True
@@ -267,6 +325,8 @@ class PublishedPorts:
         while trio.current_time() < deadline:
             changed, began = self._proxy.changed, trio.current_time()
             running = {target.task.id: target for target in self._usable_targets(published)}
+            if published.killed and not connection.targets:
+                connection.targets = (published.killed,)  # so that a cut hides the kill
             reachable = await self._proxy.filter_reachable(connection, [target.task for target in running.values()])
             if connection.relay.is_cut:
                 await changed.wait()
@@ -282,6 +342,9 @@ class PublishedPorts:
                     return
                 if trio.current_time() >= deadline:
                     break
+            if published.killed:
+                connection.reset()
+                return
             if published.service.wants_none or published.scope.cancel_called:
                 return
             with trio.move_on_at(min(deadline, trio.current_time() + TARGET_RETRY_S) if targets else deadline):
@@ -299,7 +362,7 @@ class PublishedPorts:
                 if (backend := await _connect_to_local_port(target.port)) is not None:
                     async with backend:
                         if is_accepted := await self._is_listening(target, backend):
-                            published.unresponsive_task = ""
+                            published.unresponsive_task, published.killed = "", None
                             await self._proxy.forward(connection, target.task, backend)
             finally:
                 self._forwarded[key].remove(scope)

@@ -2,6 +2,7 @@
 
 A fault separates *sides*, and each side is a set of *ends*: nodes, services or slots. Ends are never task IDs, so a
 fault also applies to tasks that start later. Traffic within one side, or with a task on no side, is not affected.
+The callers outside the cluster count as a service named OUTSIDE, which is on a side only if the fault names it.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ import attrs
 from swarmtui.objects.records import Task
 
 NODE_ROLES = ("leader", "follower", "worker")  # arguments that select a node by its role
+OUTSIDE = "@outside"  # no node or service can have this name
 
 
 class EndKind(enum.StrEnum):
@@ -50,13 +52,17 @@ class Place:
         return cls(node_name, task.service_name, str(task.slot or node_name))
 
     def __str__(self) -> str:
-        return f"{self.service}.{self.slot}"
+        return str(self.ends[0])
 
     @property
     def ends(self) -> tuple[End, End, End]:
         """The task's slot, service and node, as the `End`s that a fault can name."""
         service = End(EndKind.SERVICE, self.service)
         return End(EndKind.SERVICE, self.service, self.slot), service, End(EndKind.NODE, self.node)
+
+
+OUTSIDE_END = End(EndKind.SERVICE, OUTSIDE)
+OUTSIDE_PLACE = Place("", OUTSIDE, "")
 
 
 @attrs.frozen
@@ -69,13 +75,28 @@ class Delay:
 
 @attrs.frozen
 class TrafficRule:
-    """One network fault, which cuts the traffic between its `sides`, or delays it if `delay` is set."""
+    """One network fault, which delays, resets or refuses the connections between its `sides`, or else cuts them."""
 
     sides: tuple[tuple[End, ...], ...]
     delay: Delay | None = None
     one_way: bool = False  # whether only traffic from the first side to the second is affected
     has_rest: bool = False  # whether the last side also includes every task that no side names
     healed: tuple[End, ...] = ()  # ends whose tasks are exempt from this fault
+    resets: bool = False  # whether the connections that are open when the fault begins are reset
+    refuses: bool = False  # whether new connections fail
+
+    @property
+    def is_cut(self) -> bool:
+        return self.delay is None and not (self.resets or self.refuses)
+
+    @property
+    def is_momentary(self) -> bool:
+        """Whether the fault has no effect once it has begun."""
+        return self.resets and self.delay is None and not self.refuses
+
+    @property
+    def names_outside(self) -> bool:
+        return any(OUTSIDE_END in side for side in self.sides)
 
     @property
     def is_between_nodes(self) -> bool:
@@ -89,11 +110,18 @@ class TrafficRule:
             for index, side in enumerate(self.sides):
                 if end in side:
                     return index
-        return len(self.sides) - 1 if self.has_rest else None
+        return len(self.sides) - 1 if self.has_rest and place != OUTSIDE_PLACE else None
 
     def separates(self, one: Place, other: Place) -> bool:
         sides = self.side_index(one), self.side_index(other)
         return None not in sides and sides[0] != sides[1]
+
+    def applies_to(self, caller: Place | None, target: Place) -> bool:
+        """Whether the rule lies between these two. An unidentified `caller` (None) is assumed to be on another side."""
+        return self.side_index(target) is not None if caller is None else self.separates(caller, target)
+
+    def covers_direction_to(self, receiver: Place) -> bool:
+        return not self.one_way or self.side_index(receiver) == 1
 
 
 @attrs.frozen
@@ -103,23 +131,25 @@ class Conditions:
     is_cut: bool = False
     outbound: Delay = Delay()
     inbound: Delay = Delay()
+    is_refused: bool = False  # matters only to a connection that has not reached its target
 
 
 def conditions_between(rules: Iterable[TrafficRule], caller: Place | None, target: Place) -> Conditions:
-    """Combine the rules, given oldest first. An unidentified `caller` (None) is assumed to be on another side.
+    """Combine the rules, given oldest first. `caller` is None if it could not be identified.
 
     Any cut blocks both directions, because TCP needs both. Of several delays, the latest applies.
     """
     found = Conditions()
     for rule in rules:
-        side = rule.side_index(target)
-        if side is None or (caller is not None and not rule.separates(caller, target)):
+        if not rule.applies_to(caller, target):
             continue
-        if rule.delay is None:
+        is_outbound = rule.covers_direction_to(target)
+        if rule.is_cut:
             found = attrs.evolve(found, is_cut=True)
-            continue
-        if not rule.one_way or side == 1:
+        if rule.refuses and is_outbound:
+            found = attrs.evolve(found, is_refused=True)
+        if rule.delay is not None and is_outbound:
             found = attrs.evolve(found, outbound=rule.delay)
-        if not rule.one_way or side == 0:
+        if rule.delay is not None and not (rule.one_way and is_outbound):
             found = attrs.evolve(found, inbound=rule.delay)
     return found

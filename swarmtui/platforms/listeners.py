@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import os
-import socket
-import struct
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import NamedTuple
 
 import psutil
 
+from swarmtui.platforms import proc_net
 from swarmtui.platforms.psutil_errors import UNREADABLE
-
-_LISTEN = "0A"  # the state, as /proc/net writes it
 
 
 class Listener(NamedTuple):
@@ -24,15 +21,11 @@ class Listener(NamedTuple):
 
 def linux_listeners() -> Iterator[Listener]:
     """Yield all listening sockets on Linux, and none elsewhere. Unlike psutil, this skips the many open connections."""
-    for table, family in (("/proc/net/tcp", socket.AF_INET), ("/proc/net/tcp6", socket.AF_INET6)):
-        with suppress(OSError), open(table, encoding="ascii") as lines:
-            next(lines, "")
-            for fields in map(str.split, lines):
-                if fields[3] != _LISTEN:
-                    break  # listeners come first
-                words, _, port = fields[1].partition(":")
-                packed = b"".join(struct.pack("=I", word) for (word,) in struct.iter_unpack(">I", bytes.fromhex(words)))
-                yield Listener(socket.inet_ntop(family, packed).removeprefix("::ffff:"), int(port, 16), int(fields[9]))
+    for table in proc_net.TABLES:
+        for row in proc_net.read_rows(table):
+            if row[proc_net.STATE] != proc_net.LISTEN:
+                break  # listeners come first
+            yield Listener(*proc_net.parse_address(row[proc_net.LOCAL]), int(row[proc_net.INODE]))
 
 
 def find_listener(port: int) -> psutil.Process | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import select
 import socket
 import sys
 from contextlib import suppress
@@ -15,6 +16,7 @@ PROBE_S = 1
 class _Socket(Protocol):
     @property
     def family(self) -> int: ...
+    def fileno(self) -> int: ...
     def setsockopt(self, level: int, option: int, value: int, /) -> None: ...
 
 
@@ -31,3 +33,13 @@ def set_packets_ignored(connected: _Socket, is_ignored: bool) -> None:
             connected.setsockopt(level, option, TTL_MAX if is_ignored else 0)
             connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, PROBE_S)
             connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, not is_ignored)
+
+
+def has_peer_closed(connected: _Socket) -> bool:
+    """Whether an end-of-file or a reset has arrived, even behind unread data. Its packets must not be ignored."""
+    if sys.platform == "linux":
+        poll = select.poll()
+        poll.register(connected.fileno(), select.POLLRDHUP)
+        return bool(poll.poll(0))
+    else:  # noqa: RET505
+        return False

@@ -63,6 +63,7 @@ Call = (
     | SetLinkFaults
     | StopNode
     | host_calls.GetHost
+    | host_calls.GetFaults
     | host_calls.ReadJournal
     | host_calls.PowerNode
     | host_calls.MakeNode
@@ -95,6 +96,7 @@ Answer = (
     | Done
     | host_calls.HostReport
     | host_calls.JournalPiece
+    | host_calls.FaultReports
 )
 
 _READ: tuple[type, ...] = (GetStatus, ListRecords, GetKey, GetKeys, Attest, LogRange, Observe, WatchRecords, TaskOutput)
@@ -111,6 +113,7 @@ ALLOWED: Mapping[PeerRole, tuple[type, ...]] = {
         SetLinkFaults,
         StopNode,
         host_calls.GetHost,
+        host_calls.GetFaults,
         host_calls.ReadJournal,
         host_calls.PowerNode,
         host_calls.MakeNode,

@@ -11,7 +11,7 @@ import attrs
 
 from swarmtui.objects import older_wording
 from swarmtui.objects.manifest import NodeEntry
-from swarmtui.objects.traffic import End, TrafficRule
+from swarmtui.objects.traffic import OUTSIDE, End, TrafficRule
 from swarmtui.wire.node_calls import LinkFault, RecordsChanged
 
 CONNECTION_DRAIN_S = 2.0  # how long a node waits for the answer to DrainTask
@@ -82,7 +82,7 @@ class Bypass:
 
 @attrs.frozen
 class FaultReport:
-    """An injected fault that is in force. IDs increase. `kind` is kill, pause, stop, partition, cut, link or pace."""
+    """An injected fault. IDs increase. `kind` is kill, pause, stop, partition, cut, link or pace."""
 
     id: int
     kind: str
@@ -97,11 +97,17 @@ class FaultReport:
     bypasses: tuple[Bypass, ...] = ()  # connections seen to escape the fault; short ones may be missed
     gaps: tuple[str, ...] = ()  # one sentence per kind of traffic that the fault cannot intercept
     stops_timers: bool = False
+    connections: int | None = None  # how many TCP connections it has affected so far; None if that is unknown
+    ended: float | None = None  # in seconds since the epoch
 
     @property
     def warnings(self) -> tuple[str, ...]:
         """Describe the traffic that escapes this fault, and how to include it."""
-        return (*(bypass.text for bypass in self.bypasses), *self.gaps)
+        found = (*(bypass.text for bypass in self.bypasses), *self.gaps)
+        if found or self.ended is None or self.connections != 0 or self.traffic is None or self.nodes:
+            return found
+        remedy = "" if self.traffic.names_outside else f"; if the caller is your test or shell, name it as {OUTSIDE}"
+        return (f"this fault affected no connection{remedy}",)
 
 
 @attrs.frozen
@@ -117,6 +123,7 @@ class PublishedPort:
     listening: bool = False
     trouble: str = ""
     bind_errno: int = 0  # the system's error number, if the host cannot listen
+    is_killed: bool = False  # whether it is closed because a task was killed and no other is ready
 
     @property
     def is_taken(self) -> bool:
@@ -141,6 +148,21 @@ class HostReport:
     version: str = ""  # the host's version; "" from a host that predates this field
     started_at: float = 0.0  # Unix time of the cluster's last start; 0 if the host predates this field
     is_shutting_down: bool = False
+
+
+@attrs.frozen
+class GetFaults:
+    """Request these faults, active or recently ended. With `scan`, first search for traffic that bypasses them."""
+
+    ids: tuple[int, ...]
+    scan: bool = False
+
+
+@attrs.frozen
+class FaultReports:
+    """The answer to GetFaults. It omits the faults that the host does not remember."""
+
+    faults: tuple[FaultReport, ...]
 
 
 @attrs.frozen

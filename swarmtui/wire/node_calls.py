@@ -288,6 +288,7 @@ class Done:
     text: str = ""
     refused: str = ""
     summary: str = ""  # from the host: `refused` without its advice, or the `text` of a heal without its failures
+    fault_id: int = 0  # from the host: the network fault that the call began
 
 
 @attrs.frozen

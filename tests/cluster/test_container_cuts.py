@@ -5,11 +5,14 @@ from __future__ import annotations
 import json
 import os
 import signal
+import socket
 import sys
 from collections.abc import Iterator
 
 import pytest
 
+import swarmtui
+from swarmtui.client import FaultMissedWarning
 from swarmtui.engine.blocked_peers import HELPER_IMAGE
 from tests.cluster.conftest import RealCluster, ended
 from tests.cluster.test_containers import box, compose, page
@@ -141,6 +144,31 @@ def test_a_cut_holds_when_containers_are_replaced_and_when_the_host_is_restarted
     wait_for("the end of the containers", lambda: not shop.engine.names("status=running"))
     shop.run("up", "-d")
     shop.wait_cut("web", "db")
+
+
+def test_a_cut_counts_the_connections_between_containers(shop: Shop) -> None:
+    with swarmtui.connect(shop.cluster.directory) as cluster:
+        cluster.host.link("web", "db", cut=True)
+        shop.wait_reaches("third", "db")
+        with pytest.warns(FaultMissedWarning, match="cut web db: this fault affected no connection"):
+            cluster.host.heal()
+        cluster.host.link("web", "db", cut=True)
+        assert shop.get("db", next(one for one in shop.addresses("web") if ":" not in one)) == SILENT
+        cluster.host.heal()
+        assert [fault.connections for fault in cluster.host.faults()] == [0, 1]
+
+
+def test_the_outside_is_cut_off_from_a_container(shop: Shop) -> None:
+    with swarmtui.connect(shop.cluster.directory) as cluster:
+        cluster.host.link("@outside", "db", cut=True)
+        with socket.create_connection(("127.0.0.1", shop.db_port), 0.5) as db:
+            db.sendall(b"GET /word HTTP/1.0\r\n\r\n")
+            with pytest.raises(TimeoutError):
+                db.recv(1)
+        shop.wait_reaches("web", "db")
+        cluster.host.heal()
+        assert page(shop.db_port) == "hello"
+        assert [fault.connections for fault in cluster.host.faults()] == [1]
 
 
 def test_a_cut_ends_when_its_time_is_up(shop: Shop) -> None:

@@ -10,7 +10,7 @@ import attrs
 from swarmtui.client.errors import Refused
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.version import __version__
-from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power, PublishedPort
+from swarmtui.wire.host_calls import FaultReport, FaultReports, GetFaults, HostReport, NodePower, Power, PublishedPort
 from swarmtui.wire.node_calls import Done, LinkFault
 
 if TYPE_CHECKING:
@@ -28,7 +28,8 @@ class FakeHost:
         self.since = 0.0  # time of every node's last power change
         self.started_at = 0.0
         self.ends: dict[str, tuple[Power, str]] = {}  # the state in which a node ends up after a power request
-        self.faults: tuple[FaultReport, ...] = ()
+        self.active: tuple[FaultReport, ...] = ()
+        self.ended: tuple[FaultReport, ...] = ()
         self.links: dict[str, tuple[LinkFault, ...]] = {}  # keyed by the ID of the node that enforces them
         self.published: tuple[PublishedPort, ...] = ()
 
@@ -45,7 +46,7 @@ class FakeHost:
             manifest.id,
             99,
             nodes,
-            self.faults,
+            self.active,
             self.links,
             self.published,
             directory,
@@ -66,6 +67,12 @@ class FakeHost:
     async def link(self, source: str, target: str, *, for_s: float | None = None, **how: Any) -> str:
         words = " ".join(f"{key}={value}" for key, value in how.items() if value)
         return self._note(f"link {source} {target} {words}", for_s)
+
+    async def ask(self, call: GetFaults, timeout_s: float) -> FaultReports:
+        return FaultReports(tuple(fault for fault in (*self.ended, *self.active) if fault.id in call.ids))
+
+    async def faults(self) -> list[FaultReport]:
+        return list(self.ended)
 
     async def heal_and_report(self, nodes: Sequence[str] = ()) -> Done:
         text = self._note(" ".join(["heal", *nodes]))

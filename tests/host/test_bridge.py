@@ -50,7 +50,9 @@ async def test_a_bridge_port_opens_once_its_program_listens_and_only_to_its_netw
 
     (tmp_path / BRIDGE_NAME).write_text(f"{BRIDGE}/31")
     proxy = TaskNetwork(tmp_path, "bridge", lambda: view, set, EventRing()).proxy
-    ports = PublishedPorts(lambda: view, bool, EventRing(), proxy, Guard("bridge", tmp_path, EventRing()))
+    ports = PublishedPorts(
+        lambda: view, lambda node_id: None, EventRing(), proxy, Guard("bridge", tmp_path, EventRing())
+    )
     nursery.start_soon(BridgePorts(tmp_path, lambda: view, trio.Event, lambda write: write(), ports, proxy).run)
     await until((tmp_path / NAMES_NAME).exists, "the names")
     assert (tmp_path / NAMES_NAME).read_text() == f"{BRIDGE} web"

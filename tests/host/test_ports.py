@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from functools import partial
 from pathlib import Path
 
@@ -23,7 +23,7 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import AnyRecord, Cluster, Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, EndpointSpec, PortConfig, ReplicatedMode, ServiceSpec, TaskSpec
 from swarmtui.objects.states import NodeRole, TaskState
-from swarmtui.wire.host_calls import PublishedPort
+from swarmtui.wire.host_calls import Power, PublishedPort
 from swarmtui.wire.node_calls import RecordsChanged
 from tests.host.test_port_targets import COMPOSE
 from tests.ports import free_port, needs_ipv6
@@ -43,6 +43,7 @@ class PublishedService:
     task_address: str = "127.0.0.1"
     view: View = attrs.field(factory=View)
     dead: set[str] = attrs.field(factory=set)
+    killed: set[str] = attrs.field(factory=set)
     events: EventRing = attrs.field(factory=EventRing)
     event_texts: list[str] = attrs.field(factory=list)
     scopes: dict[int, trio.CancelScope] = attrs.field(factory=dict)
@@ -53,10 +54,11 @@ class PublishedService:
         self.events = EventRing(on_event=lambda event: self.event_texts.append(event.text))
         self.network = TaskNetwork(self.directory, CLUSTER_ID, lambda: self.view, set, self.events)
         guard = Guard(CLUSTER_ID, self.directory, self.events)
-        self.ports = PublishedPorts(
-            lambda: self.view, lambda node_id: node_id not in self.dead, self.events, self.network.proxy, guard
-        )
+        self.ports = PublishedPorts(lambda: self.view, self.power, self.events, self.network.proxy, guard)
         self.publish("web", self.port)
+
+    def power(self, node_id: str) -> Power:
+        return Power.KILLED if node_id in self.killed else Power.EXITED if node_id in self.dead else Power.RUNNING
 
     def publish(self, name: str, port: int, *, replicas: int = 3, protocol: str = "tcp") -> None:
         endpoint = EndpointSpec((PortConfig(port, protocol=protocol),))
@@ -91,6 +93,24 @@ class PublishedService:
     def crash(self, slot: int) -> None:
         """Close a task's listener without updating the view."""
         self.scopes[slot].cancel()
+
+    def kill(self, slot: int) -> None:
+        self.crash(slot)
+        task = self.view.tasks[f"t{slot}"]
+        status = attrs.evolve(task.status, state=TaskState.FAILED, ended_by_user=True)
+        self.view.tasks[task.id] = attrs.evolve(task, status=status)
+        self.ports.on_change()
+
+    async def outcome(self) -> str:
+        """Connect, half-close, and return how the connection ends."""
+        with trio.socket.socket() as client:
+            try:
+                await client.connect(("127.0.0.1", self.port))
+                with suppress(OSError):  # it may have been reset already
+                    client.shutdown(trio.socket.SHUT_WR)
+                return (await client.recv(100)).decode() or "closed"
+            except (ConnectionRefusedError, ConnectionResetError) as error:
+                return "refused" if isinstance(error, ConnectionRefusedError) else "reset"
 
     async def listening(self, port: int | None = None) -> None:
         await until(lambda: self.published(port or self.port).listening, "it listens")

@@ -6,4 +6,5 @@ suspects         managers that are unresponsive or partitioned
 connections      all of the above for one client, with the last known leader
 hedged_requests  sends a request to several managers and uses the first acceptable response
 host             the client of the host process
+injected_faults  that client's network faults, and the warnings about what they miss
 """

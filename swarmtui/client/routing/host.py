@@ -9,10 +9,11 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.client.arguments import as_names
+from swarmtui.client.arguments import as_names, as_number
 from swarmtui.client.compatibility import VersionCheck
 from swarmtui.client.errors import ClientError, NoHost, NotReached, Refused, Unknown
 from swarmtui.client.host_exit import wait_for_host_exit
+from swarmtui.client.routing.injected_faults import InjectedFaults
 from swarmtui.client.routing.links import Link
 from swarmtui.client.targets import (
     Names,
@@ -35,7 +36,7 @@ from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
 from swarmtui.wire import host_calls
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import HOST_ID, Credentials
-from swarmtui.wire.host_calls import HostReport, PowerAction
+from swarmtui.wire.host_calls import FaultReport, HostReport, PowerAction
 from swarmtui.wire.node_calls import Done, Observe
 
 REPORT_TIMEOUT_S = 1.0  # the host answers from memory
@@ -59,6 +60,7 @@ class HostClient:
         self._nursery = nursery
         self._versions = VersionCheck(directory)
         self._link = Link("the host", HOST_ID, self._address, credentials, nursery)
+        self._injected = InjectedFaults(self._find_faults)
 
     def _address(self) -> str:
         return self._info().address
@@ -96,14 +98,13 @@ class HostClient:
     async def partition(self, groups: Sequence[Sequence[str]], for_s: float | None = None) -> str:
         """Split the network into isolated groups of nodes, or of services and tasks. Those that are not listed join
         the last group, or form a second group if only one is given. The partition heals after `for_s` seconds, if
-        given. `report().faults` lists any traffic that escapes it."""
+        given. `@outside` names the callers outside the cluster. Warns with FaultMissedWarning."""
+        for_s = _as_time_limit(for_s)
         sides = await self._resolve_sides([as_names("each group", group) for group in groups])
         if any(end.kind is EndKind.SERVICE for side in sides for end in side):
             rule = TrafficRule(sides if len(sides) > 1 else (*sides, ()), has_rest=True)
-            return await self._run_command(host_calls.SetTraffic(rule, for_s))
-        return await self._run_command(
-            host_calls.CutLinks(tuple(tuple(end.name for end in side) for side in sides), for_s)
-        )
+            return await self._inject(host_calls.SetTraffic(rule, for_s))
+        return await self._inject(host_calls.CutLinks(tuple(tuple(end.name for end in side) for side in sides), for_s))
 
     async def link(
         self,
@@ -115,19 +116,48 @@ class HostClient:
         delay_ms: float = 0.0,
         jitter_ms: float = 0.0,
         loss: float = 0.0,
+        reset: bool = False,
+        refuse: bool = False,
         for_s: float | None = None,
     ) -> str:
-        """Cut the link between two nodes, or two services or tasks, or add delay. Between nodes it can also add
-        loss (0 to 1). Affects both directions unless `one_way` is set."""
+        """Cut the link between two nodes, or two services or tasks, or add delay. `@outside` names the callers
+        outside the cluster. Between nodes it can also add loss (0 to 1). Between services, `reset` resets the open
+        connections once, and `refuse` makes new ones fail. Affects both directions unless `one_way` is set. Warns with
+        FaultMissedWarning."""
+        delay = Delay(as_number("delay_ms", delay_ms), as_number("jitter_ms", jitter_ms))
+        loss, for_s, fails = as_number("loss", loss), _as_time_limit(for_s), bool(reset or refuse)
         (one,), (other,) = sides = await self._resolve_sides([[source], [target]])
-        if one.kind is EndKind.NODE:
-            return await self._run_command(
-                host_calls.SetLink(one.name, other.name, one_way, cut, delay_ms, jitter_ms, loss, for_s)
-            )
-        if loss:
+        if fails and (cut or one.kind is EndKind.NODE):
+            problem = "cannot be combined with a cut" if cut else "apply only between services and tasks"
+            raise Refused("host", f"reset and refuse {problem}")
+        if loss and one.kind is not EndKind.NODE:
             raise Refused("host", "loss applies only to the nodes' own traffic; use a delay or a cut between services")
-        rule = TrafficRule(sides, None if cut else Delay(delay_ms, jitter_ms), one_way)
-        return await self._run_command(host_calls.SetTraffic(rule, for_s))
+        if cut and (loss or delay != Delay()):
+            self._injected.warn(f"cut {source} {target}: nothing passes a cut, so its delay and loss are ignored")
+        if one.kind is EndKind.NODE:
+            return await self._inject(
+                host_calls.SetLink(one.name, other.name, one_way, cut, delay.delay_ms, delay.jitter_ms, loss, for_s)
+            )
+        has_delay = not cut and (delay != Delay() or not fails)  # the host refuses an empty delay
+        rule = TrafficRule(sides, delay if has_delay else None, one_way, resets=bool(reset), refuses=bool(refuse))
+        return await self._inject(host_calls.SetTraffic(rule, for_s))
+
+    async def faults(self) -> list[FaultReport]:
+        """Return the network faults that this client has injected, oldest first, including those that have ended.
+        `connections` counts those that a fault has affected, and `warnings` describes what it has missed."""
+        await self._injected.refresh(scan=True)
+        return self._injected.reports
+
+    async def _inject(self, call: Call) -> str:
+        done = await self._ask_for_done(call)
+        if done.fault_id:  # an older cluster does not tell
+            await self._injected.add(done.fault_id)
+        return done.text
+
+    async def _find_faults(self, call: host_calls.GetFaults) -> Sequence[FaultReport]:
+        answer = await self.ask(call, COMMAND_TIMEOUT_S)
+        assert isinstance(answer, host_calls.FaultReports)
+        return answer.faults
 
     async def _resolve_sides(self, sides: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
         if self._are_nodes([argument for side in sides for argument in side]):
@@ -197,18 +227,22 @@ class HostClient:
         """Like `heal`, but also return a `summary`, which leaves out the nodes that failed to start."""
         given = as_names("nodes", nodes)
         if self._are_nodes(given):
-            return await self._ask_for_done(host_calls.Heal(given))
+            return await self._end_faults(host_calls.Heal(given))
         names = await self._names()
         named = ends_by_argument(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
         ends = [resolve_heal_target(argument, names, named) for argument in given]
         services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
-        return await self._ask_for_done(
-            host_calls.Heal(tuple(end.name for end in ends if end.kind is EndKind.NODE), services)
-        )
+        healed = tuple(end.name for end in ends if end.kind is EndKind.NODE)
+        return await self._end_faults(host_calls.Heal(healed, services))
 
     async def undo(self) -> str:
         """Undo the most recent fault."""
-        return await self._run_command(host_calls.Undo())
+        return (await self._end_faults(host_calls.Undo())).text
+
+    async def _end_faults(self, call: Call) -> Done:
+        done = await self._ask_for_done(call)
+        await self._injected.warn_of_misses()
+        return done
 
     async def shut_down(self) -> str:
         """Stop the cluster, like `swarmtui down`, and wait until every node has stopped. Raises Unknown if the host
@@ -251,3 +285,7 @@ class HostClient:
         except NotReached as error:
             info = self._info()  # raises NoHost if the host has exited
             raise NotReached(error.node, f"{error.reason} (its pid is {info.pid})", refused=error.refused) from None
+
+
+def _as_time_limit(for_s: float | None) -> float | None:
+    return None if for_s is None else as_number("for_s", for_s)

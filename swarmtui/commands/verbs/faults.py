@@ -29,12 +29,14 @@ from swarmtui.commands.query.targets import as_command_errors, resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view, tables_from_records
 from swarmtui.health.faults import faults_of_poll, paused_tasks, resume_advice
 from swarmtui.objects.quantities import parse_duration_s
-from swarmtui.objects.traffic import End, EndKind
+from swarmtui.objects.traffic import OUTSIDE, End, EndKind
 from swarmtui.parsing.tables import typo_hint
 from swarmtui.util.errors import ExpectedError
+from swarmtui.wire.host_calls import FaultReport, FaultReports, GetFaults, HostReport
 from swarmtui.wire.node_calls import DELAY_MS_MAX, Consistency
 
 LINK_SETTINGS = ("delay", "jitter", "loss")
+LINK_FAILURES = ("reset", "refuse")
 GROUP_SEPARATOR = "/"
 REPORT_TIMEOUT_S = 5.0
 PAUSED_TASKS_TIMEOUT_S = 1.0
@@ -149,6 +151,8 @@ async def _set_link(context: Context, arguments: Arguments, link_settings: Mappi
         delay_ms=link_settings.get("delay_ms", 0.0),
         jitter_ms=link_settings.get("jitter_ms", 0.0),
         loss=link_settings.get("loss", 0.0),
+        reset="reset" in link_settings,
+        refuse="refuse" in link_settings,
         for_s=arguments.get(FOR),
     )
     context.out.show(Line(f"{source} {'->' if one_way else '<->'} {target}", "Text"))
@@ -159,26 +163,55 @@ async def _report_affected_traffic(context: Context, fault_text: str) -> None:
     """Report how many connections the fault named `fault_text` blocks, and which traffic it does not affect."""
     try:
         report = await context.cluster.host.report(REPORT_TIMEOUT_S)
+        faults = [fault for fault in report.faults if fault.text == fault_text] or await context.cluster.host.faults()
     except ClientError as error:
         context.out.show(Note(f"warning: cannot tell what this fault misses: {error}"))
         return
-    fault = next((fault for fault in reversed(report.faults) if fault.text == fault_text), None)
-    if fault is None:  # the fault has already expired
+    if not faults:
+        return
+    fault = faults[-1]
+    if fault.ended is not None:
+        _report_ended_fault(context, fault)
         return
     if fault.traffic is None:
         older = f"the cluster runs an older swarmtui ({report.version}), whose faults do not affect tasks"
         context.out.show(Note(f"warning: {older}; upgrade it with: swarmtui up"))
     if fault.held:
-        context.out.show(Note(f"{fault.held} connection{'' if fault.held == 1 else 's'} held"))
+        context.out.show(Note(f"{_connections(fault.held)} held"))
     for warning in fault.warnings:
         context.out.show(Note(f"warning: {warning}"))
 
 
+async def _report_ended_faults(context: Context, before: HostReport) -> None:
+    """Report what the network faults of `before` that have now ended affected and missed."""
+    if ids := tuple(fault.id for fault in before.faults if fault.traffic):
+        with suppress(ClientError):  # an older cluster does not remember them
+            found = await context.cluster.host.ask(GetFaults(ids), REPORT_TIMEOUT_S)
+            assert isinstance(found, FaultReports)
+            for fault in found.faults:
+                if fault.ended is not None:
+                    _report_ended_fault(context, fault)
+
+
+def _report_ended_fault(context: Context, fault: FaultReport) -> None:
+    if fault.connections:
+        context.out.show(Note(f"{fault.text} affected {_connections(fault.connections)}"))
+    for warning in fault.warnings:
+        context.out.show(Note(f"warning: {fault.text}: {warning}"))
+
+
+def _connections(count: int) -> str:
+    return f"{count} connection{'' if count == 1 else 's'}"
+
+
 def parse_link_setting(text: str) -> tuple[str, float]:
-    """Parse `delay=200ms`, `jitter=50ms` or `loss=10%` into milliseconds or a fraction from 0 to 1."""
+    """Parse `delay=200ms`, `jitter=50ms` or `loss=10%` into milliseconds or a fraction from 0 to 1, or a failure."""
+    if text in LINK_FAILURES:
+        return text, 1.0
     key, equals, value = text.partition("=")
     if not equals or key not in LINK_SETTINGS:
-        raise ValueError(f"unknown link setting {text!r}; {typo_hint(key, [f'{word}=' for word in LINK_SETTINGS])}")
+        known = [*(f"{word}=" for word in LINK_SETTINGS), *LINK_FAILURES]
+        raise ValueError(f"unknown link setting {text!r}; {typo_hint(key, known)}")
     if key == "loss":
         return "loss", _parse_loss(value)
     milliseconds = parse_duration_s(value) * 1000
@@ -187,7 +220,7 @@ def parse_link_setting(text: str) -> tuple[str, float]:
     return f"{key}_ms", milliseconds
 
 
-AMOUNTS = positional("amounts", repeated=True, reader=parse_link_setting, metavar="delay=|jitter=|loss=")
+AMOUNTS = positional("amounts", repeated=True, reader=parse_link_setting, metavar="delay=|jitter=|loss=|reset|refuse")
 
 
 def _parse_loss(text: str) -> float:
@@ -213,10 +246,9 @@ def link_effect(view: View, arguments: Arguments) -> Effect:
 async def run_heal(context: Context, arguments: Arguments) -> None:
     words = arguments.get_texts("nodes")
     names: list[str] = []
+    before = await context.cluster.host.report(REPORT_TIMEOUT_S)
     if words:
-        named = ends_by_argument(
-            fault.traffic for fault in (await context.cluster.host.report(REPORT_TIMEOUT_S)).faults
-        )
+        named = ends_by_argument(fault.traffic for fault in before.faults)
         view = await _fetch_view_for_targets(context, [word for word in words if word not in named])
         names = [argument_for(resolve_heal_target(word, view, named)) for word in words]
     answer = await context.cluster.host.heal_and_report(names)
@@ -224,11 +256,14 @@ async def run_heal(context: Context, arguments: Arguments) -> None:
     if answer.summary != answer.text and (advice := await recovery_advice(context.cluster)):
         text = f"{answer.summary}; {advice}"
     context.out.show(Line(text, "Text"))
+    await _report_ended_faults(context, before)
     await _report_paused_tasks(context)
 
 
 async def run_undo(context: Context, arguments: Arguments) -> None:
+    before = await context.cluster.host.report(REPORT_TIMEOUT_S)
     context.out.show(Line(await context.cluster.host.undo() or "undone", "Text"))
+    await _report_ended_faults(context, before)
     await _report_paused_tasks(context)
 
 
@@ -245,7 +280,8 @@ ONE_WAY = flag("--one-way", "From A to B only")
 ENDS_HELP = (
     "Name either nodes, or services and tasks (web, web.2). A node's name or role (leader, follower, worker) always "
     "means the node; write service/NAME for a service of that name. Tasks are affected when they connect through "
-    "published ports, and a warning names the direct connections that are not."
+    f"published ports, and a warning names the direct connections that are not. {OUTSIDE} stands for the callers "
+    "outside the cluster, such as a test or a browser, which are otherwise not affected."
 )
 ENDS_OF_LINK = (
     positional("source", completes=Completes.TARGET, metavar="A"),
@@ -274,18 +310,19 @@ COMMANDS: tuple[Command, ...] = (
         risk=Risk.FAULT,
         undo="heal",
         effect=cut_effect,
-        examples=("cut n1 n2", "cut web db --for 10s"),
+        examples=("cut n1 n2", "cut web db --for 10s", f"cut {OUTSIDE} db"),
     ),
     Command(
         name=("link",),
-        summary="Make the link between two nodes, services or tasks slow or lossy",
-        detail=f"{ENDS_HELP} Loss applies only to the nodes' own traffic.",
+        summary="Make the link between two nodes, services or tasks slow or unreliable",
+        detail=f"{ENDS_HELP} Loss applies only to the nodes' own traffic. Between services, reset resets the open "
+        "connections once, and refuse makes new ones fail while the programs keep running.",
         parameters=(ONE_WAY, FOR, YES, *ENDS_OF_LINK, AMOUNTS),
         run=run_link,
         risk=Risk.FAULT,
         undo="heal",
         effect=link_effect,
-        examples=("link n1 n2 delay=200ms jitter=50ms loss=10%", "link web db delay=100ms"),
+        examples=("link n1 n2 delay=200ms jitter=50ms loss=10%", "link web db delay=100ms", "link web db reset refuse"),
     ),
     Command(
         name=("heal",),

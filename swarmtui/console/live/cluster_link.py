@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from swarmtui.client import Cluster, connect
-from swarmtui.client.discovery import read_manifest
+from swarmtui.client.cluster import Cluster, connect_to
+from swarmtui.client.discovery import find_cluster, read_manifest
 from swarmtui.client.errors import ClientError, NoCluster, NotReached
 from swarmtui.client.journals import FetchedJournal, fetch_journals
 from swarmtui.commands.machine.machine import ThisMachine
@@ -170,7 +170,7 @@ class ClusterLink:
     async def observe(self, sink: Sink) -> None:
         """Pass observations to `sink` until cancelled. `swarmtui record` calls this directly, without Textual."""
         self._sink = sink
-        async with connect(self._directory, role=self._role) as cluster, trio.open_nursery() as nursery:
+        async with connect_to(find_cluster(self._directory), self._role) as cluster, trio.open_nursery() as nursery:
             await self._on_connected(cluster, nursery)
             self._log_requests = LogRequests(cluster, self._emit, nursery)
             self._outputs = OutputStreams(cluster, self._emit, nursery)

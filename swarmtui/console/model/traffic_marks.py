@@ -15,7 +15,7 @@ CUT = "cut"
 
 @attrs.frozen
 class TrafficMark:
-    """The label for a task under a network fault. `word` is `cut`, or a delay such as `+100ms`."""
+    """The label for a task under a network fault. `word` is `cut`, `refused`, or a delay such as `+100ms`."""
 
     word: str
     is_between_nodes: bool
@@ -37,9 +37,13 @@ def task_place(task: TaskRow) -> Place:
 
 
 def _rule_label(rule: TrafficRule) -> str:
-    """Return a rule's label, or "" if it only drops frames, which does not affect tasks."""
-    if rule.delay is None:
+    """Return a rule's label, or "" if it only drops frames or resets connections."""
+    if rule.is_cut:
         return CUT
+    if rule.refuses:
+        return "refused"
+    if rule.delay is None:
+        return ""
     if rule.delay.delay_ms:
         return f"+{rule.delay.delay_ms:g}ms"
     return f"±{rule.delay.jitter_ms:g}ms" if rule.delay.jitter_ms else ""

@@ -9,17 +9,17 @@ import trio
 from swarmtui.host.network.containers import Container, ContainersUnknown
 from swarmtui.host.network.task_index import NoTask, TaskIndex
 from swarmtui.objects.records import Task
-from swarmtui.objects.traffic import Place
+from swarmtui.objects.traffic import OUTSIDE_PLACE, Place
 from swarmtui.platforms.connections import HIDDEN, Ends, find_socket_owners
 from swarmtui.util.threads import run_in_thread
 
 RECENT_MAX = 32  # the number of recent callers to remember; they are searched before other processes
 
-Caller = Place | NoTask
+Caller = Place | None  # None if it cannot be identified
 
 
 class Callers:
-    """Finds the task that opened each of a batch of connections. Callers that have exited are omitted."""
+    """Finds the task that opened each of a batch of connections. Callers that have closed theirs are omitted."""
 
     def __init__(
         self, index: Callable[[], TaskIndex], containers: Callable[[TaskIndex], Awaitable[list[Container]]]
@@ -27,12 +27,17 @@ class Callers:
         self._index, self._containers = index, containers
         self._recent: list[int] = []  # pids, the latest caller first
 
+    def list_possible(self) -> list[Place]:
+        """Return everyone who could have opened a connection whose process is gone."""
+        index = self._index()
+        return [OUTSIDE_PLACE, *(index.places[id] for id, task in index.live.items() if not task.spec.is_container)]
+
     async def identify_processes(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
         index, sockets = self._index(), _streams_by_caller_address(streams)
         try:
             owners = await run_in_thread(self._find_socket_owners, sockets.keys(), index)
         except OSError:  # out of descriptors; the proxy retries the lookup later
-            return {}
+            return dict.fromkeys(streams)
         return {sockets[ends]: _to_caller(owner, index) for ends, owner in owners.items()}
 
     def _find_socket_owners(self, sockets: Collection[Ends], index: TaskIndex) -> dict[Ends, Task | NoTask]:
@@ -46,7 +51,7 @@ class Callers:
         try:
             containers = await self._containers(index)
         except ContainersUnknown:
-            return {}
+            return dict.fromkeys(streams)
         tasks = {address: one.task or NoTask.UNKNOWN for one in containers for address in one.addresses.values()}
         return {
             stream: _to_caller(tasks.get(ends.local[0], NoTask.OUTSIDER), index) for ends, stream in sockets.items()
@@ -54,7 +59,9 @@ class Callers:
 
 
 def _to_caller(owner: Task | NoTask, index: TaskIndex) -> Caller:
-    return owner if isinstance(owner, NoTask) else index.places[owner.id]
+    if isinstance(owner, Task):
+        return index.places[owner.id]
+    return OUTSIDE_PLACE if owner is NoTask.OUTSIDER else None
 
 
 def _streams_by_caller_address(streams: Collection[trio.SocketStream]) -> dict[Ends, trio.SocketStream]:

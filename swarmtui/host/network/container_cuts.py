@@ -24,6 +24,7 @@ from swarmtui.agent.task.executor import TaskRejected, ignore_progress
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.blocked_peers import HELPER_IMAGE, set_blocked_peers
 from swarmtui.host.faults import InvalidFault
+from swarmtui.host.network.container_connections import ContainerConnections
 from swarmtui.host.network.containers import Address, Container, ContainersUnknown
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec
@@ -63,7 +64,7 @@ class ContainerCuts:
         report: Callable[[str], object],
     ) -> None:
         self._cluster_id, self._containers, self._get_place, self._report = cluster_id, containers, get_place, report
-        self._rules: Sequence[TrafficRule] = ()  # the active network cuts; delays are left out
+        self._rules: Sequence[TrafficRule] = ()  # the active network cuts; other faults are left out
         self._owners: dict[Address, Place] = {}
         # The addresses that each container blocks, keyed by `Container.run`; None while unknown.
         self._blocked: dict[str, frozenset[str] | None] = {}
@@ -75,6 +76,7 @@ class ContainerCuts:
         self._settled = trio.Event()
         self._settled.set()
         self.failure = ""  # the error of the last poll, or ""
+        self.connections = ContainerConnections()
 
     async def prepare(self, rule: TrafficRule) -> None:
         """Apply a network cut before it enters the fault table. Raises InvalidFault if that fails.
@@ -93,7 +95,7 @@ class ContainerCuts:
             self._wake()
 
     def set_rules(self, rules: Iterable[TrafficRule]) -> None:
-        if (cuts := [rule for rule in rules if rule.delay is None]) != self._rules:
+        if (cuts := [rule for rule in rules if rule.is_cut]) != self._rules:
             self._rules, self._may_pull = cuts, True
             self._wake()
 
@@ -135,6 +137,7 @@ class ContainerCuts:
         self.failure = failure
         if not rules:
             self._owners, self._seen = {}, None
+            self.connections.forget()
 
     async def _apply_cuts(self, rules: Sequence[TrafficRule]) -> None:
         """Update every container that needs it. Raises _CutFailed after updating as many as possible."""
@@ -149,7 +152,9 @@ class ContainerCuts:
         self._seen = running
         for address in {container.engine for container in due}:
             await self._ensure_helper_image(address)
+        blocking = [(one, self._get_place(one.task)) for one in containers if one.task and wanted[one.run]]
         await self._block_all(due, wanted)
+        await self.connections.watch(blocking, self._owners)
         for task in filter(None, (container.task for container in new)):
             self._report(f"the cut now applies to {self._get_place(task)}; packets may have passed while it started")
 

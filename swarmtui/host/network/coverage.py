@@ -11,20 +11,23 @@ from itertools import permutations
 
 import attrs
 
+from swarmtui.host.network.references import refers_to
 from swarmtui.host.port_targets import is_forwarded
 from swarmtui.objects.addresses import slot_ports
 from swarmtui.objects.networks import CONTAINER_MODE, network_owner
 from swarmtui.objects.records import Service
+from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
-from swarmtui.objects.traffic import Place, TrafficRule
+from swarmtui.objects.traffic import OUTSIDE, Place, TrafficRule
 
-CONTAINERS_NOT_DELAYED = "traffic between containers cannot be delayed"
+CONTAINERS_REMEDY = f"run the caller as a process, or in your test and name it as {OUTSIDE}"
 PORTS_REMEDY = 'publish the port that is called as "PORT:auto" or "PORT:OTHER", and connect to PORT'
 PROCFILE_REMEDY = (
     'put `services: {NAME: {ports: ["PORT:auto"]}}` in dev.yaml for the program that is called, '
     "and run: swarmtui up -f Procfile -f dev.yaml"
 )
 NAMES_MAX = 6  # the most names that one message lists
+_OUTSIDE_SERVICE = Service(id=OUTSIDE, spec=ServiceSpec(OUTSIDE))  # they connect like a process that has no ports
 
 
 @attrs.frozen
@@ -36,19 +39,22 @@ class Coverage:
 
     def why_refused(self, rule: TrafficRule) -> str:
         """Return why this fault between services cannot be applied, or "" if it can."""
-        ends = [end for side in rule.sides for end in side]
+        ends = [end for side in rule.sides for end in side if end.name != OUTSIDE]
         if missing := [end.name for end in ends if end.name not in self.services]:
             return f"no such service: {missing[0]}"
         places = self._possible_task_places(rule)
         pairs = self._separated_service_pairs(rule, places)
         if not pairs:
-            return "every task is on one side; list only the services of one side"
-        if not_delayed := _container_delay_warning(rule, pairs):
-            return not_delayed
+            return f"every task is on one side; list only the services of one side, or {_outside_remedy(rule)}"
+        if not_applied := _container_link_warning(rule, pairs):
+            return not_applied
         if self.cuts_containers(rule) or any(self._goes_through_proxy(caller, target) for caller, target in pairs):
             return ""
         if missed := next(self._shared_network_warnings(rule, places), "") or self._unbridged_warning(pairs):
             return missed
+        if called := [target for caller, target in pairs if caller is _OUTSIDE_SERVICE]:
+            problem = f"swarmtui forwards no port of {_join_names(one.name for one in called)}"
+            return f"{problem}, so this fault would have no effect; {_forwarding_advice(called[0])}"
         names = _join_names(service.name for pair in pairs for service in pair)
         if all(_is_container(service) for service, _ in pairs):
             return f"{names} share no network across this fault, so it would have no effect"
@@ -58,31 +64,47 @@ class Coverage:
     def cuts_containers(self, rule: TrafficRule, places: Iterable[Place] | None = None) -> bool:
         """Whether the rule separates containers that share a network, among the tasks in `places` if given."""
         pairs = self._separated_service_pairs(rule, self._possible_task_places(rule) if places is None else places)
-        return rule.delay is None and any(_service_networks(one) & _service_networks(other) for one, other in pairs)
+        return rule.is_cut and any(_service_networks(one) & _service_networks(other) for one, other in pairs)
 
     def gap_warnings(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
         """Yield a warning for each kind of traffic that the rule misses. `listening` names services with open ports."""
         pairs = self._separated_service_pairs(rule, places)
-        yield from filter(None, [_container_delay_warning(rule, pairs), self._unbridged_warning(pairs)])
-        if rule.delay is None:
+        yield from filter(None, [_container_link_warning(rule, pairs), self._unbridged_warning(pairs)])
+        if rule.is_cut:
             yield from self._shared_network_warnings(rule, places)
-        called = {target.name: target for caller, target in pairs if not _is_container(caller)}
+        called = {
+            target.name: target
+            for caller, target in pairs
+            if not _is_container(caller) and not (refers_to(target, caller) and not refers_to(caller, target))
+        }
         for name, target in called.items():
             ports = target.spec.endpoint_spec.ports
             if (ports or name in listening) and not any(map(is_forwarded, ports)):
                 problem = f"{name} has no port that swarmtui forwards, so this fault does not affect connections to it"
                 yield f"{problem}; {_forwarding_advice(target)}"
 
+    def outside_warning(self, rule: TrafficRule) -> str:
+        """Return a warning if the rule isolates services that only callers outside the cluster seem to use."""
+        if not rule.has_rest or len(rule.sides) > 2 or rule.sides[-1] or rule.names_outside:
+            return ""
+        pairs = self._separated_service_pairs(rule, self._possible_task_places(rule))
+        if any(caller is target or refers_to(caller, target) for caller, target in pairs):
+            return ""
+        names = _join_names(end.name for end in rule.sides[0])
+        problem = f"no other service is known to call {names}, and callers outside the cluster are not affected"
+        return f"{problem}; {_outside_remedy(rule)}"
+
     def _possible_task_places(self, rule: TrafficRule) -> list[Place]:
         slots = [Place("", end.name, end.slot) for side in rule.sides for end in side if end.slot]
-        return [*slots, *(Place("", name, "") for name in self.services)]
+        return [*slots, *(Place("", name, "") for name in (*self.services, OUTSIDE))]
 
     def _separated_service_pairs(self, rule: TrafficRule, places: Iterable[Place]) -> list[tuple[Service, Service]]:
         """Return the pairs of services that have tasks on different sides, in both orders."""
-        known = (place for place in places if place.service in self.services)
+        services = {**self.services, OUTSIDE: _OUTSIDE_SERVICE}
+        known = (place for place in places if place.service in services)
         sides = {(place.service, side) for place in known if (side := rule.side_index(place)) is not None}
         names = {(one, other) for (one, side), (other, other_side) in permutations(sides, 2) if side != other_side}
-        return [(self.services[one], self.services[other]) for one, other in sorted(names)]
+        return [(services[one], services[other]) for one, other in sorted(names)]
 
     def _goes_through_proxy(self, caller: Service, target: Service) -> bool:
         ports = target.spec.endpoint_spec.ports
@@ -122,9 +144,16 @@ class Coverage:
         return names and f"faults do not affect connections from {names} to processes: that needs {requirement}"
 
 
-def _container_delay_warning(rule: TrafficRule, pairs: Iterable[tuple[Service, Service]]) -> str:
+def _outside_remedy(rule: TrafficRule) -> str:
+    return f"to cut off your test or shell, use: partition {' '.join(map(str, rule.sides[0]))} / {OUTSIDE}"
+
+
+def _container_link_warning(rule: TrafficRule, pairs: Iterable[tuple[Service, Service]]) -> str:
     names = _join_names(one.name for one, other in pairs if _is_container(one) and _is_container(other))
-    return f"{CONTAINERS_NOT_DELAYED}: {names}" if names and rule.delay is not None else ""
+    if not names or rule.is_cut:
+        return ""
+    effect = "delayed" if rule.delay is not None else "refused" if rule.refuses else "reset"
+    return f"traffic between containers cannot be {effect}: {names}; {CONTAINERS_REMEDY}"
 
 
 def _service_networks(service: Service) -> set[str]:

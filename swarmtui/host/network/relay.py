@@ -8,7 +8,11 @@ from __future__ import annotations
 
 import os
 import random
+import socket
+import struct
 from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
 
 import attrs
 import trio
@@ -45,10 +49,17 @@ class _Direction:
 
 
 class Relay:
-    """Copies one connection's bytes. It is created before the backend is dialled, so that a cut can delay dialling."""
+    """Copies one connection's bytes. It is created before the backend is dialled, so that a cut can delay dialling.
 
-    def __init__(self, client: trio.SocketStream) -> None:
+    `on_delay` is called whenever data has to wait for a delay. With `watches_client`, the client's packets keep
+    arriving during a cut until the backend is dialled, so that its end-of-file can be seen.
+    """
+
+    def __init__(
+        self, client: trio.SocketStream, on_delay: Callable[[], None] = lambda: None, *, watches_client: bool = False
+    ) -> None:
         self.client = client
+        self._on_delay, self._watches_client = on_delay, watches_client
         self._backend: trio.SocketStream | None = None
         self._conditions = UNAFFECTED
         self._is_affected = False
@@ -58,15 +69,32 @@ class Relay:
     def is_cut(self) -> bool:
         return self._conditions.is_cut
 
+    @property
+    def is_refused(self) -> bool:
+        return self._conditions.is_refused and not self.is_cut
+
+    @property
+    def has_backend(self) -> bool:
+        return self._backend is not None
+
+    def reset_on_close(self) -> None:
+        """Make both peers get a reset instead of an end-of-file when the streams are closed."""
+        for stream in filter(None, (self.client, self._backend)):
+            with suppress(OSError):  # the connection has already ended
+                stream.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+
     def set_conditions(self, conditions: Conditions) -> None:
         """Apply new conditions immediately, including to queued data."""
         if conditions == self._conditions:
             return
-        if conditions.is_cut != self.is_cut:
-            for stream in filter(None, (self.client, self._backend)):
-                set_packets_ignored(stream.socket, conditions.is_cut)
+        if conditions.is_cut != self.is_cut and (self.has_backend or not self._watches_client):
+            self._set_packets_ignored(conditions.is_cut)
         self._conditions, self._is_affected = conditions, conditions != UNAFFECTED
         self._wake()
+
+    def _set_packets_ignored(self, is_ignored: bool) -> None:
+        for stream in filter(None, (self.client, self._backend)):
+            set_packets_ignored(stream.socket, is_ignored)
 
     async def wait_open(self) -> None:
         while self.is_cut:
@@ -76,10 +104,12 @@ class Relay:
         """Copy bytes until both sides have sent everything or one is gone. The caller must close both streams."""
         self._backend = backend
         if self.is_cut:
-            set_packets_ignored(backend.socket, True)
+            self._set_packets_ignored(True)
         async with trio.open_nursery() as deliveries, trio.open_nursery() as readers:
             readers.start_soon(self._read, _Direction(backend, self.client), deliveries, readers.cancel_scope)
             await self._read(_Direction(self.client, backend), deliveries, readers.cancel_scope)
+        if readers.cancel_scope.cancel_called:  # one side has reset its connection
+            self.reset_on_close()
         await self.wait_open()
 
     async def _read(self, direction: _Direction, deliveries: trio.Nursery, reading: trio.CancelScope) -> None:
@@ -110,6 +140,8 @@ class Relay:
             await self.wait_open()
             chunk = direction.queue[0]
             due_at = chunk.due_at(self._conditions.outbound if is_outbound else self._conditions.inbound)
+            if due_at != chunk.read_at:
+                self._on_delay()
             if trio.current_time() < due_at:
                 with trio.move_on_at(due_at):
                     await self._changed.wait()

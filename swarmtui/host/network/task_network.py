@@ -1,4 +1,4 @@
-"""Applies the fault table to the traffic between tasks, and reports what each fault blocks and misses."""
+"""Applies the fault table to the traffic between tasks, and reports what each fault affects and misses."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from swarmtui.host.network.coverage import Coverage
 from swarmtui.host.network.proxy import Proxy
 from swarmtui.host.network.task_index import TaskIndex, get_place
 from swarmtui.objects.stacks import stack_of
-from swarmtui.objects.traffic import TrafficRule
+from swarmtui.objects.traffic import OUTSIDE_PLACE, TrafficRule
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import FaultReport
 
@@ -34,17 +34,22 @@ LOSS_NOT_APPLIED = "loss affects only the nodes' own traffic, not that of their 
 
 @attrs.frozen
 class _Applied:
-    """An active network fault, and the traffic that was found to bypass it."""
+    """An active network fault, and the traffic that was found to bypass it.
+
+    `began` is on trio's clock. It is None for a fault of the host's previous run, whose count is lost.
+    """
 
     rule: TrafficRule
     has_loss: bool
+    began: float | None
     direct: tuple[DirectConnection, ...] = ()
     gaps: tuple[str, ...] = ()
     cuts_containers: bool = False
+    doubt: str = ""  # why it seems to be meant for callers outside the cluster; void once it has affected a connection
 
     @property
     def warnings(self) -> list[str]:
-        return [*(one.bypass.text for one in self.direct), *self.gaps]
+        return [*(one.bypass.text for one in self.direct), *self.gaps, *filter(None, [self.doubt])]
 
 
 class TaskNetwork:
@@ -87,21 +92,30 @@ class TaskNetwork:
         if coverage.cuts_containers(rule):
             await self._cuts.prepare(rule)
 
-    def set_faults(self, faults: Sequence[Fault]) -> None:
+    def set_faults(self, faults: Sequence[Fault], *, are_restored: bool = False) -> None:
         wanted = {
             fault.id: attrs.evolve(self._faults[fault.id], rule=rule)
             if fault.id in self._faults
-            else _Applied(rule, any(wire.loss for wire in fault.wires))
+            else _Applied(rule, any(wire.loss for wire in fault.wires), None if are_restored else trio.current_time())
             for fault in faults
             if (rule := fault.traffic) and not self._is_released
         }
         if wanted != self._faults:
             self._faults = wanted
-            self.proxy.set_rules([fault.rule for fault in wanted.values()])
+            self.proxy.set_rules({id: fault.rule for id, fault in wanted.items()})
             self._cuts.set_rules(fault.rule for fault in wanted.values())
-            self._survey_at = -math.inf
-            self._unsettled.append(trio.Event())
-            self._changed.set()
+            self._request_survey()
+
+    def _request_survey(self) -> None:
+        self._survey_at = -math.inf
+        self._unsettled.append(trio.Event())
+        self._changed.set()
+
+    async def survey(self) -> None:
+        """Search for traffic that bypasses the active faults now, instead of at the next interval."""
+        if self._faults:
+            self._request_survey()
+        await self.wait_settled()
 
     def release(self) -> None:
         """Lift all faults between tasks permanently, so that tasks can reach each other during the shutdown."""
@@ -121,7 +135,21 @@ class TaskNetwork:
             return report
         bypasses = tuple(dict.fromkeys(one.bypass for one in fault.direct))
         gaps = (*fault.gaps, self._cuts.failure) if fault.cuts_containers and self._cuts.failure else fault.gaps
-        return attrs.evolve(report, held=self.proxy.count_blocked_connections(fault.rule), bypasses=bypasses, gaps=gaps)
+        connections = self._count_affected(report.id)
+        return attrs.evolve(
+            report,
+            held=self.proxy.count_blocked_connections(fault.rule),
+            connections=connections,
+            bypasses=bypasses,
+            gaps=(*gaps, fault.doubt) if fault.doubt and not connections else gaps,
+        )
+
+    def _count_affected(self, id: int) -> int | None:
+        """Return how many connections the fault has affected, or None if it may have affected some unnoticed."""
+        fault = self._faults[id]
+        direct = self._cuts.connections.count(fault.rule, fault.began or -math.inf) if fault.rule.is_cut else 0
+        is_complete = direct is not None and fault.began is not None
+        return self.proxy.affected[id] + (direct or 0) or (0 if is_complete else None)
 
     # -------------------------------------------------------------------------------------------------- background work
 
@@ -134,6 +162,7 @@ class TaskNetwork:
         """Apply the faults until cancelled. Can be restarted after an error."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._cuts.run)  # a separate task, so that a slow engine does not delay the proxy
+            nursery.start_soon(self._cuts.connections.run)
             await self._follow_faults()
 
     async def _follow_faults(self) -> None:
@@ -161,7 +190,7 @@ class TaskNetwork:
         for id, fault in self._faults.items():
             rule = fault.rule
             direct = [one for one in (*fault.direct, *found.direct) if rule.separates(one.caller, one.target)]
-            gaps = list(coverage.gap_warnings(rule, places, listening))
+            gaps = list(coverage.gap_warnings(rule, [*places, OUTSIDE_PLACE], listening))
             gaps += [LOSS_NOT_APPLIED] if fault.has_loss and id in separating else []
             problem = "has a process that this user cannot inspect, so this fault may miss its connections"
             gaps += sorted(f"{place} {problem}" for place in found.hidden if rule.side_index(place) is not None)
@@ -170,6 +199,7 @@ class TaskNetwork:
                 direct=tuple(dict.fromkeys(direct))[:BYPASSES_MAX],
                 gaps=tuple(gaps),
                 cuts_containers=coverage.cuts_containers(rule, places),
+                doubt="" if self._count_affected(id) else coverage.outside_warning(rule),
             )
             for warning in self._faults[id].warnings:
                 if warning not in fault.warnings:

@@ -429,7 +429,7 @@ async def test_a_node_with_a_lasting_fault_is_reported_without_waiting(
     await run_command("up -d")
     host = empty.cluster.host
     host.powers["n3"], host.since = (power, ""), since
-    host.faults = (FaultReport(1, kind, f"{kind} n3", 0.0, None, ("n3",)),)
+    host.active = (FaultReport(1, kind, f"{kind} n3", 0.0, None, ("n3",)),)
     empty.cluster.states = {"n3": "paused" if kind == "pause" else "unknown"}
     began = trio.current_time()
     with pytest.raises(SomeFailed):
@@ -439,7 +439,7 @@ async def test_a_node_with_a_lasting_fault_is_reported_without_waiting(
         expected,
         "dev is running, but not on all nodes: leader n1, 3 of 4 nodes ready, 2 tasks running",
     ]
-    host.faults = (attrs.evolve(host.faults[0], until=99.0),)
+    host.active = (attrs.evolve(host.active[0], until=99.0),)
     with pytest.raises(CommandFailed, match="not healthy after 30 s"):  # a temporary fault is waited for
         await run_command("up -d")
 
@@ -449,7 +449,7 @@ async def test_a_paused_majority_is_not_waited_for(run_command, empty, tmp_path,
     await run_command("up -d")
     host = empty.cluster.host
     host.powers = dict.fromkeys(("n2", "n3"), (Power.PAUSED, ""))
-    host.faults = (FaultReport(1, "pause", "pause n2 n3", 0.0, None, ("n2", "n3")),)
+    host.active = (FaultReport(1, "pause", "pause n2 n3", 0.0, None, ("n2", "n3")),)
     empty.cluster.leader, empty.cluster.states = None, {"n2": "paused", "n3": "paused"}
     with pytest.raises(CommandFailed, match="n2 is paused; resume it with: swarmtui resume n2; n3 is paused"):
         await run_command("up -d")

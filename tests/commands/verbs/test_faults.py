@@ -240,12 +240,30 @@ async def test_a_fault_reports_held_connections_and_unaffected_traffic(run_comma
     found = FaultReport(
         1, "cut", "", NOW, None, (), traffic=TrafficRule(()), held=2, bypasses=(bypass,), gaps=("a gap",)
     )
-    cluster.host.faults = (found,)
+    cluster.host.active = (found,)
     notes = [Note("2 connections held"), Note(f"warning: {bypass.text}"), Note("warning: a gap")]
     assert (await run_command("cut n1 n2")).items == [Line("n1 <-> n2", "Text"), *notes]
 
-    cluster.host.faults = (FaultReport(1, "cut", "", NOW, None, ()),)  # as 0.6.0 reports it
+    cluster.host.active = (FaultReport(1, "cut", "", NOW, None, ()),)  # as 0.6.0 reports it
     assert "whose faults do not affect tasks" in (await run_command("cut n1 n2")).items[-1].text
+
+
+async def test_link_resets_and_refuses_for_the_outside(run_command, cluster, web):
+    cluster.host.ended = (FaultReport(1, "link", "link …", NOW, None, (), connections=3, ended=NOW),)
+    shown = await run_command("link @outside web reset refuse")
+    assert cluster.host.orders == ["link @outside service/web reset=True refuse=True"]
+    assert shown.items == [Line("@outside <-> web", "Text"), Note("link … affected 3 connections")]
+
+
+@pytest.mark.parametrize("command", ["heal", "undo"])
+async def test_healing_reports_what_each_fault_affected(run_command, cluster, command):
+    rule = TrafficRule(())
+    cluster.host.active = tuple(FaultReport(id, "cut", f"cut {id}", NOW, None, (), traffic=rule) for id in (1, 2))
+    cluster.host.ended = tuple(attrs.evolve(one, ended=NOW, connections=2 - one.id) for one in cluster.host.active)
+    missed = (
+        "warning: cut 2: this fault affected no connection; if the caller is your test or shell, name it as @outside"
+    )
+    assert (await run_command(command)).items[1:] == [Note("cut 1 affected 1 connection"), Note(missed)]
 
 
 async def test_heal_and_undo_are_sent_to_the_host(run_command, cluster):

@@ -86,7 +86,7 @@ async def test_a_slow_role_change_reports_what_it_is_waiting_for(run_command, cl
     ]
     cluster.states.clear()
     cluster.faults = ["partition n4"]
-    cluster.host.faults = (FaultReport(1, "partition", "partition n4", 0.0, None, ("n4",)),)
+    cluster.host.active = (FaultReport(1, "partition", "partition n4", 0.0, None, ("n4",)),)
     with pytest.raises(
         FailedWith, match="for n4 to become a voter: active faults: partition n4; clear them with swarmtui heal;"
     ):

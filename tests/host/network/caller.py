@@ -20,6 +20,16 @@ def send_and_close(port: int, count: int) -> None:
             connection.sendall(b"note")
 
 
+def receive(port: int = 0) -> object:
+    """Read from the last connection, or from a new one to `port`. Return the data, or the name of the error."""
+    try:
+        if port:
+            connect(port)
+        return connections[-1].recv(100)
+    except OSError as error:
+        return type(error).__name__
+
+
 def listen() -> int:
     connections.append(socket.create_server(("127.0.0.1", 0)))
     return int(connections[-1].getsockname()[1])

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from swarmtui.host.network.coverage import Coverage
 from swarmtui.objects.records import Service
-from swarmtui.objects.specs import ContainerSpec, EndpointSpec, PortConfig, ServiceSpec, TaskSpec
-from swarmtui.objects.states import Runtime
-from swarmtui.objects.traffic import Place, TrafficRule
+from swarmtui.objects.specs import ContainerSpec, Dependency, EndpointSpec, PortConfig, ServiceSpec, TaskSpec
+from swarmtui.objects.states import PublishMode, Runtime
+from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, Delay, Place, TrafficRule
 from tests.objects.test_traffic import sides
 
 
@@ -62,3 +64,68 @@ def test_a_container_is_cut_from_a_process_only_where_the_host_listens_on_its_br
     assert not BRIDGED.why_refused(cut("box", "own"))
     assert not list(BRIDGED.gap_warnings(cut("box", "own"), PLACES, ()))
     assert UNBRIDGED.why_refused(cut("box", "own")).startswith("faults do not affect connections from box to processes")
+
+
+def test_the_outside_can_be_cut_from_any_forwarded_port() -> None:
+    port = PortConfig(5432, 5432, publish_mode=PublishMode.INGRESS)
+    boxed = Coverage({"db": service("db", port, runtime=Runtime.CONTAINER)}, ())
+    assert not boxed.why_refused(cut(OUTSIDE, "db"))
+    assert not boxed.why_refused(TrafficRule(sides(OUTSIDE, "db"), Delay(100)))
+    assert not BRIDGED.why_refused(cut("forwarded", OUTSIDE))
+    assert not list(BRIDGED.gap_warnings(cut(OUTSIDE, "forwarded"), [*PLACES, OUTSIDE_PLACE], ()))
+    assert BRIDGED.why_refused(cut(OUTSIDE, "own")).startswith("swarmtui forwards no port of own")
+    assert BRIDGED.why_refused(cut(OUTSIDE, "box")).endswith("publish a TCP port above 1023 without an address")
+
+
+@pytest.mark.parametrize(
+    ("link", "effect"), [({"delay": Delay(1)}, "delayed"), ({"resets": True}, "reset"), ({"refuses": True}, "refused")]
+)
+def test_a_link_fault_between_containers_is_refused_with_the_workaround(link: dict, effect: str) -> None:
+    boxes = Coverage({name: service(name, runtime=Runtime.CONTAINER) for name in "ab"}, ())
+    assert boxes.why_refused(TrafficRule(sides("a", "b"), **link)) == (
+        f"traffic between containers cannot be {effect}: a and b; "
+        "run the caller as a process, or in your test and name it as @outside"
+    )
+
+
+def isolate(name: str) -> TrafficRule:
+    return TrafficRule((*sides(name), ()), has_rest=True)
+
+
+def with_settings(name: str, *ports: PortConfig, env: str = "", depends_on: str = "") -> Service:
+    template = TaskSpec(ContainerSpec(env=(env,)))
+    dependencies = (Dependency(depends_on),) if depends_on else ()
+    spec = ServiceSpec(name, task_template=template, endpoint_spec=EndpointSpec(ports), depends_on=dependencies)
+    return Service(id=name, spec=spec)
+
+
+@pytest.mark.parametrize(
+    ("settings", "is_called"),
+    [
+        ({}, False),
+        ({"env": "NAME=my-dbx"}, False),
+        ({"env": "URL=postgres://localhost:54321"}, False),
+        ({"depends_on": "my-db"}, True),
+        ({"env": "URL=postgres://my-db/shop"}, True),
+        ({"env": "URL=postgres://localhost:5432/shop"}, True),
+        ({"env": "ADDRESS=$SWARMTUI_MY_DB_ADDR"}, True),
+    ],
+)
+def test_isolating_a_service_that_no_other_calls_names_the_remedy(settings: dict, is_called: bool) -> None:
+    coverage = Coverage({"my-db": service("my-db", PortConfig(5432)), "web": with_settings("web", **settings)}, ())
+    warning = coverage.outside_warning(isolate("my-db"))
+    assert warning == "" if is_called else warning.endswith("use: partition my-db / @outside")
+    assert bool(coverage.outside_warning(isolate("web"))) != is_called
+    assert not coverage.outside_warning(cut("web", "my-db"))
+    assert not coverage.outside_warning(TrafficRule(sides("my-db", OUTSIDE), has_rest=True))
+
+
+def test_isolating_the_only_service_is_refused_with_the_remedy() -> None:
+    coverage = Coverage({"db": service("db", PortConfig(5432))}, ())
+    assert coverage.why_refused(isolate("db")).endswith("use: partition db / @outside")
+
+
+def test_the_callers_own_port_is_no_gap() -> None:
+    web = with_settings("web", PortConfig(8000, 8000), depends_on="db")
+    coverage = Coverage({"db": service("db", PortConfig(5432)), "web": web}, ())
+    assert not list(coverage.gap_warnings(cut("web", "db"), [Place("n1", name, "1") for name in ("web", "db")], ()))

@@ -7,6 +7,7 @@ acts as the caller from outside the cluster.
 from __future__ import annotations
 
 import os
+import socket
 import sys
 from collections.abc import AsyncIterator
 from functools import partial
@@ -24,7 +25,7 @@ from swarmtui.host.faults import FaultTable
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import PortConfig, ServiceSpec
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.traffic import Delay, TrafficRule
+from swarmtui.objects.traffic import OUTSIDE, Delay, TrafficRule
 from swarmtui.platforms import connections
 from swarmtui.wire.host_calls import Bypass, FaultReport
 from tests.host.test_ports import CLUSTER_ID, PublishedService, published_service
@@ -90,8 +91,14 @@ class Scene:
         self.web.network.set_faults(table.faults)
         await self.web.network.wait_settled()
 
+    async def add(self, rule: TrafficRule) -> None:
+        await self.set(self.table.add_traffic_fault(rule, 0.0))
+
     async def cut(self, *written: str) -> None:
-        await self.set(self.table.add_traffic_fault(TrafficRule(sides(*written)), 0.0))
+        await self.add(TrafficRule(sides(*written)))
+
+    async def until_no_connections(self) -> None:
+        await until(lambda: not self.web.network.proxy._connections, "all connections have ended", 30)
 
     async def heal(self) -> None:
         await self.set(self.table.heal())
@@ -160,8 +167,126 @@ async def test_none_of_200_calls_that_send_and_close_crosses_a_cut(scene: Scene)
     await app.do(f"send_and_close({scene.web.port}, 200)")
     await scene.until_held(200)
     assert not scene.received
+
+
+def send_and_close(port: int, data: bytes) -> None:
+    """Finish before the proxy, which runs in this thread, can look for the caller."""
+    with socket.create_connection(("127.0.0.1", port)) as connection:
+        connection.sendall(data)
+
+
+async def test_the_data_of_a_caller_that_may_not_have_been_cut_off_is_delivered_after_healing(scene: Scene) -> None:
+    await scene.start("app")
+    await scene.cut("app", "web")
+    send_and_close(scene.web.port, b"note")
+    await scene.until_held(1)
     await scene.heal()
-    await scene.until_received(*[b"note"] * 200)
+    await scene.until_received(b"note")
+
+
+async def test_a_call_that_closes_at_once_is_dropped_if_every_possible_caller_is_cut_off(scene: Scene) -> None:
+    await scene.cut(OUTSIDE, "web")
+    send_and_close(scene.web.port, b"abandoned")
+    await scene.until_held(1)
+    await scene.heal()
+    await scene.until_no_connections()
+    assert not scene.received
+
+
+async def test_only_a_connection_that_was_both_opened_and_closed_during_a_cut_is_dropped(scene: Scene) -> None:
+    app = await scene.start("app")
+    await scene.call(app, "before")
+    await scene.until_received(b"before")
+    await scene.cut("app", "web")
+    await app.do("send('established')")
+    await scene.call(app, "abandoned")
+    await scene.call(app, "half-closed")
+    await scene.until_held(3)
+    await app.do("[connections[0].close(), connections[1].close(), connections[2].shutdown(socket.SHUT_WR)]")
+    await scene.heal()
+    await scene.until_no_connections()
+    assert sorted(data for _, data in scene.received) == [b"before", b"established", b"half-closed"]
+
+
+async def test_the_outside_is_cut_off_only_by_name(scene: Scene) -> None:
+    app = await scene.start("app")
+    await scene.set(scene.table.add_traffic_fault(TrafficRule((*sides("web"), ()), has_rest=True), 0.0))
+    await scene.web.get(b"unnamed")
+    await scene.heal()
+    await scene.cut(OUTSIDE, "web")
+    async with await trio.open_tcp_stream("127.0.0.1", scene.web.port) as outside:
+        await outside.send_all(b"named")
+        await scene.until_held(1)
+        await scene.call(app, "task")
+        await scene.until_received(b"unnamed", b"task")
+        assert scene.fault.connections == 1
+        await scene.heal()
+        await scene.until_received(b"unnamed", b"task", b"named")
+
+
+async def test_a_delay_counts_each_connection_once_and_only_if_it_carries_data(scene: Scene) -> None:
+    app, worker = await scene.start("app"), await scene.start("worker")
+    await scene.call(app, "idle")
+    await scene.until_received(b"idle")
+    await scene.add(TrafficRule(sides("app", "web"), Delay(1.0)))
+    await scene.call(worker, "other")
+    await scene.until_received(b"idle", b"other")
+    assert scene.fault.connections == 0
+    await scene.call(app, "one")
+    await scene.until_received(b"idle", b"other", b"one")
+    await app.do("send('two')")
+    await scene.until_received(b"idle", b"other", b"one", b"two")
+    assert scene.fault.connections == 1
+
+
+async def test_a_reset_ends_only_the_open_connections_of_its_caller(scene: Scene) -> None:
+    app, worker = await scene.start("app"), await scene.start("worker")
+    await scene.call(app, "app")
+    await scene.until_received(b"app")
+    await scene.call(worker, "worker")
+    await scene.until_received(b"app", b"worker")
+    await scene.add(TrafficRule(sides("app", "web"), resets=True))
+    assert await app.do("receive()") == "ConnectionResetError"
+    await worker.do("send('still open')")
+    await scene.until_received(b"app", b"worker", b"still open")
+    await scene.call(app, "new")
+    await scene.until_received(b"app", b"worker", b"still open", b"new")
+    assert scene.fault.connections == 1
+
+
+async def test_a_refusal_ends_only_new_connections(scene: Scene) -> None:
+    app = await scene.start("app")
+    await scene.call(app, "before")
+    await scene.until_received(b"before")
+    await scene.add(TrafficRule(sides("app", "web"), refuses=True))
+    assert scene.fault.connections == 0
+    await app.do("send('still open')")
+    await scene.until_received(b"before", b"still open")
+    assert await app.do(f"receive({scene.web.port})") == "ConnectionResetError"
+    await scene.web.get(b"outside")
+    await scene.until_received(b"before", b"still open", b"outside")
+    assert scene.fault.connections == 1
+
+
+async def test_a_caller_that_one_replica_refuses_reaches_the_other(scene: Scene) -> None:
+    app = await scene.start("app")
+    await scene.serve(2)
+    await scene.add(TrafficRule(sides("app", "web.1"), refuses=True))
+    for _ in range(3):
+        await scene.call(app, "call")
+    await scene.until_received(*[b"call"] * 3)
+    assert {slot for slot, _ in scene.received} == {2}
+
+
+async def test_a_cut_hides_a_kill_from_its_own_callers_only(scene: Scene) -> None:
+    app = await scene.start("app")
+    await scene.cut("app", "web")
+    scene.web.kill(1)
+    await scene.call(app, "held")
+    await scene.until_held(1)
+    assert await scene.web.outcome() == "reset"
+    await scene.heal()
+    assert await app.do("receive()") == "ConnectionResetError"
 
 
 async def test_a_call_from_an_unknown_task_is_held_until_the_host_learns_of_the_task(scene: Scene) -> None:

@@ -66,6 +66,16 @@ async def read_all(stream: trio.SocketStream) -> bytes:
     return b"".join([data async for data in stream])
 
 
+async def read_until_reset(stream: trio.SocketStream) -> bytes:
+    received = b""
+    try:
+        while data := await stream.socket.recv(MEGABYTE):
+            received += data
+    except ConnectionResetError:
+        return received
+    pytest.fail("the connection ended without a reset")
+
+
 async def echo(stream: trio.SocketStream) -> None:
     async for data in stream:
         await stream.send_all(data)
@@ -88,12 +98,23 @@ async def test_a_cut_holds_data_and_the_end_of_file_in_both_directions(relayed: 
     assert await read_all(relayed.client) == await read_all(relayed.server) == b"held"
 
 
+async def test_the_servers_reset_follows_its_data(relayed: Relayed) -> None:
+    await relayed.server.send_all(b"half of the reply")
+    reset(relayed.server)
+    assert await read_until_reset(relayed.client) == b"half of the reply"
+
+
+async def test_the_clients_reset_reaches_the_server(relayed: Relayed) -> None:
+    reset(relayed.client)
+    assert await read_until_reset(relayed.server) == b""
+
+
 async def test_a_cut_holds_a_reset(relayed: Relayed) -> None:
     relayed.relay.set_conditions(CUT)
     reset(relayed.server)
     assert await is_quiet(relayed.client)
     relayed.relay.set_conditions(UNAFFECTED)
-    assert await read_all(relayed.client) == b""
+    assert await read_until_reset(relayed.client) == b""
 
 
 async def test_a_reset_does_not_overtake_delayed_data(relayed: Relayed) -> None:
@@ -103,7 +124,7 @@ async def test_a_reset_does_not_overtake_delayed_data(relayed: Relayed) -> None:
     reset(relayed.server)
     assert await is_quiet(relayed.client)
     relayed.relay.set_conditions(UNAFFECTED)  # this also releases the queued data
-    assert await read_all(relayed.client) == b"last words"
+    assert await read_until_reset(relayed.client) == b"last words"
 
 
 async def test_a_delay_is_added_once_in_each_direction_however_many_chunks_wait(relayed: Relayed, nursery) -> None:
@@ -168,4 +189,4 @@ async def test_a_keepalive_ends_a_connection_that_is_cut_and_the_server_learns_a
         await relayed.client.receive_some()
     assert await is_quiet(relayed.server)
     relayed.relay.set_conditions(UNAFFECTED)
-    assert await read_all(relayed.server) == b""
+    assert await read_until_reset(relayed.server) == b""

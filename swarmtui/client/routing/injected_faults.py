@@ -1,0 +1,60 @@
+"""Keeps the reports of the network faults that one client has injected, and warns of what they miss."""
+
+from __future__ import annotations
+
+import time
+import warnings
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+
+import attrs
+
+from swarmtui.client.errors import ClientError, FaultMissedWarning
+from swarmtui.wire.host_calls import FaultReport, GetFaults
+
+
+class InjectedFaults:
+    """`find` asks the host. Nothing is warned of until `warns` is set, because the commands print their own notes."""
+
+    def __init__(self, find: Callable[[GetFaults], Awaitable[Sequence[FaultReport]]]) -> None:
+        self._find = find
+        self._reports: dict[int, FaultReport | None] = {}  # by ID; None until the host has been asked
+        self._warned: set[tuple[int, str]] = set()
+        self.warns = False
+
+    @property
+    def reports(self) -> list[FaultReport]:
+        return [report for report in self._reports.values() if report is not None]
+
+    async def add(self, id: int) -> None:
+        self._reports[id] = None
+        await self.warn_of_misses()
+
+    async def refresh(self, *, scan: bool = False) -> None:
+        """Update the reports of the faults that were active. Raises ClientError."""
+        active = {id: report for id, report in self._reports.items() if report is None or report.ended is None}
+        if not active:
+            return
+        found = {report.id: report for report in await self._find(GetFaults(tuple(active), scan))}
+        for id, known in active.items():
+            if id in found:
+                self._reports[id] = found[id]
+            elif known is not None:  # it ended, and the host was restarted
+                self._reports[id] = attrs.evolve(known, ended=time.time(), connections=known.connections or None)
+
+    async def warn_of_misses(self, *, scan: bool = False, all_end: bool = False) -> None:
+        """Warn once of each miss. With `all_end`, active faults count as ended."""
+        if not self.warns:
+            return
+        with suppress(ClientError):  # the call that this follows has succeeded, and must not seem to have failed
+            await self.refresh(scan=scan)
+        reports = [attrs.evolve(one, ended=time.time()) for one in self.reports] if all_end else self.reports
+        new = [(one, text) for one in reports for text in one.warnings if (one.id, text) not in self._warned]
+        self._warned.update((one.id, text) for one, text in new)
+        for report, text in new:
+            self.warn(f"{report.text}: {text}")
+
+    def warn(self, text: str) -> None:
+
+        if self.warns:
+            warnings.warn(FaultMissedWarning(text), stacklevel=1)

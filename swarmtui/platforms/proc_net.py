@@ -1,0 +1,44 @@
+"""Reads the TCP sockets of a process's network namespace from /proc. Finds none on other systems than Linux."""
+
+from __future__ import annotations
+
+import socket
+import struct
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+from swarmtui.platforms.sock_diag import Address
+
+ESTABLISHED, SYN_SENT, LISTEN = "01", "02", "0A"  # the states, as /proc/net writes them
+LOCAL, REMOTE, STATE, INODE = 1, 2, 3, 9  # the columns
+TABLES = ("tcp", "tcp6")
+_ACTIVE_OPENS = 5  # the column of the "Tcp:" lines in /proc/net/snmp
+
+
+def read_rows(table: str, process: int | str = "self") -> Iterator[list[str]]:
+    with suppress(OSError), open(f"/proc/{process}/net/{table}", encoding="ascii") as lines:
+        next(lines, "")
+        yield from map(str.split, lines)
+
+
+def parse_address(column: str) -> Address:
+    words, _, port = column.partition(":")
+    packed = b"".join(struct.pack("=I", word) for (word,) in struct.iter_unpack(">I", bytes.fromhex(words)))
+    family = socket.AF_INET if len(packed) == 4 else socket.AF_INET6
+    return socket.inet_ntop(family, packed).removeprefix("::ffff:"), int(port, 16)
+
+
+def open_connections(pid: int) -> list[tuple[Address, Address]]:
+    """Return the local and remote address of each connection that is established or being opened. Blocks."""
+    rows = (row for table in TABLES for row in read_rows(table, pid) if row[STATE] in (ESTABLISHED, SYN_SENT))
+    return [(parse_address(row[LOCAL]), parse_address(row[REMOTE])) for row in rows]
+
+
+def count_connects(pid: int) -> int:
+    """Return how often `connect` was called in the namespace, or 0 if it is gone. Much faster than listing sockets."""
+    try:
+        lines = Path(f"/proc/{pid}/net/snmp").read_text(encoding="ascii").splitlines()
+    except OSError:
+        return 0
+    return int([line for line in lines if line.startswith("Tcp:")][-1].split()[_ACTIVE_OPENS])
