@@ -351,6 +351,9 @@ class TaskRunner:
     async def _finish_with_exit(self, ended: Exit) -> None:
         if ended.lost:
             await self._finish(TaskState.FAILED, error=ended.error)
+        elif self._unhealthy:  # even if a rollback has asked it to stop since
+            error = f"{UNHEALTHY}{self._unhealthy}"
+            await self._finish(TaskState.FAILED, exit_code=ended.code, error=error, cause=TaskCause.CHECK_FAILED)
         elif self._should_stop() and (ended.reason or ended.exceeded_limit):
             await self._finish_as_reported(TaskState.SHUTDOWN, ended)
         elif self._should_stop() and self.status.cause == TaskCause.CHECK_FAILED:
@@ -358,9 +361,6 @@ class TaskRunner:
             await self._finish(TaskState.SHUTDOWN, exit_code=ended.code, error=error, cause=TaskCause.CHECK_FAILED)
         elif self._should_stop():
             await self._finish(TaskState.SHUTDOWN, exit_code=ended.code)
-        elif self._unhealthy:
-            error = f"{UNHEALTHY}{self._unhealthy}"
-            await self._finish(TaskState.FAILED, exit_code=ended.code, error=error, cause=TaskCause.CHECK_FAILED)
         else:
             await self._finish_as_reported(TaskState.COMPLETE if ended.code == 0 else TaskState.FAILED, ended)
 

@@ -311,6 +311,8 @@ class Nodes:
         is_off = manager.status.state is NodeState.DOWN or await self._is_off(manager)
         if force and is_off:
             return
+        if any(row.id == manager.id and row.removed for row in (await self._cluster.status()).nodes):
+            return
         command = f"swarmtui node rm --force {manager.name}"
         down = f"; it is down, so you can demote and remove it with: {command}" if is_off else ""
         problem = f"node {manager.name} is a cluster manager and a member of the raft cluster"

@@ -45,6 +45,7 @@ _POWERED_OFF = {
     Power.STOPPED: "stopped",
     Power.PAUSED: "paused",
 }
+_OFF = ("down", "stopped")
 
 
 async def gather_status(cluster: Connections) -> tuple[ClusterStatus, Records | None, HostReport | None]:
@@ -158,12 +159,15 @@ def _build_status(responses: _Responses, objects: Records | None, assessment: Qu
     down = down_nodes(stored.values())
     halted = {id for id, power in powers.items() if power.power is not Power.RUNNING}
     paused = {id for id, power in powers.items() if power.power is Power.PAUSED}
+    leader = next((one for one in responses.reports.values() if one.node_id == assessment.leader), None)
 
     def status_of_node(node: NodeEntry) -> NodeStatus:
         report, power = responses.reports.get(node.name), powers.get(node.id)
-        return _node_status(
+        status = _node_status(
             node, report, _node_state(node.id, report, power, responses, assessment), power, stored.get(node.id)
         )
+        is_outside = leader is not None and node.id not in dict((*leader.voters, *leader.learners))
+        return attrs.evolve(status, removed=is_outside and status.role == "manager" and status.state in _OFF)
 
     return ClusterStatus(
         cluster=manifest.id,

@@ -9,7 +9,7 @@ from typing import Any
 
 _NAME = (
     r"(?:(?<!by)pass|passw(?:or)?d|passphrase|pwd|secret|token|credentials?|(?:[_.-]|api|access|secret|private)key"
-    r"|key_base|masterauth|authorization|auth\.users)"
+    r"|key_base|masterauth|authorization|(?:auth|basic|digest)\.users|[_.-]pw)"
 )
 _VALUE = r"""(?P<value>"[^"]+"|'[^']+'|[^\s"'&;]+)"""
 _IS_NAME = re.compile(rf"{_NAME}$", re.IGNORECASE)

@@ -34,6 +34,7 @@ class NodeStatus:
     disk: str = ""
     why: str = ""  # why the node is not running, according to the host
     pre_vote: bool = False  # the `candidate` only asks whether it would win, and has not raised its term
+    removed: bool = False  # a manager that is off and, as the leader knows, no member of the Raft cluster
 
     @property
     def state_name(self) -> str:

@@ -38,6 +38,10 @@ def parse_constraint(text: str) -> Constraint | None:
     return Constraint(key=key, wanted=wanted, equal=operator == "==")
 
 
+def is_label_key(key: str) -> bool:
+    return any(key.lower().startswith(prefix) and len(key) > len(prefix) for prefix in (NODE_LABELS, ENGINE_LABELS))
+
+
 def meets_placement(node: Node, placement: Placement) -> bool:
     return all(_meets_constraint(node, parse_constraint(text)) for text in placement.constraints)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from swarmtui.objects.constraints import node_attribute
+from swarmtui.objects.constraints import is_label_key, node_attribute
 from swarmtui.objects.records import Task
 from swarmtui.placement.filters import first_failed_filter
 from swarmtui.placement.node_usage import NodeUsage, service_version
@@ -15,7 +15,8 @@ SPREAD_PREFIX = "spread="
 
 def spread_keys(task: Task) -> list[str]:
     """Return the keys to spread over, such as `node.labels.zone`, most important first."""
-    return [preference.removeprefix(SPREAD_PREFIX) for preference in task.spec.placement.preferences]
+    keys = (preference.removeprefix(SPREAD_PREFIX) for preference in task.spec.placement.preferences)
+    return list(filter(is_label_key, keys))  # as in Docker, other keys are ignored
 
 
 def choose_nodes(

@@ -140,6 +140,20 @@ async def test_a_task_that_becomes_unhealthy_is_stopped_and_fails(autojump_clock
     assert harness.reports[-1].healthy_s == 0.0  # Only the first probe passed.
 
 
+async def test_an_unhealthy_task_fails_even_if_a_rollback_stops_it_meanwhile(
+    autojump_clock: trio.testing.MockClock,
+) -> None:
+    harness = RunnerHarness(interval_ns=1_000_000_000, retries=2)
+    harness.executor.probe_failure, harness.executor.ignores_stop = FAILURE, True
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(harness.runner.run)
+        await trio.sleep(10)
+        assert harness.executor.workloads["t1"].actions[-1] == "stop"
+        harness.runner.set_desired_state(TaskState.SHUTDOWN)
+        harness.executor.workloads["t1"].end(Exit(137))
+    assert (harness.state, harness.reports[-1].error) == (TaskState.FAILED, "unhealthy: nothing listens")
+
+
 async def test_how_long_a_task_had_been_healthy_is_known_when_it_ends(autojump_clock: trio.testing.MockClock) -> None:
     harness = RunnerHarness()
     plain = attrs.evolve(harness.task, spec=TaskSpec())

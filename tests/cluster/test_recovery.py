@@ -62,6 +62,10 @@ def test_force_new_cluster_works_twice_and_removed_managers_stay_out(cluster: Re
     assert put(cluster, "red") > first + INDEXES_SKIPPED
     wait_for("the nodes that are left", lambda: {cluster.node(name)["status"] for name in ("n3", "n4")} == {"ready"})
     assert get(cluster) == "red"
+    listed = cluster.run("node", "ls", "--format", "{{.Hostname}}:{{.ManagerStatus}}").stdout
+    assert listed.split() == ["n1:", "n2:", "n3:Leader", "n4:"]
+    cluster.run("node", "rm", "n1", "n2")
+    assert [node["name"] for node in cluster.status()["nodes"]] == ["n3", "n4"]
 
 
 def test_a_backup_becomes_a_new_cluster(cluster: RealCluster, tmp_path_factory: pytest.TempPathFactory):

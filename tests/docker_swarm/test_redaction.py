@@ -37,6 +37,8 @@ TEMPLATES = {
     "curl": container(Healthcheck={"Test": ["CMD", "curl", "-u", f"app:{SECRET}", "localhost"]}),
     "header": container(Healthcheck={"Test": ["CMD", "wget", "--header", f"Authorization: Bearer {SECRET}"]}),
     "label": container(Labels={"traefik.http.middlewares.a.basicauth.users": f"app:$apr1${SECRET}"}),
+    "label of Traefik 1": container(Labels={"traefik.frontend.auth.basic.users": f"app:$apr1${SECRET}"}),
+    "short name in a command": container(Env=[f"SMTP_PW={SECRET}"], Args=["send", f"-W{SECRET}"]),
     "url in a label": container(Labels={"backup.to": f"sftp://app:{SECRET}@host"}),
     "source": container(Mounts=[{"Source": f"//app:{SECRET}@host/share"}]),
     "ceph": volume(o=f"name=app,secret={SECRET}"),

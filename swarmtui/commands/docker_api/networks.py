@@ -21,7 +21,9 @@ from swarmtui.commands.docker_api.fields import NETWORK, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
 from swarmtui.commands.docker_api.reads import filter_objects, find_object, read_tables
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.filters import Match, label_matches
+from swarmtui.docker_swarm.fields import Fields
 from swarmtui.engine.labels import name_with_id
 from swarmtui.engine.networks import network_name, without_empty_values
 from swarmtui.objects.manifest import Manifest
@@ -111,6 +113,8 @@ async def create(context: Context, request: Request) -> Response:
     except Conflict:
         raise ApiError(f"network with name {name} already exists", HTTPStatus.CONFLICT) from None
     warning = f"swarmtui ignores {', '.join(ignored)}" if ignored else ""
+    if "encrypted" in Fields(request.json())["Options"]:  # the docker command drops the warning of this response
+        context.out.show(Note(f"network {name} is not encrypted: its traffic never leaves this machine"))
     return Response({"Id": name, "Warning": warning}, HTTPStatus.CREATED)
 
 

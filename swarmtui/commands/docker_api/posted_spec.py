@@ -13,6 +13,7 @@ from swarmtui.commands.docker_api.messages import ApiError, Json
 from swarmtui.commands.docker_api.networks import Network, find_network
 from swarmtui.commands.docker_api.service_json import LOG_OPTIONS
 from swarmtui.docker_swarm.specs import read_service_spec
+from swarmtui.objects.constraints import is_label_key
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.health import Kind, enabled_health_check
 from swarmtui.objects.manifest import Manifest
@@ -23,7 +24,7 @@ from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import FailureAction, MountType, PublishMode, Runtime
 from swarmtui.objects.templates import check_template
 from swarmtui.project.compose.container_options import check_container_signal
-from swarmtui.project.compose.deploy import check_constraint, check_spread_label
+from swarmtui.project.compose.deploy import check_constraint
 
 RUNTIME_LABEL = "swarmtui.runtime"
 RESTRICTING_FIELDS = ("readonly", "capabilitydrop", "privileges", "readonlyforcerecursive")
@@ -62,6 +63,8 @@ def read_spec(
         program = attrs.evolve(program, command=(), args=program.command + args)
     if any(port.publish_mode is PublishMode.HOST and port.protocol == "tcp" for port in spec.endpoint_spec.ports):
         ignored.append("EndpointSpec.Ports.PublishMode")
+    if not all(map(is_label_key, spec.task_template.placement.preferences)):
+        ignored.append("TaskTemplate.Placement.Preferences that are not node labels")
     if fields.get("EndpointSpec", {}).get("Mode", "vip") not in ("vip", "dnsrr" if is_container else "vip"):
         ignored.append("EndpointSpec.Mode")
     template = attrs.evolve(spec.task_template, container_spec=program, runtime=runtime)
@@ -127,8 +130,6 @@ def check_spec(spec: ServiceSpec, kept_mounts: Sequence[Mount] = ()) -> None:
                 _check_mount(mount, task.is_container)
         for constraint in task.placement.constraints:
             check_constraint(constraint)
-        for preference in task.placement.preferences:
-            check_spread_label(preference)
     except ValueError as error:
         raise ApiError(str(error)) from None
     if not all(0 <= config.max_failure_ratio <= 1 for config in (spec.update_config, spec.rollback_config)):

@@ -11,7 +11,7 @@ from http import HTTPStatus
 import attrs
 
 from swarmtui.client.errors import TRY_LATER, UNKNOWN, Refused
-from swarmtui.commands.docker_api import events, logs, networks, nodes, secrets, services, system, tasks
+from swarmtui.commands.docker_api import events, logs, networks, nodes, secrets, services, swarm, system, tasks
 from swarmtui.commands.docker_api.messages import API_VERSION_MIN, VERSION_PREFIX, ApiError, Request, Response, Stream
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
@@ -37,8 +37,10 @@ ROUTES: dict[str, Handler] = {
     "GET /_ping": system.ping,
     "GET /version": system.get_version,
     "GET /info": system.get_system_info,
-    "GET /swarm": system.inspect_swarm,
-    "GET /swarm/unlockkey": system.get_unlock_key,
+    "GET /swarm": swarm.inspect,
+    "POST /swarm/init": swarm.refuse_init,
+    "POST /swarm/update": swarm.update,
+    "GET /swarm/unlockkey": swarm.get_unlock_key,
     "GET /distribution/.+/json": system.get_image_digest,
     "GET /events": events.stream_events,
     "GET /nodes": nodes.list_all,

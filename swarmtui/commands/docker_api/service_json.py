@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 from swarmtui.commands.docker_api.fields import service_shape, split_known_fields, task_shape
 from swarmtui.commands.docker_api.messages import Json
@@ -15,12 +15,14 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import JobMode, ServiceSpec, TaskSpec
+from swarmtui.objects.states import PublishMode
 
 LOG_OPTIONS = {"Name": "HostConfig.LogConfig.Type", "Options": "HostConfig.LogConfig.Config"}
 
 
 def service_json(service: Service, manifest: Manifest) -> Json:
     shown = {**versioned_json(service), "Spec": spec_json(service.spec, manifest)}
+    _show_as_ingress(shown["Endpoint"]["Ports"])
     if service.previous_spec is not None:
         shown["PreviousSpec"] = spec_json(service.previous_spec, manifest)
     if service.is_job:
@@ -51,9 +53,17 @@ def task_counts_json(service: Service, tasks: Sequence[Task], down_nodes: Collec
 
 def spec_json(spec: ServiceSpec, manifest: Manifest) -> Json:
     shown = {**service_spec_json(spec), "TaskTemplate": template_json(spec.task_template, manifest)}
+    _show_as_ingress(shown["EndpointSpec"]["Ports"])
     if isinstance(spec.mode, JobMode):
         del shown["UpdateConfig"], shown["RollbackConfig"]
     return split_known_fields(shown, service_shape(spec.task_template.is_container))[0]
+
+
+def _show_as_ingress(ports: Iterable[Json]) -> None:
+    """Hide that the engine publishes UDP ports, or the docker command would neither list nor remove them."""
+    for port in ports:
+        if "HostIp" not in port:
+            port["PublishMode"] = PublishMode.INGRESS.value
 
 
 def template_json(task: TaskSpec, manifest: Manifest) -> Json:

@@ -1,4 +1,4 @@
-"""Answers `docker version` and `docker info`, and describes the swarm."""
+"""Answers `docker version` and `docker info`."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import platform
 from swarmtui.client.errors import NoQuorum
 from swarmtui.commands.docker_api.messages import API_VERSION, API_VERSION_MIN, Json, Request, Response
 from swarmtui.commands.docker_api.nodes import node_ip_address
-from swarmtui.commands.docker_api.reads import read_tables, versioned_json
+from swarmtui.commands.docker_api.swarm import swarm_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.inspect_json import format_api_time
 from swarmtui.commands.query.listings import manager_status
@@ -16,8 +16,6 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.objects.states import NodeRole
 from swarmtui.util.natural_order import natural_sort_key
 from swarmtui.version import __version__
-
-NO_JOIN_TOKEN = "(none; use swarmtui swarm join)"  # `docker swarm join-token` prints it
 
 
 async def ping(context: Context, request: Request) -> Response:
@@ -63,24 +61,14 @@ async def get_system_info(context: Context, request: Request) -> Response:
     )
 
 
-async def inspect_swarm(context: Context, request: Request) -> Response:
-    """Describe the swarm. Clients use this request to check that they are connected to a manager."""
-    cluster = (await read_tables(context, "cluster")).clusters[0]
-    return Response(versioned_json(cluster) | {"JoinTokens": dict.fromkeys(("Worker", "Manager"), NO_JOIN_TOKEN)})
-
-
-async def get_unlock_key(context: Context, request: Request) -> Response:
-    """Return an empty key, as Docker does for a swarm that is not locked."""
-    return Response({"UnlockKey": ""})
-
-
 async def _swarm_info(context: Context) -> Json:
     """Return the `Swarm` part of `docker info`, even without a quorum.
 
     The first reachable manager by name is reported as the local node, so that `self` is the same in every command.
     """
     tables, status = await fetch(context, "node", "cluster"), await context.cluster.status()
-    managers = [node for node in tables.nodes if node.role is NodeRole.MANAGER]
+    removed = {node.id for node in status.nodes if node.removed}
+    managers = [node for node in tables.nodes if node.role is NodeRole.MANAGER and node.id not in removed]
     own = min(managers, key=lambda node: (manager_status(node, status) == "Unreachable", natural_sort_key(node.name)))
     quorum = status.quorum
     trouble = NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
@@ -93,5 +81,5 @@ async def _swarm_info(context: Context) -> Json:
         "RemoteManagers": [{"NodeID": node.id, "Addr": node.status.address} for node in managers],
         "Nodes": len(tables.nodes),
         "Managers": len(managers),
-        "Cluster": versioned_json(tables.clusters[0]),
+        "Cluster": swarm_json(tables.clusters[0]),
     }

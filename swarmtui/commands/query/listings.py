@@ -97,9 +97,9 @@ def node_listing(
 
 
 def manager_status(node: Node, status: ClusterStatus) -> str:
-    """Return Leader, Reachable, Unreachable or Unknown for a manager, and "" for a worker."""
+    """Return Leader, Reachable, Unreachable or Unknown for a manager, and "" for a worker or a removed manager."""
     seen = next((entry for entry in status.nodes if entry.id == node.id), None)
-    if seen is None or seen.role != "manager":
+    if seen is None or seen.role != "manager" or seen.removed:
         return ""
     if seen.name == status.leader:
         return "Leader"

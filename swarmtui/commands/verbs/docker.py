@@ -7,7 +7,7 @@ import signal
 import trio
 
 from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag
-from swarmtui.commands.framework.errors import FailedWith, WrongUsage
+from swarmtui.commands.framework.errors import CommandFailed, FailedWith, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.identifiers import new_id
 
@@ -20,6 +20,11 @@ async def run_docker(context: Context, arguments: Arguments) -> None:
     words = arguments.get_texts("args")
     if bool(words) == arguments.get_flag("serve"):
         raise WrongUsage("expected either a docker command or --serve, for example: swarmtui docker node ls")
+    if words[:2] == ("swarm", "join-token") and "--help" not in words:
+        # The docker command would succeed, and print a command that cannot run.
+        from swarmtui.commands.docker_api.swarm import NO_JOIN_TOKENS
+
+        raise CommandFailed(NO_JOIN_TOKENS)
     context.cluster.check_runs()
     await (_run_docker_cli(context, words) if words else _serve(context))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from swarmtui.objects.constraints import parse_constraint
+from swarmtui.objects.constraints import is_label_key, parse_constraint
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import REPLICAS_MAX, Placement, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
@@ -20,7 +20,6 @@ _RESTARTS = {
 }
 
 _CONSTRAINT_KEYS = ("node.id", "node.hostname", "node.ip", "node.role", "node.platform.os", "node.platform.arch")
-_LABEL_KEYS = ("node.labels.", "engine.labels.")
 
 
 def read_restart_policy(service: Table, deploy: Table) -> RestartPolicy:
@@ -77,7 +76,7 @@ def check_constraint(text: str) -> str:
     if constraint is None or not constraint.wanted:
         raise ValueError(f'invalid constraint {text!r}: expected == or !=, as in "node.labels.zone != c"')
     key = constraint.key
-    if key.lower() not in _CONSTRAINT_KEYS and not _is_label_key(key.lower()):
+    if key.lower() not in _CONSTRAINT_KEYS and not is_label_key(key):
         hint = typo_hint(key, [*_CONSTRAINT_KEYS, "node.labels.NAME"])
         raise ValueError(f"invalid constraint {text!r}: unknown key {key!r}; {hint}")
     if key.lower() == "node.role" and constraint.wanted.lower() not in ("manager", "worker"):
@@ -85,13 +84,9 @@ def check_constraint(text: str) -> str:
     return f"{key} {'==' if constraint.equal else '!='} {constraint.wanted}"
 
 
-def _is_label_key(key: str) -> bool:
-    return any(key.startswith(prefix) and len(key) > len(prefix) for prefix in _LABEL_KEYS)
-
-
 def check_spread_label(text: str) -> str:
     """Validate the label of a placement preference, such as `node.labels.zone`."""
-    if not _is_label_key(text):
+    if not is_label_key(text):
         raise ValueError(f'cannot spread over {text!r}: expected a node label such as "node.labels.zone"')
     return text
 

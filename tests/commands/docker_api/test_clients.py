@@ -304,3 +304,58 @@ def test_a_stack_deploy_shows_the_warning_that_the_docker_command_drops(api):
     done = api.cluster.run("docker", "stack", "deploy", "-c", str(file), "dotted")
     assert (done.stdout + done.stderr).count("would refuse this service: invalid service name 'dotted_a.b'") == 1
     api.docker("stack", "rm", "dotted")
+
+
+def test_the_task_history_limit_can_be_changed(api):
+    def task_count():
+        return len(api.docker("service", "ps", "--quiet", "history").split())
+
+    api.docker(*PROCESS, "--name", "history", "--update-monitor", "100ms", "app:1", "sleep", "1000")
+    api.docker("service", "update", "--force", "history")
+    assert task_count() == 2
+    api.docker("swarm", "update", "--task-history-limit", "1")
+    assert "Task History Retention Limit: 1" in api.docker("info")
+    wait_for("the old task to be deleted", lambda: task_count() == 1)
+    api.sdk.api.update_swarm(api.sdk.swarm.version, api.sdk.api.create_swarm_spec(task_history_retention_limit=5))
+    assert api.sdk.swarm.attrs["Spec"]["Orchestration"] == {"TaskHistoryRetentionLimit": 5}
+    api.docker("service", "rm", "history")
+
+
+@pytest.mark.parametrize(
+    ("words", "reason"),
+    [
+        ("update --autolock --task-history-limit 2", "autolock is not supported"),
+        ("update --dispatcher-heartbeat 9s", "changing Dispatcher.HeartbeatPeriod is not supported"),
+        ("init --autolock", "autolock is not supported"),
+        ("init", "already a swarm"),
+        ("ca --rotate", "cannot rotate or configure a cluster's certificate authority"),
+        ("join-token --rotate worker", "has no join tokens"),
+    ],
+)
+def test_the_other_settings_of_the_swarm_are_refused_with_their_own_reason(api, words, reason):
+    assert reason in api.docker("swarm", *words.split(), expect=1)
+    assert api.sdk.swarm.attrs["Spec"]["Orchestration"] == {"TaskHistoryRetentionLimit": 5}
+
+
+def test_a_join_token_is_refused_instead_of_printing_a_command_that_cannot_run(api):
+    assert "has no join tokens" in api.cluster.run("docker", "swarm", "join-token", "worker", expect=1).stderr
+
+
+def test_info_has_the_lifetime_of_a_certificate(api):
+    assert "Expiry Duration: 3 months" in api.docker("info")
+
+
+def test_a_udp_port_is_listed_and_can_be_removed(api):
+    port = f"{free_port()}:53/udp"
+    api.docker("service", "create", "--detach", "--name", "dns", "--replicas", "0", "--publish", port, "app:1")
+    listed = api.docker("service", "ls", "--filter", "name=dns", "--format", "{{.Ports}}")
+    assert listed == f"*:{port.replace(':', '->')}"
+    api.docker("service", "update", "--detach", "--publish-rm", port, "dns")
+    assert api.stored("dns").spec.endpoint_spec.ports == ()
+    api.docker("service", "rm", "dns")
+
+
+def test_the_user_is_told_that_a_network_is_not_encrypted(api):
+    done = api.cluster.run("docker", "network", "create", "--driver", "overlay", "--opt", "encrypted", "plain")
+    assert "network plain is not encrypted" in done.stderr
+    api.docker("network", "rm", "plain")

@@ -103,3 +103,9 @@ def test_only_unknown_fields_that_are_set_are_reported():
 def test_an_update_applies_only_real_differences(before, posted, after):
     stored = read(body(**before))
     assert patch_spec(stored, read(spec_json(stored, MANIFEST)), read(body(**posted))) == read(body(**after))
+
+
+def test_a_spread_over_something_that_is_no_label_is_accepted_and_reported():
+    posted = body({"Placement": {"Preferences": [{"Spread": {"SpreadDescriptor": "zone"}}]}})
+    assert read(posted).task_template.placement.preferences == ("zone",)
+    assert "not node labels" in read_spec(posted, Runtime.CONTAINER, NETWORKS, MANIFEST)[1][0]

@@ -1,0 +1,88 @@
+"""Answers `docker swarm`. Of the swarm's settings, only the task history limit can be changed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from http import HTTPStatus
+
+import attrs
+
+from swarmtui.commands.docker_api.fields import INTEGER, split_known_fields
+from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
+from swarmtui.commands.docker_api.reads import check_version, read_tables, versioned_json
+from swarmtui.commands.framework.command import Context
+from swarmtui.docker_swarm.fields import Fields
+from swarmtui.objects.operations import Transaction, Update
+from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.objects.records import Cluster
+from swarmtui.wire.authority import CERTIFICATE_VALIDITY_DAYS
+
+HISTORY_LIMIT = "Orchestration.TaskHistoryRetentionLimit"
+DAY_NS = 24 * 3600 * SECOND_NS
+
+NO_JOIN_TOKEN = "(none; use swarmtui swarm join)"  # `docker swarm join-token` prints it
+NO_JOIN_TOKENS = "a swarmtui cluster has no join tokens, because its nodes are on this machine; use swarmtui swarm join"
+NO_AUTOLOCK = "autolock is not supported by swarmtui; the managers' keys are protected only by their files' permissions"
+NO_CA_CHANGE = "swarmtui cannot rotate or configure a cluster's certificate authority"
+
+_REFUSED_FLAGS = {
+    "rotateWorkerToken": NO_JOIN_TOKENS,
+    "rotateManagerToken": NO_JOIN_TOKENS,
+    "rotateManagerUnlockKey": NO_AUTOLOCK,
+}
+_REFUSED_SECTIONS = {"encryptionconfig": NO_AUTOLOCK, "caconfig": NO_CA_CHANGE}
+
+
+def swarm_json(cluster: Cluster) -> Json:
+    shown = versioned_json(cluster)
+    shown["Spec"]["CAConfig"] = {"NodeCertExpiry": CERTIFICATE_VALIDITY_DAYS * DAY_NS}
+    return shown
+
+
+async def inspect(context: Context, request: Request) -> Response:
+    """Describe the swarm. Clients use this request to check that they are connected to a manager."""
+    cluster = (await read_tables(context, "cluster")).clusters[0]
+    return Response(swarm_json(cluster) | {"JoinTokens": dict.fromkeys(("Worker", "Manager"), NO_JOIN_TOKEN)})
+
+
+async def get_unlock_key(context: Context, request: Request) -> Response:
+    """Return an empty key, as Docker does for a swarm that is not locked."""
+    return Response({"UnlockKey": ""})
+
+
+async def refuse_init(context: Context, request: Request) -> Response:
+    is_locked = Fields(request.json()).get("AutoLockManagers", False)
+    exists = "swarm init is not supported by swarmtui; this cluster is already a swarm, and swarmtui up creates one"
+    raise ApiError(NO_AUTOLOCK if is_locked else exists, HTTPStatus.NOT_IMPLEMENTED)
+
+
+async def update(context: Context, request: Request) -> Response:
+    cluster = (await read_tables(context, "cluster")).clusters[0]
+    check_version(request, cluster)
+    if (changed := _with_posted_settings(cluster, request)) != cluster:
+        await context.cluster.transact(Transaction((Update(changed, cluster.version),)))
+    return Response()
+
+
+def _with_posted_settings(cluster: Cluster, request: Request) -> Cluster:
+    """Apply the posted spec, or raise ApiError if it changes a setting that is fixed."""
+    posted = request.json()
+    refusals = [reason for flag, reason in _REFUSED_FLAGS.items() if request.get_flag(flag)]
+    for path in _changed_paths(posted, Fields(swarm_json(cluster)["Spec"])):
+        if path.lower() != HISTORY_LIMIT.lower():
+            fixed = f"changing {path} is not supported by swarmtui; only the task history limit can be changed"
+            refusals.append(_REFUSED_SECTIONS.get(path.partition(".")[0].lower(), fixed))
+    if refusals:
+        raise ApiError(refusals[0], HTTPStatus.NOT_IMPLEMENTED)
+    known = Fields(split_known_fields(posted, {"Orchestration": {"TaskHistoryRetentionLimit": INTEGER}})[0])
+    limit = known["Orchestration"].get("TaskHistoryRetentionLimit", cluster.task_history_limit)
+    return attrs.evolve(cluster, task_history_limit=limit)
+
+
+def _changed_paths(posted: Json, served: Fields) -> Iterator[str]:
+    """Yield the paths of the fields that are set and differ. Clients send the other fields empty or not at all."""
+    for name, value in posted.items():
+        if isinstance(value, dict):
+            yield from (f"{name}.{path}" for path in _changed_paths(value, served[name]))
+        elif value and value != served.raw_value(name):
+            yield name
