@@ -9,6 +9,8 @@
         cluster.host.link("web", "db", cut=True)
 
 These names are imported when they are first used, so that `import swarmtui` costs nothing.
+
+PYTEST_DONT_REWRITE: pytest would otherwise warn, because of the plugin, if a program imports this package before it.
 """
 
 from __future__ import annotations

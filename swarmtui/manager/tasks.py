@@ -47,8 +47,8 @@ def ended_by_itself(task: Task) -> bool:
 
 
 def consecutive_failures(task: Task) -> int:
-    """Count the slot's consecutive failures, including this task's."""
-    return 1 if task.status.healthy_s >= FAILURE_RESET_S else task.failures + 1
+    """Count the slot's consecutive failures, including this task's. A kill by the user begins a new count."""
+    return 1 if task.status.healthy_s >= FAILURE_RESET_S or task.status.ended_by_user else task.failures + 1
 
 
 def was_assigned(task: Task) -> bool:

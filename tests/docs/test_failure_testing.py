@@ -1,4 +1,7 @@
-"""The examples of "Test your application against failures" and of the README pass, with the real servers."""
+"""The examples of "Test your application against failures" and of the README pass, with the real servers.
+
+Each fails once its application has lost its timeout or retry.
+"""
 
 from __future__ import annotations
 
@@ -16,10 +19,21 @@ ROOT = Path(__file__).parents[2]
 GUIDE = ROOT / "docs/guides/failure-testing.md"
 FILE = re.compile(r"^```\w+\n# ([\w.]+)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 WEB_APP = "A web app loses its Redis"
+DATABASE = "Your code loses its database"
+ETCD = "etcd elects a new leader"
+SENTINEL = "Redis Sentinel loses an acknowledged write"
 NEEDS = {
+    DATABASE: (("postgres", "initdb", "pg_isready"), ("psycopg", "psycopg_pool")),
     WEB_APP: (("redis-server",), ("flask", "redis")),
-    "etcd elects a new leader": (("etcd", "etcdctl"), ()),
-    "Redis Sentinel loses an acknowledged write": (("redis-server",), ("redis",)),
+    ETCD: (("etcd", "etcdctl"), ()),
+    SENTINEL: (("redis-server",), ("redis",)),
+}
+# What the application has, what the guide tells the reader to write instead, and the errors of the tests that then fail
+WEAKENED = {
+    DATABASE: ("ATTEMPTS = 3", "ATTEMPTS = 1", ["psycopg.OperationalError"] * 2),
+    WEB_APP: ("socket_timeout=1", "socket_timeout=None", ["TimeoutError"] * 2),
+    ETCD: ("ATTEMPTS = 30", "ATTEMPTS = 1", ["assert False"]),
+    SENTINEL: ("timeout=500", "timeout=0", ["redis.exceptions.TimeoutError"]),
 }
 
 
@@ -30,24 +44,45 @@ def projects(page: Path) -> dict[str, dict[str, str]]:
 
 
 def test_every_example_of_the_guide_is_run() -> None:
-    assert projects(GUIDE).keys() == NEEDS.keys()
+    assert projects(GUIDE).keys() == NEEDS.keys() == WEAKENED.keys()
+    for title, (original, weakened, _) in WEAKENED.items():
+        assert projects(GUIDE)[title]["app.py"].count(original) == 1
+        assert f"Set `{weakened}`" in GUIDE.read_text()
     assert sum(map(len, projects(GUIDE).values())) == GUIDE.read_text().count("```") / 2
+
+
+def run_example(title: str, directory: Path, original: str = "", replacement: str = "") -> tuple[int, str]:
+    need(*NEEDS[title])
+    files = projects(GUIDE)[title]
+    files["app.py"] = files["app.py"].replace(original, replacement)
+    if title == WEB_APP:  # the README's test is for the same project
+        (files["test_readme.py"],) = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
+    files["pytest.ini"] = "[pytest]\nswarmtui_accept_ports = 6379 7101 7102 7103"  # whatever runs on this machine
+    for name, text in files.items():
+        (directory / name).write_text(text)
+    path = os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"]))  # as in an activated environment
+    environment = {**os.environ, "PATH": path, "PYTHONPATH": str(ROOT), "COLUMNS": "300"}
+    command = [sys.executable, "-m", "pytest", "-q", "--tb=short"]
+    done = subprocess.run(
+        command, cwd=directory, env=environment, capture_output=True, text=True, timeout=110, check=False
+    )
+    return done.returncode, done.stdout + done.stderr
 
 
 @pytest.mark.slow
 @pytest.mark.cluster
 @pytest.mark.parametrize("title", NEEDS)
 def test_the_example_passes(title: str, tmp_path: Path) -> None:
-    need(*NEEDS[title])
-    files = projects(GUIDE)[title]
-    if title == WEB_APP:  # the README's test is for the same project
-        (files["test_readme.py"],) = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
-    for name, text in files.items():
-        (tmp_path / name).write_text(text)
-    path = os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"]))  # as in an activated environment
-    environment = {**os.environ, "PATH": path, "PYTHONPATH": str(ROOT)}
-    command = [sys.executable, "-m", "pytest", "-q", "--tb=short"]
-    done = subprocess.run(
-        command, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=110, check=False
-    )
-    assert done.returncode == 0, done.stdout + done.stderr
+    code, output = run_example(title, tmp_path)
+    assert code == 0, output
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
+@pytest.mark.parametrize("title", NEEDS)
+def test_the_example_fails_without_its_timeout_or_retry(title: str, tmp_path: Path) -> None:
+    original, weakened, errors = WEAKENED[title]
+    code, output = run_example(title, tmp_path, original, weakened)
+    failures = re.findall(r"^(?:FAILED|ERROR) \S+ - (.*)", output, re.MULTILINE)
+    assert (code, len(failures)) == (1, len(errors)), output
+    assert all(error in failure for error, failure in zip(errors, failures, strict=True)), output

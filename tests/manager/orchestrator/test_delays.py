@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import itertools
 
+import attrs
 import pytest
 
+from swarmtui.manager.tasks import consecutive_failures
 from swarmtui.objects.specs import RestartPolicy
 from tests.manager.minicluster import MiniCluster, Program
 
@@ -35,6 +37,15 @@ def test_the_default_delay_doubles_up_to_its_maximum() -> None:
     assert len(delays(cluster)) >= 6
     times = [task.created_at for task in cluster.tasks()]
     assert max(after - before for before, after in itertools.pairwise(times)) == pytest.approx(30.5, abs=0.2)
+
+
+def test_a_kill_by_the_user_does_not_lengthen_the_delay() -> None:
+    cluster = crashing(restart_delay_max_s=30.0)
+    cluster.run(20.0)
+    crashed = max((task for task in cluster.tasks() if task.status.state.is_terminal), key=lambda task: task.failures)
+    killed = attrs.evolve(crashed, status=attrs.evolve(crashed.status, ended_by_user=True))
+    assert consecutive_failures(crashed) > 1
+    assert consecutive_failures(killed) == 1
 
 
 def test_a_configured_delay_does_not_grow() -> None:

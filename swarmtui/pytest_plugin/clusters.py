@@ -1,0 +1,78 @@
+"""Starts the cluster that the tests of one pytest process share, and replaces it when a test cannot use it."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+import attrs
+
+from swarmtui.client import BlockingCluster, OldPortWarning, StartFailed, start
+from swarmtui.client.temporary import TemporaryConnection
+from swarmtui.pytest_plugin.reset import Resetter
+
+
+@attrs.frozen(kw_only=True)
+class Settings:
+    directory: Path  # pytest's root directory, because a test may change the current one
+    files: Sequence[str] = ()
+    accepted_ports: frozenset[int] = frozenset()
+    is_worker: bool = False  # whether other processes run tests of the same project
+
+
+@attrs.frozen
+class Running:
+    cluster: BlockingCluster
+    resetter: Resetter
+    is_shared: bool  # whether later tests may use it
+
+
+class Clusters:
+    """Runs at most one cluster at a time, because two might need the same fixed port or data directory."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._variables = dict(os.environ)
+        self._stack = ExitStack()
+        self._running: Running | None = None
+        self._start_error = ""
+
+    def shared(self) -> Running:
+        """Return the shared cluster, and start it if necessary. Raises StartFailed."""
+        if self._start_error:  # each further attempt could take as long as the start's timeout
+            raise StartFailed(self._start_error)
+        if self._running is not None and self._running.resetter.try_reset():
+            return self._running
+        try:
+            return self._start((), {}, is_shared=True)
+        except StartFailed as error:
+            self._start_error = str(error)
+            raise
+
+    def fresh(self, files: Sequence[Path | str], options: Mapping[str, Any]) -> Running:
+        """Start a cluster for one test. Raises StartFailed, or TypeError for an option that `start` lacks."""
+        return self._start(files, options, is_shared=False)
+
+    def remove(self) -> None:
+        self._running = None
+        self._stack.close()
+
+    def _start(self, files: Sequence[Path | str], options: Mapping[str, Any], *, is_shared: bool) -> Running:
+        connection = start(*(files or self._settings.files), **{"build": True, **options})
+        assert isinstance(connection, TemporaryConnection)
+        connection.directory, connection.inherited = self._settings.directory, self._variables
+        connection.warn = self._refuse_old_port
+        self.remove()
+        cluster = self._stack.enter_context(connection)
+        others_wait = self._settings.is_worker and bool(connection.fixed_ports)
+        self._running = Running(cluster, Resetter(cluster), is_shared and not others_wait)
+        return self._running
+
+    def _refuse_old_port(self, warning: OldPortWarning) -> None:
+        """Raising here ends the start before any task runs."""
+        if warning.port not in self._settings.accepted_ports:
+            advice = f"if no service uses that port, add {warning.port} to swarmtui_accept_ports in pytest's settings"
+            raise StartFailed(f"{warning}; {advice}")

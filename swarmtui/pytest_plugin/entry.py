@@ -1,0 +1,43 @@
+"""What pytest loads wherever swarmtui is installed. So it imports only pytest, and needs no recent version of it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+import pytest
+
+if TYPE_CHECKING:
+    from swarmtui.client import BlockingCluster
+    from swarmtui.pytest_plugin.hooks import Hooks
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addini("swarmtui_files", "the project's files, relative to the root directory", type="args")
+    parser.addini("swarmtui_accept_ports", "replaced ports on which another program may listen", type="args")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line(
+        "markers",
+        "swarmtui_fresh(*files, **options): give the test a new cluster; takes the arguments of swarmtui.start",
+    )
+
+
+@pytest.fixture(scope="session")
+def _swarmtui_hooks(pytestconfig: pytest.Config) -> Iterator[Hooks]:
+    """This runs before any test's own fixtures, so the variables that those set do not reach the shared cluster."""
+    from swarmtui.pytest_plugin.hooks import Hooks
+
+    hooks = Hooks(pytestconfig)
+    pytestconfig.pluginmanager.register(hooks)
+    yield hooks
+    pytestconfig.pluginmanager.unregister(hooks)
+    hooks.close()
+
+
+@pytest.fixture
+def swarmtui_cluster(request: pytest.FixtureRequest, _swarmtui_hooks: Hooks) -> Iterator[BlockingCluster]:
+    """The project's temporary cluster, healthy and without faults. Tests share it, and the data in its services."""
+    yield _swarmtui_hooks.begin_test(request.node)
+    _swarmtui_hooks.end_test()

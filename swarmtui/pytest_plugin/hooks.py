@@ -1,0 +1,101 @@
+"""Follows each test that uses the fixture: fails it if a fault missed, extends its report, and resets the cluster."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Generator
+
+import attrs
+import pytest
+
+from swarmtui.client import BlockingCluster, ClientError, StartFailed
+from swarmtui.pytest_plugin.clusters import Clusters, Running, Settings
+from swarmtui.pytest_plugin.report import describe_misses, report_sections
+from swarmtui.pytest_plugin.reset import heal_quietly
+
+
+@attrs.define
+class _Test:
+    running: Running
+    began: float
+    earlier_faults: int
+    is_reset: bool = False
+    reset_error: str = ""
+
+
+class Hooks:
+    """Registered when a test first asks for the fixture, so that other runs are not affected."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self._clusters = Clusters(_read_settings(config))
+        self._test: _Test | None = None
+
+    def begin_test(self, item: pytest.Item) -> BlockingCluster:
+        marker = item.get_closest_marker("swarmtui_fresh")
+        try:
+            running = self._clusters.fresh(marker.args, marker.kwargs) if marker else self._clusters.shared()
+        except StartFailed as error:
+            raise pytest.fail.Exception(f"the cluster did not start: {error}", pytrace=False) from None
+        self._test = _Test(running, time.time(), len(running.cluster.host.faults()))
+        return running.cluster
+
+    def end_test(self) -> None:
+        test, self._test = self._test, None
+        assert test is not None
+        if not (test.is_reset and test.running.is_shared):
+            self._clusters.remove()
+        if test.reset_error and test.running.is_shared:
+            pytest.fail(f"the cluster did not recover from this test: {test.reset_error}", pytrace=False)
+
+    def close(self) -> None:
+        self._clusters.remove()
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_call(self) -> Generator[None, object, object]:
+        result = yield
+        if self._test is not None and (misses := _find_misses(self._test)):
+            pytest.fail("\n".join(["a fault missed, so the test may have passed without it:", *misses]), pytrace=False)
+        return result
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+        report = yield
+        if report.failed and (test := self._test) is not None:
+            report.sections.extend(report_sections(test.running.cluster, test.began, test.earlier_faults))
+        return report
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_teardown(self) -> Generator[None, object, object]:
+        """Reset before the test's other fixtures end, because they may need the services to clean up."""
+        try:
+            if (test := self._test) is not None:
+                _reset(test)
+        finally:
+            result = yield
+        return result
+
+
+def _find_misses(test: _Test) -> list[str]:
+    host = test.running.cluster.host
+    if any(fault.ended is None for fault in host.faults()):  # only one that has ended is known to have affected nothing
+        heal_quietly(test.running.cluster)
+    return describe_misses(host.faults()[test.earlier_faults :])
+
+
+def _reset(test: _Test) -> None:
+    try:
+        test.is_reset = test.running.resetter.reset()
+    except ClientError as error:
+        test.reset_error = str(error)
+
+
+def _read_settings(config: pytest.Config) -> Settings:
+    ports = [str(port) for port in config.getini("swarmtui_accept_ports")]
+    if wrong := [port for port in ports if not port.isdecimal()]:
+        pytest.fail(f"swarmtui_accept_ports must list port numbers, not {wrong[0]!r}", pytrace=False)
+    return Settings(
+        directory=config.rootpath,
+        files=config.getini("swarmtui_files"),
+        accepted_ports=frozenset(map(int, ports)),
+        is_worker=hasattr(config, "workerinput"),  # set by pytest-xdist
+    )

@@ -1,0 +1,67 @@
+"""Describes a failed test's faults and the services' output. Times are in seconds since the test got the cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+
+from swarmtui.client import BlockingCluster, ClientError
+from swarmtui.commands.framework.docker_text import counted
+from swarmtui.pytest_plugin.reset import HOST_TIMEOUT_S
+from swarmtui.wire.host_calls import FaultReport, Power
+
+OUTPUT_LINES_MAX = 200  # per task
+
+
+def describe_misses(faults: Sequence[FaultReport]) -> list[str]:
+    return [f"{fault.text}: {warning}" for fault in faults for warning in fault.warnings]
+
+
+def report_sections(cluster: BlockingCluster, began: float, earlier_faults: int) -> Iterator[tuple[str, str]]:
+    """Yield titles and texts. `earlier_faults` is the number of network faults that earlier tests injected."""
+    for title, lines in (
+        ("swarmtui faults", _fault_lines(cluster, began, earlier_faults)),
+        ("swarmtui output", _output_lines(cluster, began)),
+    ):
+        found: list[str] = []
+        try:
+            found.extend(lines)
+        except ClientError as error:  # must not hide the test's own failure
+            found.append(f"cannot be read: {error.problem}")
+        if found:
+            yield title, "\n".join(found)
+
+
+def _fault_lines(cluster: BlockingCluster, began: float, earlier_faults: int) -> Iterator[str]:
+    events = [event for event in cluster.events(since=began, follow=False) if event.kind == "fault"]
+    yield from (f"{event.time - began:7.3f} s  {event.text}" for event in events)
+    faults = cluster.host.faults()[earlier_faults:]
+    yield from (f"{one.text}: affected {counted(one.connections, 'connection')}" for one in faults if one.connections)
+    yield from describe_misses(faults)
+
+
+def _output_lines(cluster: BlockingCluster, began: float) -> Iterator[str]:
+    _wake_nodes(cluster)
+    lines: list[tuple[float, str, str]] = []
+    for task in cluster.tasks.list():
+        if not task.node_id:
+            continue
+        try:
+            own = [one.line for one in cluster.tasks.output(task.id, tail=OUTPUT_LINES_MAX + 1, since=began)]
+        except ClientError as error:
+            lines.append((began, task.name, f"(its output cannot be read: {error.problem})"))
+            continue
+        if len(own) > OUTPUT_LINES_MAX:
+            lines.append((own.pop(0).time, task.name, "(earlier lines are left out)"))
+        lines += [(line.time, task.name, line.text) for line in own]
+    width = max((len(name) for _, name, _ in lines), default=0)
+    for at, name, text in sorted(lines, key=lambda line: line[0]):
+        yield f"{at - began:7.3f} s  {name:{width}} | {text}"
+
+
+def _wake_nodes(cluster: BlockingCluster) -> None:
+    """A task's output is read through its node. Other faults stay in force, for `--pdb`."""
+    for node in cluster.host.report(HOST_TIMEOUT_S).nodes:
+        if node.power is not Power.RUNNING:
+            with suppress(ClientError):
+                cluster.host.power(node.name, "resume" if node.power is Power.PAUSED else "start")

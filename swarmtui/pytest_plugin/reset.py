@@ -1,0 +1,138 @@
+"""Undoes what a test did to a cluster: ends its faults, starts what it killed or stopped, and waits for health."""
+
+from __future__ import annotations
+
+import time
+import warnings
+from collections import Counter
+from collections.abc import Sequence
+from contextlib import suppress
+
+import attrs
+
+from swarmtui.client import BlockingCluster, ClientError, Consistency, FaultMissedWarning, NoCluster, NoHost
+from swarmtui.client.waiting import POLL_INTERVAL_S
+from swarmtui.health.convergence import compute_convergence
+from swarmtui.objects.health import enabled_health_check, is_paused, is_unhealthy
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.wire.host_calls import Power
+
+RESET_TIMEOUT_S = 60.0
+ROUND_S = 1.0  # between looks for what else needs a start; a node reports its lost tasks only when it is back
+STARTS_MAX = 3  # of one service in one reset
+HOST_TIMEOUT_S = 10.0
+
+
+@attrs.frozen
+class State:
+    services: Sequence[Service] = ()
+    tasks: Sequence[Task] = ()
+    nodes: Sequence[Node] = ()
+    node_pids: frozenset[int] = frozenset()
+    open_ports: frozenset[int] = frozenset()
+
+    @property
+    def specs(self) -> object:
+        """What a reset does not restore."""
+        return {one.id: _without_restarts(one.spec) for one in self.services}, {one.id: one.spec for one in self.nodes}
+
+    def can_replace(self, initial: State) -> bool:
+        """Whether another test may begin in this healthy state. After a node's restart, the records may be outdated."""
+        stopped, stopped_at_first = ({one.id for one in state.services if one.stopped} for state in (self, initial))
+        return (self.specs, stopped, self.node_pids) == (initial.specs, stopped_at_first, initial.node_pids)
+
+    @property
+    def condition(self) -> object:
+        """If this is the same as in a healthy state, the cluster is still healthy."""
+        tasks = {one.id: (one.status.state, one.desired_state, is_paused(one), is_unhealthy(one)) for one in self.tasks}
+        services = {one.id: (one.spec_version, one.run_state, one.revived) for one in self.services}
+        return tasks, services, {node.id: node.status.state for node in self.nodes}, self.node_pids, self.open_ports
+
+
+def _without_restarts(spec: ServiceSpec) -> ServiceSpec:
+    return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, force_update=0))
+
+
+def services_to_start(initial: State, now: State) -> list[str]:
+    """Return the services that were meant to run at first, and that will not run again by themselves."""
+    wanted = {service.id for service in initial.services if not service.stopped}
+    return [service.name for service in now.services if service.id in wanted and _is_down(service, now)]
+
+
+def _is_down(service: Service, state: State) -> bool:
+    if service.stopped or service.schedule:
+        return service.stopped
+    tasks = [task for task in state.tasks if task.service_id == service.id]
+    convergence = compute_convergence(service, tasks, state.nodes)
+    if convergence.failures or service.is_job or not convergence.ended:
+        return bool(convergence.failures)
+    # It exited with code 0. A script, such as a migration, must not run again unless it was interrupted.
+    is_server = service.spec.endpoint_spec.ports or enabled_health_check(service.spec.task_template.container_spec)
+    newest = {task.name: task for task in sorted(tasks, key=lambda task: task.spec_version)}
+    return bool(is_server) or any(task.status.ended_by_user for task in newest.values())
+
+
+def heal_quietly(cluster: BlockingCluster) -> None:
+    """End the host's faults. The plugin reports misses itself, whatever the filters for warnings are."""
+    with warnings.catch_warnings(action="ignore", category=FaultMissedWarning):
+        cluster.host.heal()
+
+
+class Resetter:
+    """Returns a cluster to the healthy state that it has now."""
+
+    def __init__(self, cluster: BlockingCluster) -> None:
+        self._cluster = cluster
+        self._initial = self._healthy = self._latest = self._read_state()
+
+    def reset(self) -> bool:
+        """Return whether another test may use the cluster. Raises ClientError if it does not become healthy."""
+        deadline, starts = time.monotonic() + RESET_TIMEOUT_S, Counter[str]()
+        while True:
+            try:
+                self._repair(starts)
+            except (NoHost, NoCluster):  # the test shut it down
+                return False
+            except ClientError:
+                if self._latest.specs != self._initial.specs:  # the test may have broken a service on purpose
+                    return False
+                if time.monotonic() >= deadline or max(starts.values(), default=0) >= STARTS_MAX:
+                    raise
+                time.sleep(POLL_INTERVAL_S)
+            else:
+                return self._latest.can_replace(self._initial)
+
+    def try_reset(self) -> bool:
+        with suppress(ClientError):
+            return self.reset()
+        return False
+
+    def _repair(self, starts: Counter[str]) -> None:
+        """Count in `starts` the services that are started. Raises ClientError unless all are healthy within ROUND_S."""
+        host = self._cluster.host.report(HOST_TIMEOUT_S)
+        if host.is_shutting_down:
+            raise NoHost("the cluster is shutting down")
+        if host.faults or any(node.power is not Power.RUNNING for node in host.nodes):
+            heal_quietly(self._cluster)
+        state = self._latest = self._read_state()
+        if state.condition == self._healthy.condition:
+            return
+        for task in filter(is_paused, state.tasks):
+            self._cluster.tasks.signal(task.id, "resume")
+        for name in services_to_start(self._initial, state):
+            self._cluster.host.power(f"service/{name}", "start")
+            starts[name] += 1
+        self._cluster.services.wait_healthy(timeout_s=ROUND_S)
+        self._healthy = self._latest = self._read_state()
+
+    def _read_state(self) -> State:
+        host = self._cluster.host.report(HOST_TIMEOUT_S)
+        read = self._cluster.records(Service.TABLE, Task.TABLE, Node.TABLE, consistency=Consistency.LINEARIZABLE)
+        return State(
+            [one for one in read.records if isinstance(one, Service)],
+            [one for one in read.records if isinstance(one, Task)],
+            [one for one in read.records if isinstance(one, Node)],
+            frozenset(node.pid for node in host.nodes),
+            frozenset(port.port for port in host.published if port.listening),
+        )

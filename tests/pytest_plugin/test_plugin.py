@@ -1,0 +1,233 @@
+"""The plugin in real runs of pytest. The suites have several tests each, because a cluster takes seconds to start."""
+
+from __future__ import annotations
+
+import os
+import socket
+import subprocess
+import sys
+from pathlib import Path
+from xml.etree import ElementTree
+
+import attrs
+import pytest
+
+from tests.ports import free_port
+
+ROOT = Path(__file__).parents[2]
+pytestmark = pytest.mark.cluster
+
+ECHO = """
+import os, socketserver
+class Echo(socketserver.StreamRequestHandler):
+    def handle(self):
+        for line in self.rfile:
+            print("got", line.decode().strip())
+            self.wfile.write(line)
+if os.path.exists("broken"):
+    raise SystemExit("the data is damaged")
+open("started", "a").write(os.environ.get("WORD", "none") + "\\n")
+socketserver.ThreadingTCPServer.allow_reuse_address = socketserver.ThreadingTCPServer.daemon_threads = True
+socketserver.ThreadingTCPServer(("127.0.0.1", int(os.environ["PORT"])), Echo).serve_forever()
+"""
+HELPERS = """
+import os, pathlib, socket, pytest, swarmtui
+HERE = pathlib.Path(__file__).parent
+
+def connect(cluster):
+    return socket.create_connection(cluster.services.address("db").split(":"), 30)
+
+def ask(cluster, word="hello"):
+    with connect(cluster) as connection:
+        connection.sendall(word.encode() + b"\\n")
+        assert connection.makefile().readline().strip() == word
+
+@pytest.fixture
+def cluster(swarmtui_cluster, request):
+    with (HERE / "clusters").open("a") as file:
+        print(request.node.name, swarmtui_cluster.manifest.id, file=file)
+    ask(swarmtui_cluster)
+    return swarmtui_cluster
+"""
+
+
+def project(ports: str = "0:auto") -> str:
+    return f"""
+services:
+  db: {{command: ["{sys.executable}", echo.py], ports: ["{ports}"], healthcheck: {{tcp: true}}}}
+"""
+
+
+@attrs.frozen
+class Run:
+    output: str
+    problems: dict[str, str]  # the messages of the tests that did not pass
+    passed: int
+    clusters: dict[str, str]  # the ID of the cluster that each test got
+
+
+def run_pytest(directory: Path, tests: str, *arguments: str, files: dict[str, str]) -> Run:
+    for name, text in {"pytest.ini": "", "echo.py": ECHO, "test_it.py": tests, "clusters": "", **files}.items():
+        (directory / name).write_text(text)
+    done = subprocess.run(
+        [sys.executable, "-m", "pytest", "-q", "--junit-xml=report.xml", *arguments],
+        cwd=directory,
+        env={**os.environ, "PYTHONPATH": str(ROOT), "XDG_STATE_HOME": str(directory / "state")},
+        capture_output=True,
+        text=True,
+        timeout=110,
+        check=False,
+    )
+    print(done.stdout, done.stderr)
+    assert list(directory.glob("state/swarmtui/temporary/*/")) == []
+    cases = list(ElementTree.parse(directory / "report.xml").iter("testcase"))
+    problems = {case.attrib["name"]: one.attrib["message"] for case in cases for one in case}
+    clusters = dict(line.split() for line in (directory / "clusters").read_text().splitlines())
+    return Run(done.stdout, problems, sum(len(case) == 0 for case in cases), clusters)
+
+
+def test_a_run_that_does_not_use_the_fixture_loads_almost_nothing(tmp_path: Path) -> None:
+    tests = """
+import sys, pytest
+
+@pytest.fixture
+def cluster():
+    return "the user's own"
+
+def test_it(cluster, pytestconfig):
+    assert cluster == "the user's own"
+    assert pytestconfig.pluginmanager.has_plugin("swarmtui"), "run pip install -e . again"
+    loaded = {name for name in sys.modules if name.startswith("swarmtui.")}
+    assert loaded == {"swarmtui.version", "swarmtui.pytest_plugin", "swarmtui.pytest_plugin.entry"}
+"""
+    run = run_pytest(tmp_path, tests, "-Werror::pytest.PytestWarning", files={})
+    assert (run.passed, run.problems) == (1, {})
+
+
+SHARED = """
+@pytest.fixture
+def elsewhere(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("WORD", "of one test")
+
+@pytest.fixture
+def cleans_up(cluster):
+    yield
+    ask(cluster, "cleaning")
+
+def test_cut(elsewhere, cluster, cleans_up):
+    with connect(cluster) as connection, pytest.raises(TimeoutError):
+        connection.sendall(b"open\\n")
+        connection.recv(9)
+        cluster.host.link("@outside", "db", cut=True)
+        connection.sendall(b"lost\\n")
+        connection.settimeout(0.3)
+        connection.recv(1)
+
+def test_pause(cluster, cleans_up):
+    cluster.host.power("db", "pause")
+
+def test_kill(cluster, cleans_up):
+    cluster.host.power("db", "kill")
+
+def test_stop(cluster, cleans_up):
+    cluster.services.stop("db")
+
+@pytest.mark.trio
+async def test_trio(cluster):
+    ask(cluster, "from-an-earlier-test")
+
+@pytest.mark.filterwarnings("ignore")
+def test_miss(cluster):
+    cluster.host.link("@outside", "db", delay_ms=1)
+
+def test_failure(cluster):
+    cluster.host.link("@outside", "db", delay_ms=2)
+    ask(cluster, "before-the-kill")
+    cluster.host.power("db", "kill")
+    cluster.host.power("n1", "pause")
+    assert 500 == 200
+
+def test_last(cluster):
+    assert cluster.host.report(30).faults == ()
+    assert (HERE / "seeded").read_text() == "once\\n"
+    assert set((HERE / "started").read_text().split()) == {"none"}
+"""
+
+
+@pytest.mark.slow
+def test_tests_share_a_cluster_that_is_reset_and_a_failure_shows_what_happened(tmp_path: Path) -> None:
+    seed = "  seed: {command: [sh, -c, 'echo once >> seeded']}"
+    files = {"test.yaml": project() + seed, "pytest.ini": "[pytest]\nswarmtui_files = test.yaml"}
+    run = run_pytest(tmp_path, HELPERS + SHARED, files=files)
+    assert (run.passed, list(run.problems)) == (6, ["test_miss", "test_failure"])
+    assert len(set(run.clusters.values())) == 1
+    assert "a fault missed" in run.problems["test_miss"]
+    assert "affected no connection" in run.problems["test_miss"]
+    faults, output = run.output.split("_ test_failure _")[1].split("swarmtui faults")[1].split("swarmtui output")
+    assert "affected 1 connection" in faults
+    assert "kill db.1" in faults
+    assert "1ms" not in faults
+    assert "db.1 | got before-the-kill" in output
+    assert "from-an-earlier-test" not in output
+
+
+REPLACED = """
+def test_first(cluster):
+    cluster.host.power("n1", "kill")
+
+def test_after_a_killed_node(cluster):
+    cluster.services.scale("db", 0)
+
+def test_after_scaling(cluster):
+    (HERE / "broken").touch()
+    cluster.host.power("db", "kill")
+
+def test_repair():
+    (HERE / "broken").unlink()
+
+@pytest.mark.swarmtui_fresh(environment={"WORD": "fresh"})
+def test_fresh(cluster):
+    assert (HERE / "started").read_text().split()[-1] == "fresh"
+
+def test_after_fresh(cluster):
+    assert (HERE / "started").read_text().split()[-1] == "none"
+    cluster.host.shut_down()
+"""
+
+
+@pytest.mark.slow
+def test_a_cluster_that_cannot_be_reset_is_replaced(tmp_path: Path) -> None:
+    run = run_pytest(tmp_path, HELPERS + REPLACED, files={"compose.yaml": project()})
+    assert (run.passed, list(run.problems)) == (5, ["test_after_scaling"])
+    assert "did not recover" in run.problems["test_after_scaling"]
+    assert "the data is damaged" in run.problems["test_after_scaling"]
+    assert len(set(run.clusters.values())) == 5
+
+
+MANY = """
+@pytest.mark.parametrize("number", range({count}))
+def test_it(cluster, number):
+    pass
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("has_fixed_port", "clusters"), [(False, 2), (True, 3)])
+def test_each_worker_has_one_cluster_unless_they_must_take_turns(
+    tmp_path: Path, has_fixed_port: bool, clusters: int
+) -> None:
+    ports = f"{free_port()}:{free_port()}" if has_fixed_port else "0:auto"
+    run = run_pytest(tmp_path, HELPERS + MANY.format(count=3), "-n2", files={"compose.yaml": project(ports)})
+    assert (run.passed, len(set(run.clusters.values()))) == (3, clusters)
+
+
+@pytest.mark.slow
+def test_another_program_on_a_replaced_port_fails_every_test_unless_it_is_accepted(tmp_path: Path) -> None:
+    port, tests = free_port(), HELPERS + MANY.format(count=2)
+    files = {"compose.yaml": project(f"{port}:auto")}
+    with socket.create_server(("127.0.0.1", port)):
+        run = run_pytest(tmp_path, tests, "-Wignore", "-o", "swarmtui_accept_ports=1", files=files)
+        assert [f"add {port} to swarmtui_accept_ports" in text for text in run.problems.values()] == [True, True]
+        assert not (tmp_path / "started").exists()
+        assert run_pytest(tmp_path, tests, "-o", f"swarmtui_accept_ports=1 {port}", files=files).passed == 2

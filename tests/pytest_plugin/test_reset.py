@@ -1,0 +1,64 @@
+"""Which services the reset starts, and when the next test needs a new cluster."""
+
+import attrs
+import pytest
+
+from swarmtui.objects.records import Service, Task, TaskStatus
+from swarmtui.objects.specs import EndpointSpec, PortConfig, ReplicatedMode
+from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import apply_start, apply_stop
+from swarmtui.pytest_plugin.reset import State, services_to_start
+from tests.health.test_convergence import NODES, WEB, task
+
+RUNNING = task(1, TaskState.RUNNING)
+STOPPED = apply_stop(WEB)
+PORTS = (PortConfig(published_port=80),)
+SERVER = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, endpoint_spec=EndpointSpec(PORTS)))
+
+
+def ended(state: TaskState, *, by_user: bool = False) -> Task:
+    return task(2, state, desired=TaskState.SHUTDOWN, status=TaskStatus(state, ended_by_user=by_user))
+
+
+@pytest.mark.parametrize(
+    ("first", "now", "tasks", "is_started"),
+    [
+        pytest.param(WEB, WEB, [task(2, TaskState.RUNNING)], False, id="running"),
+        pytest.param(WEB, STOPPED, [], True, id="stopped by the test"),
+        pytest.param(STOPPED, STOPPED, [], False, id="stopped from the start"),
+        pytest.param(WEB, WEB, [ended(TaskState.FAILED)], True, id="crashed"),
+        pytest.param(WEB, WEB, [ended(TaskState.FAILED), task(2, TaskState.NEW)], False, id="being restarted"),
+        pytest.param(WEB, WEB, [ended(TaskState.COMPLETE)], False, id="a script that completed"),
+        pytest.param(WEB, WEB, [ended(TaskState.COMPLETE, by_user=True)], True, id="exited with 0 on a signal"),
+        pytest.param(
+            SERVER,
+            SERVER,
+            [attrs.evolve(ended(TaskState.COMPLETE), ports=PORTS)],
+            True,
+            id="a server that exited with 0",
+        ),
+    ],
+)
+def test_only_what_should_run_and_will_not_is_started(
+    first: Service, now: Service, tasks: list[Task], is_started: bool
+) -> None:
+    assert services_to_start(State([first]), State([now], [RUNNING, *tasks], NODES)) == ["web"] * is_started
+
+
+FIRST = State([WEB], [RUNNING], NODES, node_pids=frozenset({10, 11}))
+
+
+@pytest.mark.parametrize(
+    ("change", "is_usable"),
+    [
+        ({"tasks": []}, True),
+        ({"services": [apply_start(STOPPED)]}, True),
+        ({"services": [STOPPED]}, False),
+        ({"services": []}, False),
+        ({"services": [attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=ReplicatedMode(3)))]}, False),
+        ({"nodes": NODES[:1]}, False),
+        ({"node_pids": frozenset({10, 12})}, False),
+    ],
+)
+def test_only_restarts_of_tasks_leave_the_cluster_usable(change: dict[str, object], is_usable: bool) -> None:
+    assert attrs.evolve(FIRST, **change).can_replace(FIRST) is is_usable
