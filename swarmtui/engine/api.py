@@ -80,10 +80,14 @@ class Engine:
 
     async def use_version(self, minor: int) -> bool:
         """Use at least API version 1.`minor` from now on. Return False if the engine is older."""
-        newest = str((await self._request("GET", "/version")).get("ApiVersion", "")).partition(".")[2]
-        if newest.isdecimal() and int(newest) >= minor:
+        if await self.newest_version() >= minor:
             self._minor = max(self._minor, minor)
         return self._minor >= minor
+
+    async def newest_version(self) -> int:
+        """Return the minor number of the engine's newest API version, or 0 if it names none."""
+        newest = str((await self._request("GET", "/version")).get("ApiVersion", "")).partition(".")[2]
+        return int(newest) if newest.isdecimal() else 0
 
     async def is_podman(self) -> bool:
         components = (await self._request("GET", "/version")).get("Components") or ()

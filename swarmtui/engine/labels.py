@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from swarmtui.objects.manifest import Manifest
+    from swarmtui.objects.networks import NetworkSpec
     from swarmtui.objects.records import Task
 
 CLUSTER, NODE, RUN, TASK = "swarmtui.cluster", "swarmtui.node", "swarmtui.run", "swarmtui.task"
@@ -51,6 +52,10 @@ def name_with_id(name: str, manifest: Manifest) -> str:
     return f"{manifest.name}-{manifest.id[:8]}_{name}"
 
 
+def network_name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
+    return spec.name or name_with_id(f"{stack}_{spec.key}" if stack else spec.key, manifest)
+
+
 def compose_name(name: str, manifest: Manifest) -> str:
     """Return Compose's name for a volume or network. That name may already be taken."""
     return f"{manifest.compose_project}_{name}"
@@ -69,6 +74,19 @@ def network_labels(cluster_id: str, stack: str) -> dict[str, str]:
 def container_name(task: Task, manifest: Manifest) -> str:
     """Return the unique name with which a task's container is created."""
     return f"{manifest.name}.{slot_name(task)}.{task.id}"
+
+
+def swarm_labels(task: Task, node_id: str) -> dict[str, str]:
+    """Return the labels that Docker Swarm gives a task's container."""
+    fields = {
+        "node.id": node_id,
+        "service.id": task.service_id,
+        "service.name": task.service_name,
+        "task": "",
+        "task.id": task.id,
+        "task.name": f"{task.service_name}.{task.slot or node_id}.{task.id}",
+    }
+    return {f"com.docker.swarm.{key}": value for key, value in fields.items()}
 
 
 def slot_name(task: Task) -> str:

@@ -16,10 +16,17 @@ from typing import Any
 import trio
 
 from swarmtui.engine.api import Engine, EngineRefused
-from swarmtui.engine.labels import CLUSTER, COMPOSE_NETWORK, COMPOSE_PROJECT, compose_name, name_with_id, network_labels
+from swarmtui.engine.labels import (
+    CLUSTER,
+    COMPOSE_NETWORK,
+    COMPOSE_PROJECT,
+    compose_name,
+    name_with_id,
+    network_labels,
+    network_name,
+)
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import NetworkSpec
-from swarmtui.objects.stacks import prefix_of
 
 DEFINITION = "swarmtui.definition"  # a label with the digest of the network's settings; absent for default settings
 FIXED_SUBNET = "swarmtui.fixed-subnet"  # a label; see `has_fixed_subnet`
@@ -68,9 +75,10 @@ async def ensure_network(
     """
     if found := await find_network(engine, spec, manifest, stack):
         return found
+    is_shared = spec.name.startswith(name_with_id("", manifest))  # so `stack rm` of this stack must not remove it
     labels = {
         **spec.labels,
-        **network_labels(manifest.id, stack),
+        **network_labels(manifest.id, "" if is_shared else stack),
         **without_empty_values({DEFINITION: _settings_digest(spec)}),
     }
     if not spec.enable_ipv4:
@@ -139,10 +147,6 @@ def preferred_name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
 
 def without_empty_values(fields: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in fields.items() if value}
-
-
-def network_name(spec: NetworkSpec, manifest: Manifest, stack: str) -> str:
-    return spec.name or name_with_id(prefix_of(stack) + spec.key, manifest)
 
 
 def _settings_digest(spec: NetworkSpec) -> str:

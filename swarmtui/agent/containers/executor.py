@@ -16,7 +16,7 @@ import trio
 from swarmtui.agent.containers.lifecycle import ContainerWorkload, retry_while_engine_down
 from swarmtui.agent.containers.request import ContainerPlan, add_secrets, make_config, set_image
 from swarmtui.agent.containers.reuse import StoppedContainers
-from swarmtui.agent.containers.volumes import add_slot_volumes, writable_volumes
+from swarmtui.agent.containers.volumes import add_slot_volumes, with_expanded_mounts, writable_volumes
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.environment import TaskEnvironment, expand_templates
@@ -49,6 +49,7 @@ class ContainerExecutor:
     async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> ContainerWorkload:
         engine = self._find_engine()
         check = self._expand_health_check(task)
+        declared, task = task.spec.container_spec, with_expanded_mounts(task, self._env)
         directory = TaskDirectory(self._tasks, task.id)
         try:
             output = await run_in_thread(directory.make_with_output)
@@ -75,7 +76,7 @@ class ContainerExecutor:
             ports,
             merge_health_checks(check, _image_health_check(image)),
             image_id,
-            writable_volumes(task.spec.container_spec, config),
+            writable_volumes(declared, config),
             output,
         )
         return ContainerWorkload(plan, engine, self._launcher, self._env, on_progress, release, self._stopped)

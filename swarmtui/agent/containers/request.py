@@ -18,7 +18,7 @@ from swarmtui.agent.task.environment import TaskEnvironment, expand_templates
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, container_mounts
 from swarmtui.agent.task.volume_claims import WritableVolume
-from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, compose_container_name, name_with_id
+from swarmtui.engine.labels import CLUSTER, NODE, RUN, SERVICE, TASK, compose_container_name, name_with_id, swarm_labels
 from swarmtui.objects.compose_containers import NAME_LABEL, is_compose_container
 from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.quantities import SECOND_NS
@@ -80,6 +80,8 @@ def make_config(
         "Labels": {
             **_default_name_label(task, env),
             **spec.labels,
+            # Compose's containers have no such labels, and a container of `run` is no task.
+            **(swarm_labels(task, env.node.id) if task.node_id and not is_compose_container(task.spec) else {}),
             **run_labels(env.manifest, env.state_directory),
             CLUSTER: env.manifest.id,
             NODE: env.node.id,

@@ -15,9 +15,11 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+import attrs
+
 from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.agent.containers.data_uses import find_data_uses
-from swarmtui.agent.task.environment import TaskEnvironment
+from swarmtui.agent.task.environment import TaskEnvironment, expand_templates
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.agent.task.volume_claims import WritableVolume, has_path_per_slot, read_claims
@@ -31,12 +33,14 @@ from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, Owner, name_with_id, 
 from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_volume, volume_labels
 from swarmtui.engine.one_writer import refusal_text
 from swarmtui.engine.responses import Json
+from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.engine_options import with_options
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import rewrite_mount, volume_bind_source
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, Mount
 from swarmtui.objects.states import MountType
+from swarmtui.objects.templates import escape_unknown_templates
 from swarmtui.util.threads import run_in_thread
 
 CREATE_ATTEMPTS_MAX = 4
@@ -44,6 +48,18 @@ CREATE_ATTEMPTS_MAX = 4
 
 def is_project_volume(mount: Mount) -> bool:
     return is_named_volume(mount) and not mount.external
+
+
+def with_expanded_mounts(task: Task, env: TaskEnvironment) -> Task:
+    """Expand the templates in the mounts' sources, except under Compose's rules. Raises TaskRejected."""
+    spec = task.spec.container_spec
+    if is_compose_container(task.spec) or not any("{{" in mount.source for mount in spec.mounts):
+        return task
+    mounts = tuple(
+        attrs.evolve(mount, source=expand_templates(escape_unknown_templates(mount.source), task, env.node, 0, str))
+        for mount in spec.mounts
+    )
+    return attrs.evolve(task, spec=attrs.evolve(task.spec, container_spec=attrs.evolve(spec, mounts=mounts)))
 
 
 def engine_mount(mount: Mount, env: TaskEnvironment) -> Json:
@@ -117,7 +133,9 @@ def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[Wr
         WritableVolume(
             entry["Source"],
             names.get(target, target),
-            target not in names or has_path_per_slot(spec, rf"(?<![\w/]){re.escape(_normalize_target(target))}"),
+            target not in names
+            or ".Task.Slot" in names[target]
+            or has_path_per_slot(spec, rf"(?<![\w/]){re.escape(_normalize_target(target))}"),
         )
         for entry in config["HostConfig"]["Mounts"]
         if entry["Type"] == MountType.VOLUME and not entry.get("ReadOnly") and (target := entry["Target"])

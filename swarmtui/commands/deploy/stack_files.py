@@ -12,7 +12,7 @@ import attrs
 from swarmtui.commands.deploy.apply_file import apply_file, find_orphans
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, read_project_texts
 from swarmtui.commands.deploy.data_rules import record_data_rules
-from swarmtui.commands.deploy.network_check import find_network_problem
+from swarmtui.commands.deploy.network_check import find_network_problem, with_cluster_networks
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
@@ -46,6 +46,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     """Deploy the file. As in Docker, --prune runs first, which frees ports for the new services."""
     stack, began = arguments.get_text("stack"), context.wall()
     file = await _read_stack_file(context, arguments, stack)
+    file = attrs.evolve(file, services=await with_cluster_networks(context, file.services, stack))
     specs, cluster = file.services.values(), context.cluster
     network = await find_network_problem(context, specs, cluster.manifest, stack)
     missing, warnings = await find_declared_volume_problems(context, specs, cluster.directory.parent, cluster.manifest)

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from functools import partial
 
 from swarmtui.commands.deploy.apply_secrets import collect_rejection, value_store
+from swarmtui.commands.deploy.cluster_networks import KEY_PREFIX, service_using, stored_networks
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
@@ -52,7 +53,8 @@ async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:
         for one in await value_store(context, kind).list()
         if stack_of(one.labels) == stack
     ]
-    if not services and not values:
+    networks = [one for one in await stored_networks(context) if stack_of(one.labels) == stack]
+    if not services and not values and not networks:
         raise empty_stack_error(stack)
     await remove_services(context, services)
     refused: list[str] = []
@@ -60,6 +62,13 @@ async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:
         with collect_rejection(refused):  # a service outside the stack may use the secret or config
             await value_store(context, kind).remove(name)
             context.out.show(Line(f"removed {kind} {name}"))
+    others = (await fetch(context, "service", consistent=True)).services if networks else ()
+    for network in networks:
+        if user := service_using(network, others, context.cluster.manifest):
+            context.out.show(Note(f"kept network {network.name}, which service {user.name} uses"))
+        else:
+            await context.cluster.kv.delete(KEY_PREFIX + network.name)
+            context.out.show(Line(f"removed network {network.name}"))
     if not detach:
         await _wait_and_remove_network(context, stack, services)
     if refused:

@@ -10,6 +10,7 @@ from functools import partial
 
 import trio
 
+from swarmtui.commands.docker_api.engine_routes import is_upload
 from swarmtui.commands.docker_api.routes import route_request, to_api_error
 from swarmtui.commands.docker_api.server import Connection
 from swarmtui.commands.framework.command import Context
@@ -25,7 +26,8 @@ async def serve_api(context: Context, name: str) -> AsyncIterator[str]:
     """Serve the API and yield its address. The socket is outside the project, because socket paths must be short."""
 
     async def serve(stream: trio.SocketStream) -> None:
-        await Connection(stream, partial(route_request, context), partial(to_api_error, context)).serve()
+        answer, explain = partial(route_request, context), partial(to_api_error, context)
+        await Connection(stream, answer, explain, is_upload=is_upload).serve()
 
     path = f"{local_sockets.socket_directory()}/{OWN_API_PREFIX}{name}"
     listener = _listen(path)

@@ -9,6 +9,7 @@ from typing import Any
 
 import attrs
 import msgspec
+import trio
 
 API_VERSION = "1.44"
 API_VERSION_MIN = "1.41"  # older clients drop fields such as CapabilityAdd from the specs that they update
@@ -28,13 +29,14 @@ class ApiError(Exception):
 
 @attrs.frozen
 class Request:
-    """An HTTP request. `name` is the part of the path that names an object."""
+    """An HTTP request. `name` is the part of the path that names an object, and `target` is as it was sent."""
 
     method: str
     path: str
     query: Mapping[str, str] = {}
     body: bytes = attrs.field(default=b"", repr=False)
     name: str = ""
+    target: str = ""
 
     def get_flag(self, key: str) -> bool:
         return self.query.get(key, "").lower() not in ("", "0", "no", "false", "none")
@@ -69,6 +71,15 @@ class Response:
 
     body: Any = b""
     status: int = HTTPStatus.OK
+
+
+@attrs.frozen
+class Forward:
+    """Tells the server to send the request on `stream`, with this target and body, and to join the two connections."""
+
+    stream: trio.SocketStream
+    target: str
+    body: bytes
 
 
 @attrs.frozen

@@ -1,65 +1,43 @@
 """Answers `docker network`, which `docker stack deploy` and `--network` depend on.
 
-The cluster has no network objects: a spec includes the definitions of its networks, and a node creates them in the
-container engine. So `network create` only saves a definition in the key-value store, for services to refer to. A
-network's name is also its ID.
+The networks are the cluster's (`deploy.cluster_networks`), those that plain `docker` made in the engine, and `ingress`,
+which stands for the host process's forwarding of published ports.
 """
 
 from __future__ import annotations
 
-import ipaddress
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from http import HTTPStatus
 
-import attrs
 import msgspec
 
-from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict
+from swarmtui.commands.deploy.cluster_networks import (
+    KEY_PREFIX,
+    Network,
+    cluster_networks,
+    parse_network,
+    service_using,
+)
+from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.docker_api.fields import NETWORK, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
+from swarmtui.commands.docker_api.network_json import INGRESS, members_json, network_json
 from swarmtui.commands.docker_api.reads import filter_objects, find_object, read_tables
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.filters import Match, label_matches
 from swarmtui.docker_swarm.fields import Fields
-from swarmtui.engine.labels import name_with_id
-from swarmtui.engine.networks import network_name, without_empty_values
+from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.labels import CLUSTER
+from swarmtui.engine.networks import find_network as find_in_engine
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.networks import BUILT_IN_NETWORKS, DEFAULT_NETWORK, AddressPool, NetworkSpec
+from swarmtui.objects.networks import BUILT_IN_NETWORKS, DEFAULT_NETWORK, NetworkSpec
 from swarmtui.objects.records import Service
-from swarmtui.objects.secret_references import check_secret_or_config_name
-from swarmtui.objects.specs import TaskSpec
-from swarmtui.objects.stacks import prefix_of, stack_of
 
-KEY_PREFIX = "swarmtui/networks/"
 SHORT_ID_LENGTH = 12
-
-
-@attrs.frozen
-class Network:
-    """A network of the API. `spec` has the name that `stack` uses for it. `is_stored` marks one that the API made."""
-
-    name: str
-    spec: NetworkSpec = NetworkSpec()
-    stack: str = ""
-    labels: Mapping[str, str] = {}
-    is_stored: bool = False
-
-    @property
-    def id(self) -> str:
-        return self.name
-
-    @property
-    def driver(self) -> str:
-        return self.name if self.name in BUILT_IN_NETWORKS else "overlay"
-
-    def spec_for_stack(self, stack: str, manifest: Manifest) -> NetworkSpec:
-        if stack == self.stack:
-            return self.spec
-        return attrs.evolve(self.spec, name=network_name(self.spec, manifest, self.stack))
-
 
 FILTERS: Mapping[str, Match[Network]] = {
     "id": lambda network, id: network.id.startswith(id),
@@ -71,45 +49,61 @@ FILTERS: Mapping[str, Match[Network]] = {
 }
 
 
-def task_networks(task: TaskSpec, manifest: Manifest) -> Iterator[Network]:
-    stack = stack_of(task.container_spec.labels)
-    for one in task.container_spec.attachments if task.is_container else ():
-        name = network_name(one.network, manifest, stack).removeprefix(name_with_id("", manifest))
-        yield Network(name, one.network, stack)
-
-
 async def all_networks(context: Context, services: Sequence[Service]) -> list[Network]:
-    found = [Network(name) for name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS)]
-    for service in services:
-        found += task_networks(service.spec.task_template, context.cluster.manifest)
-    for record in await read_consistent(context.cluster.kv.list, KEY_PREFIX):
-        with suppress(ValueError, msgspec.DecodeError, ApiError):  # skip invalid entries: any client can write keys
-            found.append(_parse_network(split_known_fields(msgspec.json.decode(record.value), NETWORK)[0]))
+    """Return the networks that a service can join. The cluster's own hide the engine's of the same name."""
+    found = [*(await ask_engine(context, _engine_networks) or ()), *await cluster_networks(context, services)]
     return list({network.name: network for network in found}.values())
 
 
+async def _engine_networks(engine: Engine) -> list[Network]:
+    """Return the engine's own networks without their labels, so that `stack rm` never takes one for a stack's."""
+    return [
+        Network(one["Name"], NetworkSpec(one["Name"], one["Name"], external=True))
+        for one in await engine.list_networks({})
+        if CLUSTER not in (one.get("Labels") or {}) and one.get("Scope") != "swarm"
+    ]
+
+
+async def _listed_networks(context: Context, services: Sequence[Service]) -> list[Network]:
+    networks = await all_networks(context, services)
+    return networks if any(one.name == INGRESS.name for one in networks) else [*networks, INGRESS]
+
+
 async def list_all(context: Context, request: Request) -> Response:
-    networks = await all_networks(context, (await read_tables(context, "service")).services)
-    return Response([_network_json(network) for network in filter_objects(networks, request.filters(), FILTERS)])
+    networks = await _listed_networks(context, (await read_tables(context, "service")).services)
+    return Response([network_json(network) for network in filter_objects(networks, request.filters(), FILTERS)])
 
 
 async def inspect(context: Context, request: Request) -> Response:
-    networks = await all_networks(context, (await read_tables(context, "service")).services)
-    return Response(_network_json(find_network(request.name, networks)))
+    tables, manifest = await read_tables(context, "service", "task"), context.cluster.manifest
+    network = find_network(request.name, await _listed_networks(context, tables.services))
+    in_engine = await ask_engine(context, partial(_inspect_in_engine, network, manifest)) or {}
+    members = members_json(network, in_engine, tables, manifest, verbose=request.get_flag("verbose"))
+    return Response(network_json(network) | members)
+
+
+async def _inspect_in_engine(network: Network, manifest: Manifest, engine: Engine) -> Json | None:
+    if network is INGRESS or network.name in BUILT_IN_NETWORKS:
+        return None
+    found = await find_in_engine(engine, network.spec, manifest, network.stack)
+    return await engine.network(found["Id"]) if found else None  # A listing leaves out the containers.
 
 
 async def create(context: Context, request: Request) -> Response:
     fields, ignored = split_known_fields(request.json(), NETWORK)
     if fields.get("Driver", "overlay") not in ("overlay", "bridge"):
         raise ApiError(f"network driver {fields['Driver']} is not supported", HTTPStatus.NOT_IMPLEMENTED)
+    if fields.get("Driver") == "bridge":  # In Docker, any container can join a bridge.
+        fields["Attachable"] = True
+    definition = msgspec.json.encode(fields)
     try:
-        name = _parse_network(fields).name
+        name = parse_network(definition).name
     except ValueError as error:
         raise ApiError(str(error)) from None
     if name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS):
         raise ApiError(f"{name} is a pre-defined network and cannot be created", HTTPStatus.FORBIDDEN)
     try:
-        await context.cluster.kv.cas(KEY_PREFIX + name, 0, msgspec.json.encode(fields))
+        await context.cluster.kv.cas(KEY_PREFIX + name, 0, definition)
     except Conflict:
         raise ApiError(f"network with name {name} already exists", HTTPStatus.CONFLICT) from None
     warning = f"swarmtui ignores {', '.join(ignored)}" if ignored else ""
@@ -119,46 +113,35 @@ async def create(context: Context, request: Request) -> Response:
 
 
 async def remove(context: Context, request: Request) -> Response:
-    services = (await read_tables(context, "service")).services
-    network = find_network(request.name, await all_networks(context, services))
-    for service in services:
-        if any(one.name == network.name for one in task_networks(service.spec.task_template, context.cluster.manifest)):
-            raise ApiError(f"network {network.name} is in use by service {service.name}")
+    services, manifest = (await read_tables(context, "service")).services, context.cluster.manifest
+    network = find_network(request.name, await _listed_networks(context, services))
+    if service := service_using(network, services, manifest):
+        raise ApiError(f"network {network.name} is in use by service {service.name}")
+    if network.spec.external:
+        raise ApiError(f"network {network.name} is the engine's; remove it with plain docker", HTTPStatus.FORBIDDEN)
     if not network.is_stored:
         raise ApiError(f"{network.name} is a pre-defined network and cannot be removed", HTTPStatus.FORBIDDEN)
+    if user := await ask_engine(context, partial(_remove_from_engine, network, manifest)):
+        raise ApiError(f"network {network.name} is in use by container {user}")
     await context.cluster.kv.delete(KEY_PREFIX + network.name)
     return Response(status=HTTPStatus.NO_CONTENT)
+
+
+async def _remove_from_engine(network: Network, manifest: Manifest, engine: Engine) -> str:
+    """Remove the network's bridge, or return the name of a container outside the cluster that uses it."""
+    found = await _inspect_in_engine(network, manifest, engine)
+    if found is None or (found.get("Labels") or {}).get(CLUSTER) != manifest.id:
+        return ""
+    own = await engine.containers({CLUSTER: manifest.id})
+    for id, container in (found.get("Containers") or {}).items():
+        if id not in own:
+            return str(container["Name"])
+    with suppress(EngineRefused):  # Tasks of removed services are still stopping, so the bridge stays until `down`.
+        await engine.remove_network(found["Id"])
+    return ""
 
 
 def find_network(name_or_id: str, networks: Sequence[Network]) -> Network:
     """Find a network by name or short ID. Other prefixes do not match, so `back` does not find `backend`."""
     matches = [one for one in networks if name_or_id in (one.name, one.id[:SHORT_ID_LENGTH])]
     return find_object("network", name_or_id, matches)
-
-
-def _parse_network(fields: Json) -> Network:
-    """Build a network from the fields of `network create`. Raises ValueError."""
-    name, labels = check_secret_or_config_name(fields.get("Name", "")), fields.get("Labels", {})
-    stack = stack_of(labels) if name.startswith(prefix_of(stack_of(labels))) else ""
-    pools = tuple(map(_parse_address_pool, fields.get("IPAM", {}).get("Config", ())))
-    spec = NetworkSpec(name.removeprefix(prefix_of(stack)), internal="Internal" in fields, pools=pools)
-    return Network(name, spec, stack, labels, is_stored=True)
-
-
-def _parse_address_pool(fields: Json) -> AddressPool:
-    for name, text in fields.items():
-        (ipaddress.ip_address if name == "Gateway" else ipaddress.ip_network)(text)
-    return AddressPool(fields.get("Subnet", ""), fields.get("IPRange", ""), fields.get("Gateway", ""))
-
-
-def _network_json(network: Network) -> Json:
-    pools = ({"Subnet": pool.subnet, "IPRange": pool.ip_range, "Gateway": pool.gateway} for pool in network.spec.pools)
-    return {
-        "Name": network.name,
-        "Id": network.id,
-        "Scope": "swarm",
-        "Driver": network.driver,
-        "IPAM": {"Driver": network.spec.ipam_driver, "Config": [without_empty_values(pool) for pool in pools]},
-        "Internal": network.spec.internal,
-        "Labels": network.labels,
-    }

@@ -8,9 +8,10 @@ from http import HTTPStatus
 
 import attrs
 
+from swarmtui.commands.deploy.cluster_networks import Network
 from swarmtui.commands.docker_api.fields import service_shape, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json
-from swarmtui.commands.docker_api.networks import Network, find_network
+from swarmtui.commands.docker_api.networks import find_network
 from swarmtui.commands.docker_api.service_json import LOG_OPTIONS
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.objects.constraints import is_label_key
@@ -156,8 +157,9 @@ def _check_program(program: ContainerSpec, is_container: bool) -> None:
 
 
 def _check_mount(mount: Mount, is_container: bool) -> None:
-    if "{{" in mount.source + mount.target:
-        raise ValueError("templates in mounts are not supported")
+    if "{{" in mount.target:
+        raise ValueError("templates in a mount's target are not supported")
+    check_template(mount.source)
     if not posixpath.isabs(mount.target):
         raise ValueError(f"invalid mount target {mount.target!r}: expected an absolute path")
     if mount.type is MountType.BIND and not posixpath.isabs(mount.source):

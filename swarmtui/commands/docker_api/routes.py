@@ -11,15 +11,34 @@ from http import HTTPStatus
 import attrs
 
 from swarmtui.client.errors import TRY_LATER, UNKNOWN, Refused
-from swarmtui.commands.docker_api import events, logs, networks, nodes, secrets, services, swarm, system, tasks
-from swarmtui.commands.docker_api.messages import API_VERSION_MIN, VERSION_PREFIX, ApiError, Request, Response, Stream
+from swarmtui.commands.docker_api import (
+    engine_routes,
+    events,
+    logs,
+    networks,
+    nodes,
+    secrets,
+    services,
+    swarm,
+    system,
+    tasks,
+)
+from swarmtui.commands.docker_api.messages import (
+    API_VERSION_MIN,
+    VERSION_PREFIX,
+    ApiError,
+    Forward,
+    Request,
+    Response,
+    Stream,
+)
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.objects.operations import Verdict
 from swarmtui.util.errors import ExpectedError
 from swarmtui.version import rank
 
-Handler = Callable[[Context, Request], Awaitable[Response | Stream]]
+Handler = Callable[[Context, Request], Awaitable[Response | Stream | Forward]]
 
 
 def _secret_or_config_routes(kind: str) -> dict[str, Handler]:
@@ -60,6 +79,9 @@ ROUTES: dict[str, Handler] = {
     "POST /networks/create": networks.create,
     "GET /networks/NAME": networks.inspect,
     "DELETE /networks/NAME": networks.remove,
+    "POST /networks/NAME/(?:dis)?connect": engine_routes.connect_or_disconnect,
+    "POST /containers/create": engine_routes.create_container,
+    "POST /volumes/prune": engine_routes.refuse_volume_prune,
     **_secret_or_config_routes("secret"),
     **_secret_or_config_routes("config"),
 }
@@ -72,14 +94,16 @@ _STATUS_OF_RULE: dict[str, int] = {
 _STATUS_OF_EXIT_CODE = {TRY_LATER: HTTPStatus.SERVICE_UNAVAILABLE, UNKNOWN: HTTPStatus.GATEWAY_TIMEOUT}
 
 
-async def route_request(context: Context, request: Request) -> Response | Stream:
+async def route_request(context: Context, request: Request) -> Response | Stream | Forward:
     path = _strip_api_version(request.path)
     line = f"{request.method} {path}"
     for pattern, handler in ROUTES.items():
         if found := re.fullmatch(pattern.replace("NAME", "([^/]+)"), line):
             return await handler(context, attrs.evolve(request, name="".join(found.groups())))
+    if engine_routes.ENGINE_PATHS.fullmatch(path):
+        return await engine_routes.forward(context, request)
     # The words "not supported" make `docker inspect` try the next kind of object.
-    advice = "it serves nodes, services, tasks, stacks, networks, secrets, configs and events"
+    advice = "it serves a swarm's objects and events, and the engine's containers, images and volumes"
     if path.startswith("/swarm"):
         advice = "to add or remove nodes, see: swarmtui swarm --help"
     raise ApiError(f"{line} is not supported by swarmtui; {advice}", HTTPStatus.NOT_IMPLEMENTED)

@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from http import HTTPStatus
+from typing import NoReturn
 from urllib.parse import parse_qsl, unquote
 
+import attrs
 import h11
 import msgspec
 import trio
 
-from swarmtui.commands.docker_api.messages import API_VERSION, ApiError, Request, Response, Stream
+from swarmtui.commands.docker_api.messages import API_VERSION, ApiError, Forward, Request, Response, Stream
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.version import __version__
 
@@ -23,7 +25,7 @@ LINGER_S = 1.0
 
 HEADERS = (("Ostype", "linux"), ("Server", f"swarmtui/{__version__}"))
 
-Answer = Callable[[Request], Awaitable[Response | Stream]]
+Answer = Callable[[Request], Awaitable[Response | Stream | Forward]]
 Explain = Callable[[BaseException], ApiError]
 
 
@@ -34,15 +36,23 @@ class _Disconnected(Exception):
 class Connection:
     """An HTTP connection. `answer` handles each request, and `explain` converts its exceptions to API errors.
 
-    `api_version` is the highest version that is offered to clients.
+    `api_version` is the highest version that is offered to clients. The body of a request that `is_upload` is not
+    read, so its answer must be a `Forward`.
     """
 
     def __init__(
-        self, stream: trio.SocketStream, answer: Answer, explain: Explain, api_version: str = API_VERSION
+        self,
+        stream: trio.SocketStream,
+        answer: Answer,
+        explain: Explain,
+        api_version: str = API_VERSION,
+        is_upload: Callable[[Request], bool] = lambda request: False,
     ) -> None:
         self._stream, self._answer, self._explain, self._api_version = stream, answer, explain, api_version
         self._http = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
+        self._is_upload = is_upload
         self._is_head = False
+        self._head: h11.Request  # set for each request
 
     async def serve(self) -> None:
         with suppress(_Disconnected, trio.BrokenResourceError):
@@ -53,7 +63,7 @@ class Connection:
                     await self._reject_request(error)
                     return
                 await self._handle_request(request)
-                if self._http.our_state is not h11.DONE:
+                if self._http.our_state is not h11.DONE or self._http.their_state is not h11.DONE:
                     return
                 self._http.start_next_cycle()
 
@@ -68,9 +78,10 @@ class Connection:
             head = await self._next_event()
             if not isinstance(head, h11.Request):
                 raise _Disconnected
-            self._is_head = head.method == b"HEAD"
+            self._head, self._is_head = head, head.method == b"HEAD"
             path, _, query = head.target.decode().partition("?")
-            return Request(head.method.decode(), unquote(path), dict(parse_qsl(query)), await self._receive_body(head))
+            request = Request(head.method.decode(), unquote(path), dict(parse_qsl(query)), target=head.target.decode())
+            return request if self._is_upload(request) else attrs.evolve(request, body=await self._receive_body(head))
         raise ApiError(f"the request was not complete after {REQUEST_TIMEOUT_S:g}s", HTTPStatus.REQUEST_TIMEOUT)
 
     async def _receive_body(self, head: h11.Request) -> bytes:
@@ -101,13 +112,27 @@ class Connection:
     async def _handle_request(self, request: Request) -> None:
         try:
             response = await self._answer(request)
+            if isinstance(response, Forward):
+                await self._forward(response)
             await (self._send_stream(response) if isinstance(response, Stream) else self._send_response(response))
         except Exception as group:
             if isinstance(cause := primary_error(group), _Disconnected):
                 raise cause from None
             error = self._explain(cause)
-            if self._http.our_state is h11.SEND_RESPONSE:  # an error can be sent only before the response has begun
+            if self._http.their_state is h11.SEND_BODY:
+                await self._reject_request(error)
+            elif self._http.our_state is h11.SEND_RESPONSE:  # an error can be sent only before the response has begun
                 await self._send_error(error)
+
+    async def _forward(self, forward: Forward) -> NoReturn:
+        """Pass the request on, and then copy bytes both ways until the other server closes the connection."""
+        body = None if self._http.their_state is h11.SEND_BODY else forward.body
+        first = _forwarded_request(self._head, forward.target, body) + self._http.trailing_data[0]
+        async with forward.stream, trio.open_nursery() as nursery:
+            nursery.start_soon(_copy, self._stream, forward.stream, first)
+            await _copy(forward.stream, self._stream)
+            nursery.cancel_scope.cancel()
+        raise _Disconnected
 
     async def _send_error(self, error: ApiError, *headers: tuple[str, str]) -> None:
         await self._send_response(Response({"message": str(error)}, error.status), *headers)
@@ -147,6 +172,28 @@ class Connection:
     def _response_head(self, status: int, content_type: str, *headers: tuple[str, str]) -> h11.Response:
         fields = [("Api-Version", self._api_version), *HEADERS, ("Content-Type", content_type), *headers]
         return h11.Response(status_code=status, reason=HTTPStatus(status).phrase, headers=fields)
+
+
+def _forwarded_request(head: h11.Request, target: str, body: bytes | None) -> bytes:
+    """Return a request for another server. `body` is None if it is still to come, in the client's own framing.
+
+    The server is told to close the connection afterwards, because the client's next request may not be for it.
+    """
+    replaced = (b"connection",) if body is None else (b"connection", b"content-length", b"transfer-encoding", b"expect")
+    headers = {name: value for name, value in head.headers if name not in replaced}
+    headers[b"connection"] = b"Upgrade, close" if b"upgrade" in headers else b"close"
+    if body is not None:
+        headers[b"content-length"] = b"%d" % len(body)
+    lines = [b"%s %s HTTP/1.1" % (head.method, target.encode()), *map(b": ".join, headers.items())]
+    return b"\r\n".join((*lines, b"", body or b""))
+
+
+async def _copy(source: trio.SocketStream, sink: trio.SocketStream, first: bytes = b"") -> None:
+    with suppress(trio.BrokenResourceError):
+        await sink.send_all(first)
+        async for data in source:
+            await sink.send_all(data)
+        await sink.send_eof()
 
 
 def _check_size(size: int) -> None:

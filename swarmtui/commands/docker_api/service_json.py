@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 
+from swarmtui.commands.deploy.cluster_networks import task_networks
 from swarmtui.commands.docker_api.fields import service_shape, split_known_fields, task_shape
 from swarmtui.commands.docker_api.messages import Json
-from swarmtui.commands.docker_api.networks import task_networks
 from swarmtui.commands.docker_api.reads import versioned_json
 from swarmtui.commands.query.inspect_json import format_api_time, service_spec_json, task_spec_json
 from swarmtui.objects.counting import docker_replica_counts

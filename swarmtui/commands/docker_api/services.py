@@ -13,6 +13,7 @@ from swarmtui.commands.deploy.renew import change_and_renew
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
 from swarmtui.commands.docker_api.networks import all_networks
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, requested_runtime
+from swarmtui.commands.docker_api.posted_volumes import with_chosen_volumes
 from swarmtui.commands.docker_api.reads import check_version, filter_objects, find_object, read_tables
 from swarmtui.commands.docker_api.service_json import idle_reason, service_json, spec_json, task_counts_json
 from swarmtui.commands.docker_api.spec_patch import patch_spec
@@ -55,16 +56,18 @@ async def inspect(context: Context, request: Request) -> Response:
 
 async def create(context: Context, request: Request) -> Response:
     body = request.json()
-    networks = await all_networks(context, (await read_tables(context, "service")).services)
+    services = (await read_tables(context, "service")).services
+    networks = await all_networks(context, services)
     spec, ignored = read_spec(body, requested_runtime(body, Runtime.CONTAINER), networks, context.cluster.manifest)
     spec = await _choose_ports(context, attrs.evolve(spec, name=spec.name or random_service_name()))
     check_spec(spec)
+    spec, warnings = await with_chosen_volumes(context, spec, None, services)
     id = await context.cluster.services.create(spec.name, spec=spec)
-    refusals = _refusal_warnings(body)
+    warnings += _refusal_warnings(body)
     if stack_of(spec.labels):  # `docker stack deploy` drops the warnings about a new service
-        for text in refusals:
+        for text in warnings:
             context.out.show(Note(f"{spec.name}: {text}"))
-    return Response({"ID": id, "Warnings": [*_ignored_field_warnings(ignored), *refusals] or None}, HTTPStatus.CREATED)
+    return Response({"ID": id, "Warnings": [*_ignored_field_warnings(ignored), *warnings] or None}, HTTPStatus.CREATED)
 
 
 async def update(context: Context, request: Request) -> Response:
@@ -118,7 +121,8 @@ async def _updated_spec(
     served, ignored_before = read_spec(spec_json(shown, manifest), runtime, networks, manifest)
     spec = patch_spec(stored, served, await _choose_ports(context, posted, served.endpoint_spec.ports))
     check_spec(spec, stored.task_template.container_spec.mounts)
-    warnings = _ignored_field_warnings(path for path in ignored if path not in ignored_before)
+    spec, warnings = await with_chosen_volumes(context, spec, stored, tables.services)
+    warnings += _ignored_field_warnings(path for path in ignored if path not in ignored_before)
     known = _refusal_warnings(spec_json(stored, manifest))
     return spec, warnings + [text for text in _refusal_warnings(body) if text not in known]
 

@@ -56,7 +56,8 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("docker",),
         summary="Run the docker command against this cluster, or serve the Docker API",
-        detail="Supports docker version, info, node, service, stack, network, secret, config and events. All arguments "
+        detail="Supports docker version, info, node, service, stack, network, secret, config and events, and passes "
+        "container, image and volume commands on to the container engine. All arguments "
         "are passed to docker, and its exit code is passed on.",
         parameters=(
             flag("--serve", "Print the address of a private socket and serve the API there, for SDKs"),

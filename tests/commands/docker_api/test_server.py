@@ -65,7 +65,7 @@ BAD = {
     "filter name": (get('/events?filters={"bogus":["1"]}'), 400),
     "time": (get("/events?since=nan"), 400),
     "old client": (get("/v1.24/nodes"), 400),
-    "other route": (get("/v1.44/images/json"), 501),
+    "other route": (get("/v1.44/plugins"), 501),
 }
 
 

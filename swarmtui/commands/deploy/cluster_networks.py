@@ -1,0 +1,128 @@
+"""Lists the cluster's networks: those that its services use, and those that `swarmtui docker network create` made.
+
+The cluster has no network objects: a spec includes the definitions of its networks, and a node creates them in the
+container engine. So `network create` only saves a definition in the key-value store, for services to refer to.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+
+import attrs
+import msgspec
+
+from swarmtui.client.elections import read_consistent
+from swarmtui.commands.framework.command import Context
+from swarmtui.engine.labels import name_with_id, network_name
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.networks import BUILT_IN_NETWORKS, DEFAULT_NETWORK, AddressPool, NetworkSpec
+from swarmtui.objects.records import Service
+from swarmtui.objects.secret_references import check_secret_or_config_name
+from swarmtui.objects.specs import TaskSpec
+from swarmtui.objects.stacks import prefix_of, stack_of
+
+KEY_PREFIX = "swarmtui/networks/"
+
+
+@attrs.frozen
+class Network:
+    """A network, whose name is also its ID. `spec` has the name that `stack` uses for it.
+
+    `is_stored` marks one that `network create` made.
+    """
+
+    name: str
+    spec: NetworkSpec = NetworkSpec()
+    stack: str = ""
+    labels: Mapping[str, str] = {}
+    is_stored: bool = False
+    is_attachable: bool = True
+
+    @property
+    def id(self) -> str:
+        return self.name
+
+    @property
+    def driver(self) -> str:
+        if self.name in BUILT_IN_NETWORKS:
+            return self.name
+        return self.spec.driver if self.spec.external else "overlay"
+
+    def spec_for_stack(self, stack: str, manifest: Manifest) -> NetworkSpec:
+        if stack == self.stack:
+            return self.spec
+        return attrs.evolve(self.spec, name=network_name(self.spec, manifest, self.stack))
+
+
+class _Pool(msgspec.Struct, frozen=True):
+    Subnet: str = ""
+    IPRange: str = ""
+    Gateway: str = ""
+
+
+class _Addresses(msgspec.Struct, frozen=True):
+    Config: tuple[_Pool, ...] = ()
+
+
+class _Definition(msgspec.Struct, frozen=True):
+    """A stored network, in the fields of Docker's request."""
+
+    Name: str = ""
+    Labels: dict[str, str] = {}
+    Internal: bool = False
+    Attachable: bool = False
+    IPAM: _Addresses = _Addresses()
+
+
+def parse_network(definition: bytes) -> Network:
+    """Build a network from the JSON of `network create`. Raises ValueError."""
+    try:
+        fields = msgspec.json.decode(definition, type=_Definition)
+    except msgspec.DecodeError as error:
+        raise ValueError(str(error)) from None
+    name, labels = check_secret_or_config_name(fields.Name), fields.Labels
+    stack = stack_of(labels) if name.startswith(prefix_of(stack_of(labels))) else ""
+    pools = tuple(map(_parse_address_pool, fields.IPAM.Config))
+    spec = NetworkSpec(name.removeprefix(prefix_of(stack)), internal=fields.Internal, pools=pools)
+    return Network(name, spec, stack, labels, is_stored=True, is_attachable=fields.Attachable)
+
+
+def _parse_address_pool(pool: _Pool) -> AddressPool:
+    for text in filter(None, (pool.Subnet, pool.IPRange)):
+        ipaddress.ip_network(text)
+    if pool.Gateway:
+        ipaddress.ip_address(pool.Gateway)
+    return AddressPool(pool.Subnet, pool.IPRange, pool.Gateway)
+
+
+def task_networks(task: TaskSpec, manifest: Manifest) -> Iterator[Network]:
+    stack = stack_of(task.container_spec.labels)
+    for one in task.container_spec.attachments if task.is_container else ():
+        name = network_name(one.network, manifest, stack).removeprefix(name_with_id("", manifest))
+        is_attachable = not stack or one.network.attachable or one.network.external
+        yield Network(name, one.network, stack, is_attachable=is_attachable)
+
+
+def service_using(network: Network, services: Iterable[Service], manifest: Manifest) -> Service | None:
+    for service in services:
+        if any(one.name == network.name for one in task_networks(service.spec.task_template, manifest)):
+            return service
+    return None
+
+
+async def stored_networks(context: Context) -> list[Network]:
+    found = []
+    for record in await read_consistent(context.cluster.kv.list, KEY_PREFIX):
+        with suppress(ValueError):  # skip invalid entries: any client can write keys
+            found.append(parse_network(record.value))
+    return found
+
+
+async def cluster_networks(context: Context, services: Iterable[Service]) -> list[Network]:
+    found = [Network(name) for name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS)]
+    used = [one for service in services for one in task_networks(service.spec.task_template, context.cluster.manifest)]
+    # A network's own stack comes last, so that its definition wins over another stack's reference to it.
+    found += sorted(used, key=lambda network: not network.spec.name)
+    return list({network.name: network for network in (*found, *await stored_networks(context))}.values())

@@ -1,0 +1,135 @@
+"""Passes the requests for containers, images and volumes on to the container engine.
+
+The engine is the one that plain `docker` would use in the caller's environment, never one that the cluster has
+recorded. The caller therefore gets no access that they did not have, and an endpoint's refusals come back unchanged.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from contextlib import suppress
+from http import HTTPStatus
+from urllib.parse import quote, urlsplit
+
+import msgspec
+import trio
+
+from swarmtui.agent.containers.cleanup import record_engine
+from swarmtui.agent.containers.cluster_lock import cluster_lock
+from swarmtui.commands.deploy.cluster_networks import Network, cluster_networks
+from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, Forward, Request
+from swarmtui.commands.docker_api.reads import read_tables
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.containers import connect_to_engine
+from swarmtui.commands.interactive.one_off import Project
+from swarmtui.engine.address import NoEngine, find_engine, unreachable_text
+from swarmtui.engine.api import EngineRefused
+from swarmtui.engine.leftovers import node_engines
+from swarmtui.engine.networks import ensure_network
+from swarmtui.objects.networks import BUILT_IN_NETWORKS, CONTAINER_MODE, DEFAULT_NETWORK
+
+ENGINE_PATHS = re.compile(r"/(containers|exec|images|volumes|build|commit|session|grpc|auth|system/df)(/.*)?")
+_UPLOADS = re.compile(r"/(build|images/(load|create)|containers/[^/]+/archive)")
+
+
+def is_upload(request: Request) -> bool:
+    """Whether the request's body is an archive of any size, which is passed on as it arrives."""
+    return request.method in ("POST", "PUT") and bool(_UPLOADS.fullmatch(VERSION_PREFIX.sub("", request.path)))
+
+
+async def forward(context: Context, request: Request) -> Forward:
+    return await _forward_as(context, request, request.target, request.body)
+
+
+async def refuse_volume_prune(context: Context, request: Request) -> Forward:
+    """Refuse, because an older engine deletes named volumes where the docker command announces only anonymous ones."""
+    raise ApiError(
+        "volume prune is not supported by swarmtui, because it would delete other projects' volumes too; "
+        "use swarmtui down --volumes, or plain docker",
+        HTTPStatus.NOT_IMPLEMENTED,
+    )
+
+
+async def create_container(context: Context, request: Request) -> Forward:
+    """Pass the request on with the engine's names for the cluster's networks."""
+    body = request.json()
+    host, networking = body.get("HostConfig"), body.get("NetworkingConfig")
+    mode = host.get("NetworkMode") if isinstance(host, dict) else None
+    endpoints = networking.get("EndpointsConfig") if isinstance(networking, dict) else None
+    endpoints = endpoints if isinstance(endpoints, dict) else {}
+    names = await _engine_names(context, request, [*endpoints, *([mode] if isinstance(mode, str) else [])])
+    if not names:
+        return await forward(context, request)
+    if isinstance(mode, str):
+        body["HostConfig"]["NetworkMode"] = names.get(mode, mode)
+    if endpoints:
+        body["NetworkingConfig"]["EndpointsConfig"] = {names.get(name, name): one for name, one in endpoints.items()}
+    return await _forward_as(context, request, request.target, msgspec.json.encode(body))
+
+
+async def connect_or_disconnect(context: Context, request: Request) -> Forward:
+    name = (await _engine_names(context, request, [request.name])).get(request.name, request.name)
+    before, _, action = request.target.partition("?")[0].rsplit("/", 2)
+    return await _forward_as(context, request, f"{before}/{quote(name)}/{action}", request.body)
+
+
+async def _engine_names(context: Context, request: Request, names: Iterable[str]) -> dict[str, str]:
+    """Create those of the networks that are the cluster's in the engine, and return their names there."""
+    wanted = {name for name in names if not name.startswith(CONTAINER_MODE)} - {"", DEFAULT_NETWORK, *BUILT_IN_NETWORKS}
+    if not wanted:  # Such a container needs no quorum.
+        return {}
+    networks = await cluster_networks(context, (await read_tables(context, "service")).services)
+    return {one.name: await _create_in_engine(context, request, one) for one in networks if one.name in wanted}
+
+
+async def _create_in_engine(context: Context, request: Request, network: Network) -> str:
+    if not network.is_attachable:
+        raise ApiError(f"network {network.name} not manually attachable", HTTPStatus.FORBIDDEN)
+    manifest, directory = context.cluster.manifest, context.cluster.directory
+    env = Project(directory.parent, "", manifest, {}).task_environment(context.place.environment)
+    try:
+        async with connect_to_engine(_find_engine(context, request)) as engine, cluster_lock(env):
+            created = await ensure_network(engine, network.spec, manifest, network.stack, fix_subnet=True)
+            if not node_engines(directory):  # so that `down` removes the network
+                record_engine(engine, env, {"HostConfig": {"Mounts": []}})
+    except (NotReached, OSError) as error:
+        raise ApiError(str(error), HTTPStatus.BAD_GATEWAY) from None
+    return str(created["Name"])
+
+
+async def _forward_as(context: Context, request: Request, target: str, body: bytes) -> Forward:
+    address = _find_engine(context, request)
+    try:
+        # The docker command has agreed on a version with swarmtui, and an engine refuses one above its own.
+        async with connect_to_engine(address) as engine:
+            with suppress(EngineRefused):
+                newest, asked = await engine.newest_version(), VERSION_PREFIX.match(target)
+                if asked and 0 < newest < int(asked[1].partition(".")[2]):
+                    target = f"/v1.{newest}{target[asked.end() :]}"
+        return Forward(await _open_stream(address), target, body)
+    except NotReached as error:
+        raise _no_engine(request, error) from None
+    except OSError as error:
+        raise _no_engine(request, unreachable_text(address, error)) from None
+
+
+async def _open_stream(address: str) -> trio.SocketStream:
+    parts = urlsplit(address)
+    if parts.scheme == "unix":
+        return await trio.open_unix_socket(parts.path)
+    return await trio.open_tcp_stream(parts.hostname or "", parts.port or 0)
+
+
+def _find_engine(context: Context, request: Request) -> str:
+    try:
+        return find_engine(context.place.environment)
+    except NoEngine as error:
+        raise _no_engine(request, error) from None
+
+
+def _no_engine(request: Request, reason: object) -> ApiError:
+    # The words "not supported" make `docker inspect` try the next kind of object.
+    line = f"{request.method} {VERSION_PREFIX.sub('', request.path)}"
+    return ApiError(f"{line} is not supported by swarmtui without an engine: {reason}", HTTPStatus.NOT_IMPLEMENTED)

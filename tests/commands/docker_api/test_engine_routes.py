@@ -1,0 +1,100 @@
+"""Which requests reach the caller's engine, and whose volume a posted mount means."""
+
+from __future__ import annotations
+
+from functools import partial
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+import trio
+from trio.testing import memory_stream_pair
+
+from swarmtui.commands.docker_api import routes
+from swarmtui.commands.docker_api.engine_routes import is_upload
+from swarmtui.commands.docker_api.posted_volumes import InEngine, is_engines_volume, is_stacks_own
+from swarmtui.commands.docker_api.server import Connection
+from swarmtui.objects.specs import Mount
+from swarmtui.objects.stacks import STACK_LABEL
+from swarmtui.objects.states import MountType
+from tests.agent.canned_engine import canned_engine, json_response
+
+
+async def exchange(address: str, line: str, body: bytes = b"") -> bytes:
+    """Return the whole response. The context has no cluster, so only the caller's engine can be known."""
+    context = SimpleNamespace(place=SimpleNamespace(environment={"DOCKER_HOST": address}))
+    client, server = memory_stream_pair()
+    answer, explain = partial(routes.route_request, context), partial(routes.to_api_error, context)
+
+    async def serve() -> None:
+        async with server:
+            await Connection(server, answer, explain, is_upload=is_upload).serve()
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(serve)
+        await client.send_all(f"{line} HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n".encode() + body)
+        await client.send_eof()
+        return b"".join([data async for data in client])
+
+
+async def test_a_read_only_endpoint_stays_read_only(tmp_path: Path) -> None:
+    writes = ("POST /containers/create", "POST /containers/web/exec", "DELETE /volumes/data", "POST /images/load")
+    responses = dict.fromkeys(writes, json_response({"message": "read-only"}, 403))
+    responses |= {"GET /version": json_response({"ApiVersion": "1.41"}), "GET /containers/json": json_response([])}
+    async with canned_engine(tmp_path, **responses) as (engine, address):
+        assert (await exchange(address, "GET /v1.44/containers/json?all=1")).startswith(b"HTTP/1.1 200")
+        assert engine.requests[-1] == "GET /containers/json?all=1"  # with the engine's version, which is left out
+        for line in writes:
+            response = await exchange(address, line.replace(" ", " /v1.44"), b"{}")
+            assert (response.split()[1], b"read-only" in response) == (b"403", True)
+        assert engine.headers[-1]["connection"] == "close"
+
+
+@pytest.mark.parametrize(
+    "line", ["POST /swarm/leave", "POST /plugins/pull", "POST /networks/prune", "POST /volumes/prune"]
+)
+async def test_other_requests_never_reach_the_engine(tmp_path: Path, line: str) -> None:
+    async with canned_engine(tmp_path) as (engine, address):
+        assert (await exchange(address, line)).startswith(b"HTTP/1.1 501")
+    assert engine.requests == []
+
+
+@pytest.mark.parametrize("line", ["GET /containers/json", "POST /images/load"])
+async def test_a_missing_engine_is_named(tmp_path: Path, line: str) -> None:
+    assert f"{tmp_path}/none".encode() in await exchange(f"unix://{tmp_path}/none", line, b"{}")
+
+
+OWN, ENGINES = (Mount(MountType.VOLUME, "data", "/old", external=external) for external in (False, True))
+
+
+@pytest.mark.parametrize(
+    ("before", "others", "has_own", "expected"),
+    [
+        ([], [], False, True),
+        ([], [], True, False),
+        ([], [], None, False),
+        ([OWN], [ENGINES], False, False),
+        ([ENGINES], [OWN], True, True),
+        ([ENGINES], [], None, True),
+        ([], [OWN], False, False),
+        ([], [ENGINES], True, True),
+        ([], [OWN, ENGINES], True, False),
+    ],
+)
+def test_a_volume_is_the_engines_unless_the_cluster_has_it(before, others, has_own, expected) -> None:
+    found = None if has_own is None else InEngine("one_data", has_own, has_plain=True)
+    assert is_engines_volume(Mount(MountType.VOLUME, "data", "/data"), before, others, found) is expected
+
+
+@pytest.mark.parametrize(
+    ("source", "label", "stack", "expected"),
+    [
+        ("shop_db", "shop", "shop", True),
+        ("db", "shop", "shop", False),
+        ("shop_db", "", "shop", False),
+        ("db", "", "", False),
+    ],
+)
+def test_a_stack_owns_the_volumes_with_its_prefix_and_label(source, label, stack, expected) -> None:
+    mount = Mount(MountType.VOLUME, source, "/data", engine_options={"VolumeOptions.Labels": {STACK_LABEL: label}})
+    assert is_stacks_own(mount, stack) is expected

@@ -1,0 +1,146 @@
+"""`swarmtui docker`, swarmtui's own commands and plain `docker` share one set of networks, volumes and containers."""
+
+from __future__ import annotations
+
+import json
+import os
+
+import attrs
+import pytest
+
+from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec, TaskSpec
+from swarmtui.objects.states import MountType, Runtime
+from tests.cluster.conftest import BARE
+from tests.commands.docker_api.conftest import Served, served_cluster
+from tests.container_engine import IMAGE, OwnEngine, why_unavailable
+from tests.ports import free_port
+from tests.waiting import wait_for
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.cluster,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+]
+
+CREATE = ("service", "create", "--detach", "--stop-signal", "SIGKILL")
+BOX = f'image: "{IMAGE}", command: httpd -f -h /bin, stop_signal: SIGKILL'
+GET = ("wget", "-Y", "off", "--spider")
+
+
+@pytest.fixture(scope="module")
+def api(tmp_path_factory, engine: OwnEngine):
+    file = BARE.format(name="one", managers=1, workers=0)
+    with served_cluster(tmp_path_factory.mktemp("one"), file, engine.address) as served:
+        yield served
+
+
+def write_stack(api: Served, text: str) -> tuple[str, ...]:
+    (api.cluster.directory / "stack.yml").write_text(text)
+    return ("stack", "deploy", "-c", "stack.yml")
+
+
+def container_of(api: Served, service: str) -> str:
+    api.cluster.wait_running(service, 1)
+    return api.docker("ps", "-q", "--filter", f"label=com.docker.swarm.service.name={service}")
+
+
+def volumes(engine: OwnEngine) -> list[str]:
+    return engine.docker("volume", "ls", "-q").stdout.decode().split()
+
+
+def test_a_task_is_found_by_its_labels_and_entered(api: Served) -> None:
+    port = free_port()
+    api.docker(*CREATE, "--name", "web", "--publish", f"{port}:80", IMAGE, "sleep", "999")
+    container = container_of(api, "web")
+    labels = json.loads(api.docker("inspect", "--format", "{{json .Config.Labels}}", container))
+    (task,) = api.sdk.services.get("web").tasks()
+    ids = [labels[f"com.docker.swarm.{kind}.id"] for kind in ("task", "service", "node")]
+    assert ids == [task["ID"], task["ServiceID"], task["NodeID"]]
+    assert api.docker("exec", "-i", container, "sh", "-c", "cat; exit 3", stdin="typed", expect=3) == "typed"
+    assert api.sdk.containers.get(container).exec_run("echo hello").output == b"hello\n"
+    assert api.docker("inspect", "web", "--format", "{{.Endpoint.Spec.Mode}}") == "dnsrr"
+
+    (api.cluster.directory / "large").write_bytes(data := os.urandom(3_000_000))  # above the limit for a request
+    api.docker("cp", "large", f"{container}:/tmp/")
+    api.docker("cp", f"{container}:/tmp/large", "copy")
+    assert (api.cluster.directory / "copy").read_bytes() == data
+
+    (ingress,) = json.loads(api.docker("network", "inspect", "--verbose", "ingress"))
+    assert ingress["Services"]["web"]["Ports"] == [f"Target: 80, Publish: {port}"]
+    assert [one["Name"] for one in ingress["Containers"].values()] == [f"web.1.{task['ID']}"]
+    api.docker("service", "rm", "web")
+
+
+def test_a_created_network_serves_both_deploys_and_docker_run(api: Served, engine: OwnEngine) -> None:
+    api.docker("network", "create", "--driver", "overlay", "--attachable", "proxy")
+    text = f"services: {{web: {{{BOX}, networks: [proxy]}}}}\nnetworks: {{proxy: {{external: true}}}}"
+    api.cluster.run(*write_stack(api, text), "ours")
+    api.docker(*write_stack(api, text), "theirs")
+    api.docker("exec", container_of(api, "theirs_web"), *GET, "http://ours_web/sh")
+    api.docker("run", "--rm", "--network", "proxy", IMAGE, *GET, "http://tasks.ours_web/sh")
+    (network,) = json.loads(api.docker("network", "inspect", "--verbose", "proxy"))
+    addresses = {task["EndpointIP"] for one in network["Services"].values() for task in one["Tasks"]}
+    assert len(addresses) == len(network["Containers"]) == 2
+
+    guest = "visitor"
+    api.docker("run", "--detach", "--name", guest, "--stop-signal", "SIGKILL", IMAGE, "sleep", "999")
+    api.docker("network", "connect", "proxy", guest)
+    api.docker("exec", guest, *GET, "http://ours_web/sh")
+    assert not api.cluster.run("stack", "rm", "ours", "theirs").stderr
+    assert "in use by container" in api.docker("network", "rm", "proxy", expect=1)
+    api.docker("rm", "--force", guest)
+    api.docker("network", "rm", "proxy")
+    assert b"proxy" not in engine.docker("network", "ls").stdout
+
+    api.docker("network", "create", "--driver", "overlay", "closed")
+    assert "not manually attachable" in api.docker("run", "--network", "closed", IMAGE, "true", expect=125)
+
+
+def test_a_network_of_plain_docker_can_be_joined_and_is_never_removed(api: Served, engine: OwnEngine) -> None:
+    engine.docker("network", "create", "--label", "com.docker.stack.namespace=guest", "outside")
+    text = f"services: {{web: {{{BOX}, networks: [outside, own]}}}}\nnetworks: {{outside: {{external: true}}, own: }}"
+    api.docker(*write_stack(api, text), "guest")
+    api.cluster.wait_running("guest_web", 1)
+    engine.docker("run", "--rm", "--network", "outside", IMAGE, *GET, "http://guest_web/sh")
+    assert "removed network guest_own" in api.cluster.run("stack", "rm", "guest").stdout
+    listed = api.docker("network", "ls", "--format", "{{.Name}}").split()
+    assert ("outside" in listed, "guest_own" in listed) == (True, False)
+    assert "plain docker" in api.docker("network", "rm", "outside", expect=1)
+
+
+def test_a_template_gives_each_slot_its_volume(api: Served) -> None:
+    mount = "src={{.Service.Name}}-{{.Task.Slot}},dst=/data"
+    api.docker(*CREATE, "--name", "slots", "--replicas", "2", "--mount", mount, IMAGE, "sleep", "999")
+    api.cluster.wait_running("slots", 2)
+    api.docker("service", "rm", "slots")
+    wait_for("no container", lambda: not api.docker("ps", "-aq", "--filter", "name=slots"))
+    api.docker("volume", "rm", "slots-1", "slots-2")
+    assert "plain docker" in api.docker("volume", "prune", "--force", expect=1)
+
+
+def test_whose_volumes_a_stack_gets_and_which_are_deleted(api: Served, engine: OwnEngine) -> None:
+    """This test deletes the cluster, so it is the last."""
+    for name in ("rows", "old"):
+        engine.docker("run", "--rm", "--volume", f"{name}:/data", IMAGE, "touch", "/data/of-the-engine")
+    # The spec that 0.7.0 stored for an external volume.
+    container = ContainerSpec(IMAGE, args=("touch", "/old/of-0.7.0"), mounts=(Mount(MountType.VOLUME, "old", "/old"),))
+    spec = ServiceSpec("shop_db", task_template=TaskSpec(container, runtime=Runtime.CONTAINER))
+    spec = attrs.evolve(spec, labels={"com.docker.stack.namespace": "shop"})
+    api.cluster.ask(lambda cluster: cluster.services.create("shop_db", spec=spec))
+    wait_for("its run", lambda: "Complete" in api.docker("service", "ps", "shop_db"))
+    (old,) = (name for name in volumes(engine) if name.endswith("_old"))
+
+    text = f"""
+services: {{db: {{{BOX}, volumes: ["rows:/rows", "old:/old", "own:/own", "new:/new"]}}}}
+volumes: {{rows: {{external: true}}, old: {{external: true}}, own: , new: {{name: new}}}}
+"""
+    assert f"volume {old}, not the engine's volume old" in api.docker(*write_stack(api, text), "shop")
+    find = ("exec", container_of(api, "shop_db"), "busybox", "find", "/rows", "/old", "-type", "f")
+    assert api.docker(*find).split() == ["/rows/of-the-engine", "/old/of-0.7.0"]
+    before = api.stored("shop_db")
+    api.docker(*write_stack(api, text), "shop")
+    assert api.stored("shop_db") == before
+
+    assert any(name.endswith("_shop_own") for name in volumes(engine))
+    api.cluster.run("down", "--volumes", "--yes")
+    assert set(volumes(engine)) == {"rows", "old", "new", old}
