@@ -180,11 +180,11 @@ def _forwarded_request(head: h11.Request, target: str, body: bytes | None) -> by
     The server is told to close the connection afterwards, because the client's next request may not be for it.
     """
     replaced = (b"connection",) if body is None else (b"connection", b"content-length", b"transfer-encoding", b"expect")
-    headers = {name: value for name, value in head.headers if name not in replaced}
-    headers[b"connection"] = b"Upgrade, close" if b"upgrade" in headers else b"close"
+    headers = [(name, value) for name, value in head.headers if name not in replaced]
+    headers.append((b"connection", b"Upgrade, close" if b"upgrade" in dict(headers) else b"close"))
     if body is not None:
-        headers[b"content-length"] = b"%d" % len(body)
-    lines = [b"%s %s HTTP/1.1" % (head.method, target.encode()), *map(b": ".join, headers.items())]
+        headers.append((b"content-length", b"%d" % len(body)))
+    lines = [b"%s %s HTTP/1.1" % (head.method, target.encode()), *map(b": ".join, headers)]
     return b"\r\n".join((*lines, b"", body or b""))
 
 

@@ -6,6 +6,7 @@ from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 
+import h11
 import pytest
 import trio
 from trio.testing import memory_stream_pair
@@ -13,7 +14,7 @@ from trio.testing import memory_stream_pair
 from swarmtui.commands.docker_api import routes
 from swarmtui.commands.docker_api.engine_routes import is_upload
 from swarmtui.commands.docker_api.posted_volumes import InEngine, is_engines_volume, is_stacks_own
-from swarmtui.commands.docker_api.server import Connection
+from swarmtui.commands.docker_api.server import Connection, _forwarded_request
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.stacks import STACK_LABEL
 from swarmtui.objects.states import MountType
@@ -57,6 +58,12 @@ async def test_other_requests_never_reach_the_engine(tmp_path: Path, line: str) 
     async with canned_engine(tmp_path) as (engine, address):
         assert (await exchange(address, line)).startswith(b"HTTP/1.1 501")
     assert engine.requests == []
+
+
+def test_a_repeated_header_is_passed_on_each_time() -> None:
+    """A build names each method of its session in such a header."""
+    head = h11.Request(method="POST", target="/session", headers=[("Host", "x"), ("Method", "a"), ("Method", "b")])
+    assert b"method: a\r\nmethod: b\r\n" in _forwarded_request(head, "/session", b"")
 
 
 @pytest.mark.parametrize("line", ["GET /containers/json", "POST /images/load"])
