@@ -22,6 +22,7 @@ H = TypeVar("H", bound=Hashable)
 NANO_CPUS_MIN = 10**6
 MEMORY_BYTES_MIN = 4 * 1024 * 1024
 HEALTH_DURATION_MIN_NS = 10**6
+EXACT_SUBNETS_SINCE = (1, 44)  # earlier API versions accept a subnet with bits set after its prefix
 
 MODES = ("Replicated", "Global", "ReplicatedJob", "GlobalJob")
 MOUNT_TYPES = ("bind", "volume", "tmpfs", "npipe", "cluster", "image")
@@ -49,12 +50,14 @@ def service_refusals(json: Any) -> Iterator[str]:
     yield from _endpoint_refusals(spec["EndpointSpec"])
 
 
-def network_refusals(json: Any) -> Iterator[str]:
+def network_refusals(json: Any, api_version: tuple[int, ...]) -> Iterator[str]:
     network = Fields(json)
     yield from name_refusals("network", network.text("Name"))
     for pool in network["IPAM"].object_list("Config"):
         if not _is_subnet(subnet := pool.text("Subnet")):
             yield f"invalid subnet {subnet!r}: expected an address and a prefix length, as in 10.1.0.0/24"
+        elif api_version >= EXACT_SUBNETS_SINCE and (one := ipaddress.ip_interface(subnet)).ip != one.network[0]:
+            yield f"invalid subnet {subnet!r}: write {one.network}"
 
 
 def name_refusals(kind: str, name: str) -> Iterator[str]:

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import base64
+from functools import partial
 
 import pytest
 
+from swarmtui.docker_swarm.client import version_numbers
 from swarmtui.docker_swarm.validation import network_refusals, service_refusals
 from tests.docker_swarm.generated_specs import CONTAINER, generated_specs, spec_with, values_by_path
 
@@ -49,7 +51,8 @@ def test_networks_are_refused_as_by_a_real_swarm(one_node_swarm):
     networks = [{"Name": name} for name in NAMES]
     networks += [{"Name": f"n{n}", "IPAM": {"Config": [{"Subnet": subnet}]}} for n, subnet in enumerate(subnets)]
     networks = [network | {"Driver": "overlay"} for network in networks]
-    assert differences(one_node_swarm, "network", networks, network_refusals) == []
+    version = version_numbers(one_node_swarm.get("/version")["ApiVersion"])
+    assert differences(one_node_swarm, "network", networks, partial(network_refusals, api_version=version)) == []
 
 
 def test_a_reason_does_not_quote_a_value_that_may_be_a_credential():

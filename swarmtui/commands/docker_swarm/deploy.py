@@ -35,6 +35,7 @@ from swarmtui.commands.framework.output import Document, Failure, Line, Note
 from swarmtui.commands.options.compose import DEPLOY_TIMEOUT
 from swarmtui.commands.selection.files import PIPED_NAME
 from swarmtui.docker_swarm import credentials
+from swarmtui.docker_swarm.client import version_numbers
 from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.stacks import check_stack_name
@@ -125,7 +126,7 @@ async def _prepare_deploy(
                 swarm, plan, values.new, registries, _docker_arguments(arguments, plan), file
             )
             plan.warnings += _docker_warnings(preview)
-            check_specs(plan, preview)
+            check_specs(plan, preview, version_numbers(swarm.api_version))
             report = await _build_report(context, project, plan, preview, services)
             check_volume_subpaths(plan, preview.specs, report.services)
             check_networks(plan, preview.created)

@@ -31,7 +31,7 @@ VOLUME_DRIVER = ("VolumeOptions", "DriverConfig")
 Json = Mapping[str, Any]
 
 
-def check_specs(plan: Plan, preview: Preview) -> None:
+def check_specs(plan: Plan, preview: Preview, api_version: tuple[int, ...]) -> None:
     """Add an error for each reason why Docker would refuse a service or a new network."""
     ingress = [one for one in plan.existing["networks"].values() if one.get("Ingress")]
     ingress_names = {one[field] for one in ingress for field in ("Name", "Id")}
@@ -45,7 +45,7 @@ def check_specs(plan: Plan, preview: Preview) -> None:
             reasons.append("the swarm has no ingress network, so a port can only be published in host mode")
         plan.errors += [f"{name.removeprefix(plan.full_name(''))}: {reason}" for reason in reasons]
     for network in preview.networks:
-        plan.errors += [f"network {network['Name']}: {reason}" for reason in network_refusals(network)]
+        plan.errors += [f"network {network['Name']}: {reason}" for reason in network_refusals(network, api_version)]
 
 
 def placement_warnings(spec: Json, nodes: Collection[Node]) -> Iterator[str]:
