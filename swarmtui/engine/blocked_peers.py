@@ -23,12 +23,14 @@ REMOVE_TIMEOUT_S = 5.0
 OUTPUT_BYTES_MAX = 500
 
 # The script's arguments are all the addresses to block. It finds its earlier entries by their MAC address and metric,
-# and leaves those that are still wanted in place, so that no packet passes in between.
+# and leaves those that are still wanted in place, so that no packet passes in between. It takes a peer's device from
+# the route to its subnet, because a delay adds a route to the peer itself.
 _SCRIPT = """
 set -e
 mac=02:00:de:ad:de:ad metric=57005
+device() { busybox ip -4 route list match $1 | busybox awk '$1 ~ "/" && $2 == "dev" { print $3; exit }'; }
 for old in $(busybox awk -v mac=$mac '$4 == mac { print $1 }' /proc/net/arp); do
-    case " $* " in *" $old "*) ;; *) busybox arp -d $old ;; esac
+    case " $* " in *" $old "*) ;; *) busybox arp -i $(device $old) -d $old ;; esac
 done
 for old in $(busybox ip -6 route 2>/dev/null | busybox awk "/^unreachable .* metric $metric/"' { print $2 }'); do
     case " $* " in *" $old "*) ;; *) busybox ip -6 route del unreachable $old metric $metric ;; esac
@@ -36,7 +38,7 @@ done
 for peer; do
     case $peer in
         *:*) busybox ip -6 route replace unreachable $peer metric $metric ;;
-        *) busybox arp -s $peer $mac ;;
+        *) busybox arp -i $(device $peer) -s $peer $mac ;;
     esac
 done
 """

@@ -90,6 +90,11 @@ class TrafficRule:
         return self.delay is None and not (self.resets or self.refuses)
 
     @property
+    def has_delay(self) -> bool:
+        """Whether it delays tasks. A link between nodes may only have loss."""
+        return self.delay not in (None, Delay())
+
+    @property
     def is_momentary(self) -> bool:
         """Whether the fault has no effect once it has begun."""
         return self.resets and self.delay is None and not self.refuses

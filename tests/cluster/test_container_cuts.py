@@ -1,9 +1,11 @@
-"""Cuts between containers, on the tests' own engine. The tests' busybox image is tagged as the helper image."""
+"""Cuts and delays between containers, on the tests' own engine. Stand-ins are tagged as the helper images."""
 
 from __future__ import annotations
 
 import json
+import math
 import os
+import re
 import signal
 import socket
 import sys
@@ -14,10 +16,12 @@ import pytest
 import swarmtui
 from swarmtui.client import FaultMissedWarning
 from swarmtui.engine.blocked_peers import HELPER_IMAGE
+from swarmtui.engine.delayed_peers import DELAY_IMAGE, PROGRAM
 from tests.cluster.conftest import RealCluster, ended
 from tests.cluster.test_containers import box, compose, page
 from tests.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
 from tests.ports import free_port
+from tests.python_image import python_archive
 from tests.waiting import wait_for
 
 pytestmark = [
@@ -43,6 +47,7 @@ class Shop:
         def server(node: str, *networks: str, **more: object) -> dict[str, object]:
             deploy = {"placement": {"constraints": [f"node.hostname=={node}"]}}
             script = "echo hello > /tmp/word; exec httpd -f -h /tmp"
+            more["sysctls"] = {"net.ipv4.conf.all.rp_filter": 1}  # a strict reverse path filter
             return box(script, restart="always", cap_drop=["NET_ADMIN"], deploy=deploy, networks=networks, **more)
 
         services = {
@@ -66,6 +71,11 @@ class Shop:
 
     def get(self, service: str, host: str) -> int:
         return self.inside(service, "timeout", "1", "wget", "-Y", "off", "-qO-", f"http://{host}/word")
+
+    def round_trip_ms(self, service: str, host: str) -> float:
+        """Return the time of one ping, or NaN if it is not answered."""
+        ping = self.engine.docker("exec", self.container(service), "busybox", "ping", "-c1", "-W5", host, check=False)
+        return float(found[1]) if (found := re.search(rb"time=([\d.]+)", ping.stdout)) else math.nan
 
     def addresses(self, service: str) -> list[str]:
         (inspected,) = json.loads(self.engine.docker("inspect", self.container(service)).stdout)
@@ -171,6 +181,46 @@ def test_the_outside_is_cut_off_from_a_container(shop: Shop) -> None:
         assert [fault.connections for fault in cluster.host.faults()] == [1]
 
 
+@pytest.fixture
+def delay_image(shop: Shop) -> Iterator[None]:
+    shop.engine.docker("import", "-", DELAY_IMAGE, stdin=python_archive(PROGRAM))
+    yield
+    shop.run("heal")
+    wait_for("the end of the helpers", lambda: not shop.engine.names("name=swarmtui-delay"))
+    shop.engine.docker("rmi", DELAY_IMAGE)
+
+
+def test_a_delay_slows_every_packet_between_the_pair_and_nothing_else(shop: Shop, delay_image: None) -> None:
+    addresses = [address.strip("[]") for address in shop.addresses("db")]
+    assert shop.run("link", "web", "db", "delay=200ms").stderr == ""
+    assert all(shop.round_trip_ms("web", address) >= 400 for address in addresses)
+    wait_for("a fast answer", lambda: shop.round_trip_ms("third", "db") < 200)
+    assert shop.inside("web", "wget", "-Y", "off", "-qO-", "http://db/word") == ANSWERED
+    shop.run("cut", "web", "db")
+    assert shop.get("web", "db") == SILENT
+    shop.run("undo")
+    assert re.search(r"link web db delay=200ms affected \d+ connection", shop.run("heal").stderr)
+    shop.run("link", "web", "db", "--one-way", "delay=300ms")
+    wait_for("a delay in one direction", lambda: 300 <= shop.round_trip_ms("web", "db") < 600)
+    shop.run("heal")
+    wait_for("a fast answer", lambda: shop.round_trip_ms("web", "db") < 200)
+
+
+def test_a_delay_outlasts_its_container_and_its_helper_but_not_the_host(shop: Shop, delay_image: None) -> None:
+    def wait_delayed() -> None:
+        wait_for("the delay", lambda: shop.round_trip_ms("web", "db") >= 400)
+
+    shop.run("link", "web", "db", "delay=200ms")
+    shop.run("service", "update", "--force", "--update-monitor", "1ms", "--update-order", "start-first", "db")
+    wait_delayed()
+    shop.engine.docker("kill", *shop.engine.names("name=swarmtui-delay"), check=False)
+    wait_delayed()
+    os.kill(shop.cluster.host_pid(), signal.SIGKILL)
+    wait_for("the end of the containers", lambda: not shop.engine.names("status=running"))
+    shop.run("up", "-d")
+    wait_delayed()
+
+
 def test_a_cut_ends_when_its_time_is_up(shop: Shop) -> None:
     shop.run("cut", "web", "db", "--for", "1s")
     wait_for("the end of the fault", lambda: not shop.cluster.status()["faults"])
@@ -191,7 +241,8 @@ def test_a_partition_of_nodes_reaches_their_containers(shop: Shop) -> None:
 
 
 def test_an_inapplicable_fault_is_refused_between_services_and_warns_between_nodes(shop: Shop) -> None:
-    assert "cannot be delayed" in shop.run("link", "web", "db", "delay=10ms", expect=1).stderr
+    assert "cannot be reset" in shop.run("link", "web", "db", "reset", expect=1).stderr
+    assert f"docker pull {DELAY_IMAGE}" in shop.run("link", "web", "db", "delay=10ms", expect=1).stderr
     assert "sidecar shares the network of third" in shop.run("cut", "sidecar", "db", expect=1).stderr
     shop.engine.docker("rmi", HELPER_IMAGE)
     assert f"docker pull {HELPER_IMAGE}" in shop.run("cut", "web", "db", expect=1).stderr

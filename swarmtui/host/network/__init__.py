@@ -10,9 +10,8 @@ Without a network fault the proxy looks up no caller, and the relay only copies 
    callers        which task opened a connection
    task_index     the tasks at one moment, and which of them a process belongs to
    containers     the tasks' containers and their addresses
-   container_cuts the cuts between containers, whose traffic passes no proxy
-   container_connections  counts the connections that those cuts affect
    coverage       which faults cannot be applied, and which traffic a fault misses
    references     which services a service's settings name
    bypasses       the search for direct connections
+   between_containers/  cuts and delays between containers, whose traffic passes no proxy
 """

@@ -48,7 +48,7 @@ class Coverage:
             return f"every task is on one side; list only the services of one side, or {_outside_remedy(rule)}"
         if not_applied := _container_link_warning(rule, pairs):
             return not_applied
-        if self.cuts_containers(rule) or any(self._goes_through_proxy(caller, target) for caller, target in pairs):
+        if self.affects_containers(rule) or any(self._goes_through_proxy(caller, target) for caller, target in pairs):
             return ""
         if missed := next(self._shared_network_warnings(rule, places), "") or self._unbridged_warning(pairs):
             return missed
@@ -61,16 +61,17 @@ class Coverage:
         remedy = PROCFILE_REMEDY if all(slot_ports(service.spec) for service, _ in pairs) else PORTS_REMEDY
         return f"swarmtui forwards no port between {names}, so this fault would have no effect; {remedy}"
 
-    def cuts_containers(self, rule: TrafficRule, places: Iterable[Place] | None = None) -> bool:
-        """Whether the rule separates containers that share a network, among the tasks in `places` if given."""
+    def affects_containers(self, rule: TrafficRule, places: Iterable[Place] | None = None) -> bool:
+        """Whether the rule cuts or delays containers that share a network, among the tasks in `places` if given."""
         pairs = self._separated_service_pairs(rule, self._possible_task_places(rule) if places is None else places)
-        return rule.is_cut and any(_service_networks(one) & _service_networks(other) for one, other in pairs)
+        share_network = any(_service_networks(one) & _service_networks(other) for one, other in pairs)
+        return share_network and (rule.is_cut or rule.has_delay)
 
     def gap_warnings(self, rule: TrafficRule, places: Collection[Place], listening: Collection[str]) -> Iterator[str]:
         """Yield a warning for each kind of traffic that the rule misses. `listening` names services with open ports."""
         pairs = self._separated_service_pairs(rule, places)
         yield from filter(None, [_container_link_warning(rule, pairs), self._unbridged_warning(pairs)])
-        if rule.is_cut:
+        if rule.is_cut or rule.has_delay:
             yield from self._shared_network_warnings(rule, places)
         called = {
             target.name: target
@@ -117,7 +118,7 @@ class Coverage:
         return bool(spec.attachments or network_owner(spec.network_mode)) and stack_of(spec.labels) in self.bridged
 
     def _shared_network_warnings(self, rule: TrafficRule, places: Collection[Place]) -> Iterator[str]:
-        """Yield a warning for each container service that the cut misses because it has no network of its own."""
+        """Yield a warning for each container service that the fault misses because it has no network of its own."""
 
         def service_sides(name: str) -> set[int | None]:
             return {rule.side_index(place) for place in places if place.service == name}
@@ -125,7 +126,7 @@ class Coverage:
         pairs = self._separated_service_pairs(rule, places)
         for name in sorted({one.name for one, other in pairs if _is_container(one) and _is_container(other)}):
             spec = self.services[name].spec.task_template.container_spec
-            missed = "so this fault does not cut it off from other containers"
+            missed = "so this fault misses its traffic with other containers"
             if owner := network_owner(spec.network_mode):
                 owner = prefix_of(stack_of(spec.labels)) + owner
                 if service_sides(owner) != service_sides(name):
@@ -150,10 +151,10 @@ def _outside_remedy(rule: TrafficRule) -> str:
 
 def _container_link_warning(rule: TrafficRule, pairs: Iterable[tuple[Service, Service]]) -> str:
     names = _join_names(one.name for one, other in pairs if _is_container(one) and _is_container(other))
-    if not names or rule.is_cut:
+    if not (names and (rule.resets or rule.refuses)):
         return ""
-    effect = "delayed" if rule.delay is not None else "refused" if rule.refuses else "reset"
-    return f"traffic between containers cannot be {effect}: {names}; {CONTAINERS_REMEDY}"
+    effect = "refused" if rule.refuses else "reset"
+    return f"connections between containers cannot be {effect}: {names}; {CONTAINERS_REMEDY}"
 
 
 def _service_networks(service: Service) -> set[str]:

@@ -14,9 +14,9 @@ from swarmtui.engine.hosts_file import read_bridges
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import Fault, InvalidFault
 from swarmtui.host.feed import View
+from swarmtui.host.network.between_containers.faults import ContainerFaults
 from swarmtui.host.network.bypasses import DirectConnection, Survey, scan_task_sockets
 from swarmtui.host.network.callers import Callers
-from swarmtui.host.network.container_cuts import ContainerCuts
 from swarmtui.host.network.containers import Container, ContainersUnknown, running_containers
 from swarmtui.host.network.coverage import Coverage
 from swarmtui.host.network.proxy import Proxy
@@ -44,7 +44,7 @@ class _Applied:
     began: float | None
     direct: tuple[DirectConnection, ...] = ()
     gaps: tuple[str, ...] = ()
-    cuts_containers: bool = False
+    affects_containers: bool = False
     doubt: str = ""  # why it seems to be meant for callers outside the cluster; void once it has affected a connection
 
     @property
@@ -66,7 +66,7 @@ class TaskNetwork:
         self._directory, self._cluster_id, self._view, self._node_pids = directory, cluster_id, view, node_pids
         self._events = events
         self.proxy = Proxy(Callers(self._build_task_index, self._list_containers), lambda task: get_place(task, view()))
-        self._cuts = ContainerCuts(
+        self._containers = ContainerFaults(
             cluster_id,
             lambda: self._list_containers(self._build_task_index(), with_others=True),
             lambda task: get_place(task, view()),
@@ -84,13 +84,13 @@ class TaskNetwork:
         return {service.name for service in self._view().services.values()}
 
     async def prepare(self, rule: TrafficRule) -> None:
-        """Validate a traffic fault, and block the container traffic that it cuts. Raises InvalidFault on failure."""
+        """Validate a traffic fault, and apply it to the traffic between containers. Raises InvalidFault on failure."""
         await trio.lowlevel.checkpoint()
         coverage = self._build_coverage(self._build_task_index())
         if refusal := coverage.why_refused(rule):
             raise InvalidFault(refusal)
-        if coverage.cuts_containers(rule):
-            await self._cuts.prepare(rule)
+        if coverage.affects_containers(rule):
+            await self._containers.prepare(rule)
 
     def set_faults(self, faults: Sequence[Fault], *, are_restored: bool = False) -> None:
         wanted = {
@@ -103,7 +103,7 @@ class TaskNetwork:
         if wanted != self._faults:
             self._faults = wanted
             self.proxy.set_rules({id: fault.rule for id, fault in wanted.items()})
-            self._cuts.set_rules(fault.rule for fault in wanted.values())
+            self._containers.set_rules(fault.rule for fault in wanted.values())
             self._request_survey()
 
     def _request_survey(self) -> None:
@@ -127,27 +127,27 @@ class TaskNetwork:
         with trio.move_on_after(SETTLE_TIMEOUT_S):
             if self._unsettled:
                 await self._unsettled[-1].wait()
-            await self._cuts.wait_settled()
+            await self._containers.wait_settled()
 
     def with_traffic_findings(self, report: FaultReport) -> FaultReport:
         fault = self._faults.get(report.id)
         if fault is None:
             return report
         bypasses = tuple(dict.fromkeys(one.bypass for one in fault.direct))
-        gaps = (*fault.gaps, self._cuts.failure) if fault.cuts_containers and self._cuts.failure else fault.gaps
+        failure = self._containers.failure if fault.affects_containers else ""
         connections = self._count_affected(report.id)
         return attrs.evolve(
             report,
             held=self.proxy.count_blocked_connections(fault.rule),
             connections=connections,
             bypasses=bypasses,
-            gaps=(*gaps, fault.doubt) if fault.doubt and not connections else gaps,
+            gaps=(*fault.gaps, *filter(None, (failure, "" if connections else fault.doubt))),
         )
 
     def _count_affected(self, id: int) -> int | None:
         """Return how many connections the fault has affected, or None if it may have affected some unnoticed."""
         fault = self._faults[id]
-        direct = self._cuts.connections.count(fault.rule, fault.began or -math.inf) if fault.rule.is_cut else 0
+        direct = self._containers.count_affected(fault.rule, fault.began or -math.inf)
         is_complete = direct is not None and fault.began is not None
         return self.proxy.affected[id] + (direct or 0) or (0 if is_complete else None)
 
@@ -156,13 +156,12 @@ class TaskNetwork:
     def on_change(self) -> None:
         if self._faults:
             self._changed.set()
-            self._cuts.on_change()
+            self._containers.on_change()
 
     async def run(self) -> None:
         """Apply the faults until cancelled. Can be restarted after an error."""
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._cuts.run)  # a separate task, so that a slow engine does not delay the proxy
-            nursery.start_soon(self._cuts.connections.run)
+            nursery.start_soon(self._containers.run)  # separately, so that a slow engine does not delay the proxy
             await self._follow_faults()
 
     async def _follow_faults(self) -> None:
@@ -198,7 +197,7 @@ class TaskNetwork:
                 fault,
                 direct=tuple(dict.fromkeys(direct))[:BYPASSES_MAX],
                 gaps=tuple(gaps),
-                cuts_containers=coverage.cuts_containers(rule, places),
+                affects_containers=coverage.affects_containers(rule, places),
                 doubt="" if self._count_affected(id) else coverage.outside_warning(rule),
             )
             for warning in self._faults[id].warnings:

@@ -11,9 +11,11 @@ import trio
 
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.engine.api import EngineRefused
+from swarmtui.engine.delayed_peers import DELAY_IMAGE
 from swarmtui.host.faults import InvalidFault
-from swarmtui.host.network import container_cuts
-from swarmtui.host.network.container_cuts import POLL_INTERVAL_S, RETRY_S, ContainerCuts
+from swarmtui.host.network.between_containers import cuts, faults
+from swarmtui.host.network.between_containers.faults import POLL_INTERVAL_S, RETRY_S, ContainerFaults
+from swarmtui.host.network.between_containers.peers import Sender
 from swarmtui.host.network.containers import Address, Container
 from swarmtui.host.network.coverage import Coverage
 from swarmtui.objects.networks import NetworkAttachment, NetworkSpec
@@ -38,9 +40,9 @@ class FakeContainers:
         self.has_image = True
         self.pulls = self.refusals = 0
         self.events: list[str] = []
-        self.cuts = ContainerCuts("cluster", self._list, lambda task: Place.of(task, "n1"), self.events.append)
-        monkeypatch.setattr(container_cuts, "set_blocked_peers", self._set)
-        monkeypatch.setattr(container_cuts, "ensure_images", self._have_image)
+        self.cuts = ContainerFaults("cluster", self._list, lambda task: Place.of(task, "n1"), self.events.append)
+        monkeypatch.setattr(cuts, "set_blocked_peers", self._set)
+        monkeypatch.setattr(faults, "ensure_images", self._have_image)
         for number, name in enumerate(("web", "db", "third"), start=2):
             self.start(f"{name}1", f".{number}")
 
@@ -83,7 +85,7 @@ class FakeContainers:
 
     async def _have_image(self, engine: object, spec: ContainerSpec, *_: object) -> None:
         await trio.lowlevel.checkpoint()
-        if not self.has_image:
+        if not self.has_image or spec.image == DELAY_IMAGE:
             self.pulls += spec.pull_policy != "never"
             raise TaskRejected("no such image")
 
@@ -116,7 +118,7 @@ async def test_a_one_way_cut_blocks_only_the_sender_and_only_on_its_networks(
 ) -> None:
     containers.start("db2", ".9", network="other")
     async with containers.running():
-        await containers.set_rules(cut("web", "db", one_way=True), cut("web", "third", delay=Delay(5)))
+        await containers.set_rules(cut("web", "db", one_way=True), cut("web", "third", refuses=True))
         assert containers.blocked == {"web1": {".3"}}
 
 
@@ -151,6 +153,28 @@ async def test_a_missing_helper_is_pulled_once_and_used_when_it_appears(
         assert (containers.blocked.keys(), containers.cuts.failure) == ({"web1", "db1"}, "")
 
 
+async def test_a_delay_whose_image_is_missing_keeps_no_cut_from_being_applied_or_healed(
+    containers: FakeContainers, autojump_clock
+) -> None:
+    delay = cut("web", "third", delay=Delay(5))
+    async with containers.running():
+        await containers.set_rules(delay, cut("web", "db"))
+        assert containers.blocked == {"web1": {".3"}, "db1": {".2"}}
+        await containers.set_rules(delay)
+        assert containers.blocked == {}
+        assert containers.cuts.failure.startswith("cannot delay the traffic between containers: the helper image py")
+
+
+def test_the_latest_delay_applies_to_each_direction() -> None:
+    web, db, third = (Place("n1", name, "1") for name in ("web", "db", "third"))
+    rules = [cut("web", "db", delay=Delay(5)), cut("db", "web", delay=Delay(9), one_way=True), cut("web", "third")]
+    container = Container("id", "", None, {})
+    assert Sender(container, web, {".3": db, ".4": third}).delayed(rules) == {".3": Delay(5)}
+    assert Sender(container, db, {".2": web, ".4": third}).delayed(rules) == {".2": Delay(9)}
+    assert Sender(container, web, {".3": db}).delayed([*rules, cut("web", "db")]) == {}
+    assert Sender(container, None, {".2": web, ".3": db}).delayed(rules) == {}
+
+
 def coverage() -> Coverage:
     specs = {
         "web": ContainerSpec(),
@@ -169,7 +193,9 @@ def coverage() -> Coverage:
 @pytest.mark.parametrize(
     ("rule", "refusal"),
     [
-        (cut("web", "db", delay=Delay(5)), "cannot be delayed: db and web"),
+        (cut("web", "db", resets=True), "cannot be reset: db and web"),
+        (cut("web", "apart", delay=Delay(5)), "apart and web share no network"),
+        (cut("sidecar", "db", delay=Delay(5)), "sidecar shares the network of web"),
         (cut("web", "apart"), "apart and web share no network"),
         (cut("sidecar", "db"), "sidecar shares the network of web"),
         (cut("native", "db"), "native has network_mode host"),

@@ -77,13 +77,11 @@ def test_the_outside_can_be_cut_from_any_forwarded_port() -> None:
     assert BRIDGED.why_refused(cut(OUTSIDE, "box")).endswith("publish a TCP port above 1023 without an address")
 
 
-@pytest.mark.parametrize(
-    ("link", "effect"), [({"delay": Delay(1)}, "delayed"), ({"resets": True}, "reset"), ({"refuses": True}, "refused")]
-)
-def test_a_link_fault_between_containers_is_refused_with_the_workaround(link: dict, effect: str) -> None:
+@pytest.mark.parametrize(("link", "effect"), [({"resets": True}, "reset"), ({"refuses": True}, "refused")])
+def test_a_reset_or_refusal_between_containers_is_refused_with_the_workaround(link: dict, effect: str) -> None:
     boxes = Coverage({name: service(name, runtime=Runtime.CONTAINER) for name in "ab"}, ())
     assert boxes.why_refused(TrafficRule(sides("a", "b"), **link)) == (
-        f"traffic between containers cannot be {effect}: a and b; "
+        f"connections between containers cannot be {effect}: a and b; "
         "run the caller as a process, or in your test and name it as @outside"
     )
 

@@ -1,4 +1,4 @@
-"""Counts the TCP connections that cuts between containers affect, by reading the containers' sockets from /proc.
+"""Finds the TCP connections that cuts between containers affect, by reading the containers' sockets from /proc.
 
 That needs the engine to run on this machine's kernel. A `connect` that gives up within POLL_INTERVAL_S may be missed.
 """
@@ -6,70 +6,62 @@ That needs the engine to run on this machine's kernel. A `connect` that gives up
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from contextlib import aclosing, suppress
 
 import attrs
 import trio
 
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-from swarmtui.host.network.containers import LIST_TIMEOUT_S, Address, Container
-from swarmtui.objects.traffic import Place, TrafficRule
+from swarmtui.host.network.between_containers.peers import Sender
+from swarmtui.host.network.between_containers.seen import SeenConnections
+from swarmtui.host.network.containers import LIST_TIMEOUT_S, Container
+from swarmtui.objects.traffic import TrafficRule
 from swarmtui.platforms import proc_net
 from swarmtui.platforms.containers import container_of_process
 from swarmtui.util.threads import run_in_thread
 
 POLL_INTERVAL_S = 0.02
-CONNECTIONS_MAX = 100_000  # counting stops here
 
 
 @attrs.define
 class _Watched:
     """A container that blocks addresses. `pid` is 0 if this machine cannot see its process."""
 
+    sender: Sender
     pid: int
-    place: Place
-    peers: Mapping[str, Place]  # by IP address
     connects: int = 0
 
 
-@attrs.frozen
-class _Seen:
-    one: Place
-    other: Place
-    at: float  # on trio's clock
-
-
-class ContainerConnections:
+class CutConnections:
     """Records the connections of the watched containers to other tasks while `run` runs."""
 
     def __init__(self) -> None:
         self._watched: dict[str, _Watched] = {}  # by `Container.run`
-        self._seen: dict[frozenset[tuple[str, int]], _Seen] = {}  # by both addresses, so that each counts once
+        self._seen = SeenConnections()
         self._changed = trio.Event()
 
     def count(self, rule: TrafficRule, since: float) -> int | None:
         """Return how many connections across the rule were open at some time after `since`, or None if unknown."""
-        if not all(one.pid for one in self._watched.values() if rule.side_index(one.place) is not None):
+        if any(not one.pid and one.sender.blocked([rule]) for one in self._watched.values()):
             return None
-        return sum(seen.at >= since and rule.separates(seen.one, seen.other) for seen in self._seen.values())
+        return self._seen.count(rule, since)
 
-    async def watch(self, containers: Iterable[tuple[Container, Place]], owners: Mapping[Address, Place]) -> None:
+    async def watch(self, senders: Iterable[Sender]) -> None:
         """Watch only these containers from now on, and record their open connections."""
         watched = {}
-        for container, place in containers:
-            known = self._watched.get(container.run)
-            pid = known.pid if known and known.pid else await _find_pid(container)
-            networks = {address.network for address in container.all_addresses}
-            peers = {address.ip: owner for address, owner in owners.items() if address.network in networks}
-            watched[container.run] = _Watched(pid, place, peers)
+        for sender in senders:
+            known = self._watched.get(sender.container.run)
+            pid = known.pid if known and known.pid else await _find_pid(sender.container)
+            watched[sender.container.run] = _Watched(sender, pid)
         self._watched = watched
         for one in watched.values():
             await self._record(one)
         self._changed.set()
 
     def forget(self) -> None:
-        self._watched, self._seen = {}, {}
+        self._watched = {}
+        self._seen.clear()
 
     async def run(self) -> None:
         while True:
@@ -82,11 +74,10 @@ class ContainerConnections:
                 await self._changed.wait()
 
     async def _record(self, watched: _Watched) -> None:
-        watched.connects = proc_net.count_connects(watched.pid)
-        for local, remote in await run_in_thread(proc_net.open_connections, watched.pid):
-            if remote[0] in watched.peers and len(self._seen) < CONNECTIONS_MAX:
-                seen = _Seen(watched.place, watched.peers[remote[0]], trio.current_time())
-                self._seen[frozenset((local, remote))] = seen
+        if watched.pid:
+            watched.connects = proc_net.count_connects(watched.pid)
+            for local, remote in await run_in_thread(proc_net.open_connections, watched.pid):
+                self._seen.add(watched.sender, local, remote)
 
 
 async def _find_pid(container: Container) -> int:

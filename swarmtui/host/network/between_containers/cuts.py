@@ -1,0 +1,46 @@
+"""Makes containers drop their packets to the tasks across a cut (`engine.blocked_peers`)."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from contextlib import aclosing
+
+from swarmtui.engine.api import Engine
+from swarmtui.engine.blocked_peers import HELPER_IMAGE, set_blocked_peers
+from swarmtui.host.network.between_containers.cut_connections import CutConnections
+from swarmtui.host.network.between_containers.peers import Sender
+from swarmtui.objects.traffic import TrafficRule
+
+
+class Cuts:
+    """Keeps track of what each container blocks."""
+
+    NAME, IMAGE = "cut", HELPER_IMAGE
+
+    def __init__(self, cluster_id: str) -> None:
+        self._cluster_id = cluster_id
+        # The addresses that each container blocks, keyed by `Container.run`; None while unknown.
+        self._blocked: dict[str, frozenset[str] | None] = {}
+        self.connections = CutConnections()
+
+    @property
+    def is_applied(self) -> bool:
+        return bool(self._blocked)
+
+    def keep_only(self, running: Collection[str]) -> None:
+        self._blocked = {run: blocked for run, blocked in self._blocked.items() if run in running}
+
+    def needs_helper(self, sender: Sender, rules: Sequence[TrafficRule]) -> bool:
+        return self._blocked.get(sender.container.run, frozenset()) != sender.blocked(rules)
+
+    async def update(self, sender: Sender, rules: Sequence[TrafficRule]) -> None:
+        """Raises EngineAway or EngineRefused."""
+        if not self.needs_helper(sender, rules):
+            return
+        container, wanted = sender.container, sender.blocked(rules)
+        self._blocked[container.run] = None
+        async with aclosing(Engine(container.engine)) as engine:
+            await set_blocked_peers(engine, container.id, wanted, self._cluster_id)
+        self._blocked[container.run] = wanted
+        if not wanted:
+            del self._blocked[container.run]

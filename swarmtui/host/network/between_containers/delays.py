@@ -1,0 +1,79 @@
+"""Keeps a helper beside each container that must delay its packets (`engine.delayed_peers`)."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from contextlib import aclosing
+
+import attrs
+import trio
+
+from swarmtui.engine.api import Engine
+from swarmtui.engine.delayed_peers import DELAY_IMAGE, DelayHelper, open_delay_helper
+from swarmtui.host.network.between_containers.peers import Sender
+from swarmtui.host.network.between_containers.seen import SeenConnections
+from swarmtui.objects.traffic import TrafficRule
+
+
+@attrs.define
+class _Running:
+    sender: Sender
+    helper: DelayHelper
+    scope: trio.CancelScope
+
+
+class Delays:
+    """The helpers run in `run`, and end with it."""
+
+    NAME, IMAGE = "delay", DELAY_IMAGE
+
+    def __init__(self, cluster_id: str) -> None:
+        self._cluster_id = cluster_id
+        self._running: dict[str, _Running] = {}  # by `Container.run`
+        self._nursery: trio.Nursery | None = None
+        self.connections = SeenConnections()
+
+    @property
+    def is_applied(self) -> bool:
+        return bool(self._running)
+
+    async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        async with trio.open_nursery() as self._nursery:
+            task_status.started()
+            await trio.sleep_forever()
+
+    def keep_only(self, running: Collection[str]) -> None:
+        """End the helpers of the other containers, and forget those that have ended."""
+        for run in [run for run, one in self._running.items() if run not in running or one.helper.failure]:
+            self._running.pop(run).scope.cancel()
+
+    def needs_helper(self, sender: Sender, rules: Sequence[TrafficRule]) -> bool:
+        return sender.container.run not in self._running and bool(sender.delayed(rules))
+
+    async def update(self, sender: Sender, rules: Sequence[TrafficRule]) -> None:
+        """Raises EngineAway or EngineRefused."""
+        run, wanted = sender.container.run, sender.delayed(rules)
+        if self.needs_helper(sender, rules):
+            assert self._nursery is not None
+            self._running[run] = await self._nursery.start(self._run_helper, sender)
+        if (running := self._running.get(run)) is None:
+            return
+        running.sender, is_needed = sender, False
+        try:
+            await running.helper.set_delays(wanted)  # even if unchanged: it then reports its connections again
+            is_needed = bool(wanted)
+        finally:
+            if not is_needed:
+                self._running.pop(run).scope.cancel()
+
+    async def _run_helper(self, sender: Sender, task_status: trio.TaskStatus[_Running]) -> None:
+        container = sender.container
+        has_ipv6 = any(":" in address.ip for address in container.all_addresses)
+        with trio.CancelScope() as scope:
+            async with (
+                aclosing(Engine(container.engine)) as engine,
+                open_delay_helper(engine, container.id, self._cluster_id, has_ipv6=has_ipv6) as helper,
+            ):
+                running = _Running(sender, helper, scope)
+                task_status.started(running)
+                await helper.follow(lambda local, remote: self.connections.add(running.sender, local, remote))

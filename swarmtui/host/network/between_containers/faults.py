@@ -1,0 +1,227 @@
+"""Enforces cuts and delays between containers.
+
+Each container is made to drop or delay its packets to the tasks across a fault. The addresses are recomputed whenever
+faults or tasks change, and every second, because the engine may restart a container on its own.
+
+A new container blocks nothing at first, so its peers must do the blocking. They keep blocking a stopped container's
+address, because the replacement usually gets the same one. A replacement with a new address can exchange traffic until
+the next poll; an event reports this.
+
+Podman lets no helper join a paused container. Its peers block it at once, and it is updated when it has resumed.
+"""
+
+from __future__ import annotations
+
+import math
+import os
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from contextlib import aclosing
+
+import trio
+
+from swarmtui.agent.containers.executor import ensure_images
+from swarmtui.agent.task.executor import TaskRejected, ignore_progress
+from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+from swarmtui.host.faults import InvalidFault
+from swarmtui.host.network.between_containers.cuts import Cuts
+from swarmtui.host.network.between_containers.delays import Delays
+from swarmtui.host.network.between_containers.peers import Sender
+from swarmtui.host.network.containers import Address, Container, ContainersUnknown
+from swarmtui.objects.records import Task
+from swarmtui.objects.specs import ContainerSpec
+from swarmtui.objects.traffic import Place, TrafficRule
+
+POLL_INTERVAL_S = 1.0
+RETRY_S = 5.0  # the delay before a failed update is retried
+PULL_TIMEOUT_S = 20.0  # short, because the fault command waits for the pull
+HELPER_TIMEOUT_S = 20.0
+HELPERS_MAX = 8  # the limit on concurrent helper containers
+NOT_HEALED = "cannot restore the traffic between containers yet"
+
+
+class _UpdateFailed(Exception):
+    """A fault could not be applied or lifted. The message gives the cause, and advice if there is any."""
+
+
+class ContainerFaults:
+    """Enforces cuts and delays in containers. `containers` lists the running ones, and `report` emits an event."""
+
+    def __init__(
+        self,
+        cluster_id: str,
+        containers: Callable[[], Awaitable[Sequence[Container]]],
+        get_place: Callable[[Task], Place],
+        report: Callable[[str], object],
+    ) -> None:
+        self._containers, self._get_place, self._report = containers, get_place, report
+        self._rules: Sequence[TrafficRule] = ()  # the active cuts and delays, oldest first
+        self._owners: dict[Address, Place] = {}
+        self._cuts, self._delays = Cuts(cluster_id), Delays(cluster_id)
+        self._seen: set[str] | None = None  # the `Container.run` values at the last poll; None if no rule is active
+        self._awaiting_resume: set[str] = set()  # the `Container.run` values of paused ones that could not be updated
+        self._pulled: set[str] = set()  # a helper image is pulled at most once per change of the faults
+        self._lock = trio.StrictFIFOLock()
+        self._changed = trio.Event()
+        self._settled = trio.Event()
+        self._settled.set()
+        self.failure = ""  # the error of the last poll, or ""
+
+    async def prepare(self, rule: TrafficRule) -> None:
+        """Apply a rule before it enters the fault table. Raises InvalidFault if that fails.
+
+        Call `set_rules` right afterwards, or the next poll removes it.
+        """
+        try:
+            async with self._lock:
+                self._pulled.clear()
+                await self._apply_rules([*self._rules, rule])
+        except _UpdateFailed as error:
+            self._wake()
+            await self.wait_settled()
+            raise InvalidFault(f"{_problem([rule])}: {error}") from None
+        finally:
+            self._wake()
+
+    def set_rules(self, rules: Iterable[TrafficRule]) -> None:
+        if (wanted := [rule for rule in rules if rule.is_cut or rule.has_delay]) != self._rules:
+            self._rules, self._pulled = wanted, set()
+            self._wake()
+
+    def count_affected(self, rule: TrafficRule, since: float) -> int | None:
+        """Return how many connections the rule has affected since this time on trio's clock, or None if unknown."""
+        if rule.is_cut:
+            return self._cuts.connections.count(rule, since)
+        return self._delays.connections.count(rule, since) if rule.has_delay else 0
+
+    def on_change(self) -> None:
+        """Schedule a poll, because the tasks have changed."""
+        if self._rules and not self.failure:
+            self._changed.set()
+
+    async def wait_settled(self) -> None:
+        """Wait until the latest rules are applied to the containers, or the attempt has failed and set `failure`."""
+        await self._settled.wait()
+
+    def _wake(self) -> None:
+        if self._settled.is_set():
+            self._settled = trio.Event()
+        self._changed.set()
+
+    async def run(self) -> None:
+        """Apply the rules until cancelled. Can be restarted after an error."""
+        async with trio.open_nursery() as nursery:
+            await nursery.start(self._delays.run)
+            nursery.start_soon(self._cuts.connections.run)
+            await self._follow_rules()
+
+    async def _follow_rules(self) -> None:
+        while True:
+            async with self._lock:
+                self._changed, rules = trio.Event(), self._rules
+                await self._poll(rules)
+                if rules is self._rules:
+                    self._settled.set()
+            must_poll = rules or self._awaiting_resume
+            with trio.move_on_after(RETRY_S if self.failure else POLL_INTERVAL_S if must_poll else math.inf):
+                await self._changed.wait()
+
+    async def _poll(self, rules: Sequence[TrafficRule]) -> None:
+        failure = ""
+        try:
+            if rules or self._cuts.is_applied or self._delays.is_applied:
+                await self._apply_rules(rules)
+        except _UpdateFailed as error:
+            failure = f"{_problem(rules) if rules else NOT_HEALED}: {error}"
+            if failure != self.failure:
+                self._report(f"warning: {failure}")
+        self.failure = failure
+        if not rules:
+            self._owners, self._seen = {}, None
+            self._cuts.connections.forget()
+            self._delays.connections.clear()
+
+    async def _apply_rules(self, rules: Sequence[TrafficRule]) -> None:
+        """Update every container that needs it. Raises _UpdateFailed after updating as many as possible."""
+        containers = await self._list_containers()
+        senders = self._find_senders(containers)
+        running = {container.run for container in containers}
+        self._awaiting_resume &= {container.run for container in containers if container.is_paused}
+        ready = [one for one in senders if one.container.run not in self._awaiting_resume]
+        updates: list[tuple[Cuts | Delays, Sender]] = []
+        new, no_image = [], ""
+        for effect in (self._cuts, self._delays):
+            effect.keep_only(running)
+            due = [one for one in ready if effect.needs_helper(one, rules)]
+            new += [(effect, one) for one in due if self._seen is not None and one.container.run not in self._seen]
+            problem = await self._ensure_image({one.container.engine for one in due}, effect.IMAGE)
+            updates += [(effect, one) for one in ready if not (problem and one in due)]
+            no_image = no_image or problem
+        self._seen = running
+        await self._update_all(updates, rules)
+        await self._cuts.connections.watch(one for one in senders if one.blocked(rules))
+        if no_image:
+            raise _UpdateFailed(no_image)
+        for effect, sender in new:
+            self._report(f"the {effect.NAME} now applies to {sender.place}; packets may have passed while it started")
+
+    def _find_senders(self, containers: Sequence[Container]) -> list[Sender]:
+        places = {one.run: self._get_place(one.task) for one in containers if one.task is not None}
+        for container in containers:
+            for address in container.all_addresses:
+                self._owners.pop(address, None)
+                if container.run in places:
+                    self._owners[address] = places[container.run]
+
+        def peers(container: Container) -> dict[str, Place]:
+            networks = {address.network for address in container.all_addresses}
+            return {address.ip: owner for address, owner in self._owners.items() if address.network in networks}
+
+        return [Sender(one, places.get(one.run), peers(one)) for one in containers]
+
+    async def _update_all(self, updates: Iterable[tuple[Cuts | Delays, Sender]], rules: Sequence[TrafficRule]) -> None:
+        failures: dict[str, str] = {}
+        helpers = trio.CapacityLimiter(HELPERS_MAX)
+
+        async def update(effect: Cuts | Delays, sender: Sender) -> None:
+            try:
+                async with helpers:
+                    with trio.fail_after(HELPER_TIMEOUT_S):
+                        await effect.update(sender, rules)
+            except (EngineAway, EngineRefused, trio.TooSlowError) as error:
+                failures[sender.container.run] = str(error) or "the engine timed out"
+
+        async with trio.open_nursery() as nursery:
+            for effect, sender in updates:
+                nursery.start_soon(update, effect, sender)
+        # Ignore containers that have stopped meanwhile.
+        failed = [one for one in await self._list_containers() if one.run in failures] if failures else []
+        self._awaiting_resume |= {container.run for container in failed if container.is_paused}
+        for container in failed:
+            if not container.is_paused:
+                raise _UpdateFailed(failures[container.run])
+
+    async def _list_containers(self) -> Sequence[Container]:
+        try:
+            return await self._containers()
+        except ContainersUnknown as error:
+            raise _UpdateFailed(str(error)) from None
+
+    async def _ensure_image(self, engines: Collection[str], image: str) -> str:
+        """Return why one of the engines does not have this image, or ""."""
+        spec = ContainerSpec(image, pull_policy="never" if image in self._pulled else "")
+        try:
+            for address in engines:
+                self._pulled.add(image)
+                with trio.fail_after(PULL_TIMEOUT_S):
+                    async with aclosing(Engine(address)) as engine:
+                        await ensure_images(engine, spec, os.environ, ignore_progress)
+        except EngineAway as error:
+            return str(error)
+        except (TaskRejected, trio.TooSlowError):
+            return f"the helper image {image} is missing and could not be pulled; get it with: docker pull {image}"
+        return ""
+
+
+def _problem(rules: Iterable[TrafficRule]) -> str:
+    verbs = sorted({"cut" if rule.is_cut else "delay" for rule in rules})
+    return f"cannot {' or '.join(verbs)} the traffic between containers"

@@ -1,0 +1,35 @@
+"""Decides which addresses a container must block or delay. Does no I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+import attrs
+
+from swarmtui.host.network.containers import Container
+from swarmtui.objects.traffic import Delay, Place, TrafficRule
+
+
+@attrs.frozen
+class Sender:
+    """A running container. `place` is None if it belongs to no task. `peers` has the tasks on its networks, by IP."""
+
+    container: Container
+    place: Place | None
+    peers: Mapping[str, Place]
+
+    def blocked(self, rules: Iterable[TrafficRule]) -> frozenset[str]:
+        """Return the addresses to which it may not send."""
+        return frozenset(ip for rule in rules if rule.is_cut for ip in self._receivers(rule))
+
+    def delayed(self, rules: Sequence[TrafficRule]) -> dict[str, Delay]:
+        """Return the delay of what it sends to each address. Of several rules, given oldest first, the last applies."""
+        delays = {ip: rule.delay for rule in rules if rule.delay is not None for ip in self._receivers(rule)}
+        blocked = self.blocked(rules)  # the route of a delay would bypass an IPv6 cut
+        return {ip: delay for ip, delay in delays.items() if ip not in blocked}
+
+    def _receivers(self, rule: TrafficRule) -> list[str]:
+        if self.place is None:
+            return []
+        across = (ip for ip, peer in self.peers.items() if rule.separates(self.place, peer))
+        return [ip for ip in across if rule.covers_direction_to(self.peers[ip])]
