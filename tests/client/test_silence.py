@@ -16,7 +16,7 @@ import trio
 from swarmtui.client import ClientError
 from swarmtui.client.errors import NotReached
 from swarmtui.objects.codec import encode
-from swarmtui.objects.operations import Create, Transaction
+from swarmtui.objects.operations import Advance, Create, Transaction
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
@@ -24,6 +24,7 @@ from swarmtui.wire.node_calls import Done, LogLines, LogRange
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 from tests.client.conftest import FakeSwarm, connected, node_id
 from tests.silence.orders import Names, asked_of_nodes, calls, execute
+from tests.waiting import until
 
 LIMIT_S = 6.0  # generous, for a machine that is busy with other tests
 AT_ONCE = 6  # commands
@@ -69,8 +70,16 @@ async def test_every_command_finishes_quickly_with_a_paused_manager(world, names
     assert {words: round(one, 1) for words, one in took_s.items() if one >= LIMIT_S} == {}
 
 
-async def test_a_connected_client_waits_for_a_paused_leader_only_once(world, names):
+async def test_a_connected_client_waits_for_a_paused_leader_only_once(world, names, nursery):
     """Calls that go to all nodes concurrently are exempt, because they cause no delay."""
+
+    async def end_the_task_once_stopped() -> None:
+        """Act as the task's node, because `services.stop` waits for it."""
+        await until(lambda: world.store.get(Service, "s").stopped, "the service is stopped", 100)
+        ended = Advance("t", TaskStatus(TaskState.SHUTDOWN), TaskState.SHUTDOWN)
+        world.apply(encode(Transaction((ended,))))
+
+    nursery.start_soon(end_the_task_once_stopped)
     async with connected(world) as cluster:
         for _ in range(2):
             await cluster.kv.put("key", "value")
