@@ -51,6 +51,7 @@ REMOVE_LIMIT_S = 10.0
 SHUTDOWN_LIMIT_S = 15.0  # how long an engine waits for its containers when it shuts down
 RESTART_LIMIT_S = 2.0  # how long `docker restart` may take between killing and starting a container
 RESTART_POLL_S = 0.2
+PROBE_WAIT_S = 3.0  # before a pause; a health check that takes longer has certainly started
 LAST_EVENTS_LIMIT_S = 1.0  # how long to wait for events that the engine sent before it became unreachable
 _REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # Linux's numbers, which engines use on every platform
 KILLED_CODES = (137, 143, 255)  # exit codes after SIGKILL, SIGTERM, and a crash of the engine's machine
@@ -119,6 +120,7 @@ class ContainerWorkload:
         self._stop_requested = False  # whether a stop or kill was requested
         self._interrupted = False  # whether the engine stopped the container because it was shutting down
         self._probe = make_container_probe(plan, engine, lambda: self._id)
+        self._probing = trio.Lock()
 
     @property
     def port(self) -> int:
@@ -476,6 +478,10 @@ class ContainerWorkload:
                 case TaskAction.STOP:
                     await self._engine.signal(self._id, self._plan.config["StopSignal"])
                 case TaskAction.PAUSE:
+                    # If runc is frozen while it starts a command, the container can be neither resumed nor removed.
+                    with trio.move_on_after(PROBE_WAIT_S):
+                        await self._probing.acquire()
+                        self._probing.release()
                     await self._engine.pause(self._id)
                 case TaskAction.RESUME:
                     await self._engine.unpause(self._id)
@@ -483,7 +489,8 @@ class ContainerWorkload:
             raise TaskFailed(str(error)) from None
 
     async def probe(self) -> str:
-        return await self._probe()
+        async with self._probing:
+            return await self._probe()
 
     def release(self) -> None:
         self._release()

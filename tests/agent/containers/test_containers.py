@@ -12,8 +12,9 @@ from pathlib import Path
 import attrs
 import pytest
 import trio
+import trio.testing
 
-from swarmtui.agent.containers import probe
+from swarmtui.agent.containers import lifecycle, probe
 from swarmtui.agent.containers.executor import ContainerExecutor
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected, ignore_progress
@@ -324,6 +325,25 @@ async def test_a_container_can_be_paused_and_killed(tmp_path: Path, engine: OwnE
         assert not engine.names("status=paused")
         await workload.apply_action(TaskAction.KILL)
         assert await workload.wait() == Exit(137)
+
+
+async def test_a_pause_waits_for_the_health_check_in_progress(
+    tmp_path: Path, engine: OwnEngine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def check() -> None:
+        results.append(await workload.probe())
+
+    monkeypatch.setattr(lifecycle, "PROBE_WAIT_S", 100)
+    results: list[str] = []
+    task = container("exec sleep 100", healthcheck=HealthConfig(("CMD", "sleep", "0.3")))
+    async with executor(tmp_path, engine) as runner, trio.open_nursery() as nursery:
+        workload = await runner.prepare(task, {}, ignore_progress)
+        await workload.start()
+        nursery.start_soon(check)
+        await trio.testing.wait_all_tasks_blocked()
+        await workload.apply_action(TaskAction.PAUSE)
+        assert results == [""]
+        await workload.apply_action(TaskAction.RESUME)
 
 
 async def test_a_dying_node_removes_only_its_own_containers(tmp_path: Path, engine: OwnEngine) -> None:
