@@ -77,7 +77,7 @@ async def apply_power_action(
     step = plan_power(names, target, action, time.time())
     await carry_out(cluster, names, step)
     match step:
-        case Stop():
+        case Stop() | Restart():
             await wait_until_ended(cluster, live_tasks(names, target), with_grace=True)
         case Signal(tasks, "kill" | "stop"):
             await wait_until_ended(cluster, tasks, with_grace=action == "stop")

@@ -11,9 +11,9 @@ from pathlib import Path
 from swarmtui.platforms.sock_diag import Address
 
 ESTABLISHED, SYN_SENT, LISTEN = "01", "02", "0A"  # the states, as /proc/net writes them
-LOCAL, REMOTE, STATE, INODE = 1, 2, 3, 9  # the columns
+LOCAL, REMOTE, STATE, QUEUES, INODE = 1, 2, 3, 4, 9  # the columns
 TABLES = ("tcp", "tcp6")
-_ACTIVE_OPENS = 5  # the column of the "Tcp:" lines in /proc/net/snmp
+_ACTIVE_OPENS, _RETRANSMITTED = 5, 12  # columns of the "Tcp:" lines in /proc/net/snmp
 
 
 def read_rows(table: str, process: int | str = "self") -> Iterator[list[str]]:
@@ -29,16 +29,21 @@ def parse_address(column: str) -> Address:
     return socket.inet_ntop(family, packed).removeprefix("::ffff:"), int(port, 16)
 
 
-def open_connections(pid: int) -> list[tuple[Address, Address]]:
-    """Return the local and remote address of each connection that is established or being opened. Blocks."""
-    rows = (row for table in TABLES for row in read_rows(table, pid) if row[STATE] in (ESTABLISHED, SYN_SENT))
-    return [(parse_address(row[LOCAL]), parse_address(row[REMOTE])) for row in rows]
+def open_connections(pid: int) -> list[tuple[Address, Address, bool]]:
+    """Return each open connection's local and remote address, and whether it awaits an acknowledgement. Blocks."""
+    found = []
+    for row in (row for table in TABLES for row in read_rows(table, pid) if row[STATE] != LISTEN):
+        is_waiting = row[STATE] == SYN_SENT or int(row[QUEUES].partition(":")[0], 16) > 0
+        if is_waiting or row[STATE] == ESTABLISHED:
+            found.append((parse_address(row[LOCAL]), parse_address(row[REMOTE]), is_waiting))
+    return found
 
 
-def count_connects(pid: int) -> int:
-    """Return how often `connect` was called in the namespace, or 0 if it is gone. Much faster than listing sockets."""
+def count_attempts(pid: int) -> int:
+    """Return the namespace's connects plus its retransmissions, or 0 if it is gone. Faster than listing sockets."""
     try:
         lines = Path(f"/proc/{pid}/net/snmp").read_text(encoding="ascii").splitlines()
     except OSError:
         return 0
-    return int([line for line in lines if line.startswith("Tcp:")][-1].split()[_ACTIVE_OPENS])
+    counters = [line for line in lines if line.startswith("Tcp:")][-1].split()
+    return int(counters[_ACTIVE_OPENS]) + int(counters[_RETRANSMITTED])

@@ -6,7 +6,9 @@ import select
 import socket
 import sys
 from contextlib import suppress
-from typing import Protocol
+from typing import Any, Protocol
+
+from swarmtui.platforms import sock_diag
 
 IP_MINTTL, IPV6_MINHOPCOUNT = 21, 73  # linux/in.h, linux/in6.h
 TTL_MAX = 255  # As a minimum TTL, this rejects every packet, because packets are sent with a TTL of 64.
@@ -16,6 +18,8 @@ PROBE_S = 1
 class _Socket(Protocol):
     @property
     def family(self) -> int: ...
+    def getsockname(self) -> Any: ...
+    def getpeername(self) -> Any: ...
     def fileno(self) -> int: ...
     def setsockopt(self, level: int, option: int, value: int, /) -> None: ...
 
@@ -33,6 +37,15 @@ def set_packets_ignored(connected: _Socket, is_ignored: bool) -> None:
             connected.setsockopt(level, option, TTL_MAX if is_ignored else 0)
             connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, PROBE_S)
             connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, not is_ignored)
+
+
+def may_have_ignored_data(connected: _Socket) -> bool:
+    """Whether the peer may have sent data, closed or given up. Only a peer in this network namespace can be seen."""
+    if sys.platform == "linux":
+        with suppress(OSError):
+            peer = sock_diag.find(connected.getpeername()[:2], connected.getsockname()[:2])
+            return peer is None or peer.unacknowledged > 0
+    return sys.platform == "linux"
 
 
 def has_peer_closed(connected: _Socket) -> bool:

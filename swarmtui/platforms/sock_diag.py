@@ -24,7 +24,7 @@ REPLY_BYTES_MAX = 64 * 1024
 
 _HEADER = struct.Struct("=IHHII")  # nlmsghdr
 _REQUEST = struct.Struct("=BBxxI36sIII")  # inet_diag_req_v2
-_REPLY = struct.Struct("=BBxx36s24xII")  # inet_diag_msg
+_REPLY = struct.Struct("=BBxx36s20xIII")  # inet_diag_msg
 _ENDS = struct.Struct("!HH16s16s")  # the start of inet_diag_sockid
 
 
@@ -36,6 +36,7 @@ class Socket(NamedTuple):
     is_listening: bool
     uid: int
     inode: int
+    unacknowledged: int  # the bytes that it has sent or queued, counting an end-of-file as one
 
 
 def find(local: Address, remote: Address) -> Socket | None:
@@ -86,8 +87,8 @@ def _split_messages(reply: bytes) -> Iterator[tuple[int, bytes]]:
 
 
 def _parse_socket(body: bytes) -> Socket:
-    family, state, ends, uid, inode = _REPLY.unpack_from(body)
+    family, state, ends, unacknowledged, uid, inode = _REPLY.unpack_from(body)
     local_port, remote_port, local, remote = _ENDS.unpack(ends)
     size = 4 if family == socket.AF_INET else 16
     local, remote = (socket.inet_ntop(family, packed[:size]).removeprefix("::ffff:") for packed in (local, remote))
-    return Socket((local, local_port), (remote, remote_port), state == TCP_LISTEN, uid, inode)
+    return Socket((local, local_port), (remote, remote_port), state == TCP_LISTEN, uid, inode, unacknowledged)

@@ -98,16 +98,18 @@ class FaultReport:
     gaps: tuple[str, ...] = ()  # one sentence per kind of traffic that the fault cannot intercept
     stops_timers: bool = False
     connections: int | None = None  # how many TCP connections it has affected so far; None if that is unknown
+    idle: int = 0  # how many of those were open before a cut, and have had nothing to send since
     ended: float | None = None  # in seconds since the epoch
 
     @property
     def warnings(self) -> tuple[str, ...]:
         """Describe the traffic that escapes this fault, and how to include it."""
         found = (*(bypass.text for bypass in self.bypasses), *self.gaps)
-        if found or self.ended is None or self.connections != 0 or self.traffic is None or self.nodes:
+        if found or self.ended is None or self.connections != self.idle or self.traffic is None or self.nodes:
             return found
         remedy = "" if self.traffic.names_outside else f"; if the caller is your test or shell, name it as {OUTSIDE}"
-        return (f"this fault affected no connection{remedy}",)
+        problem = "held only connections that had nothing to send" if self.idle else "affected no connection"
+        return (f"this fault {problem}{remedy}",)
 
 
 @attrs.frozen

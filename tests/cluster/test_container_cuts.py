@@ -168,6 +168,18 @@ def test_a_cut_counts_the_connections_between_containers(shop: Shop) -> None:
         assert [fault.connections for fault in cluster.host.faults()] == [0, 1]
 
 
+def test_a_cut_between_containers_tells_an_idle_connection_from_one_that_sends(shop: Shop) -> None:
+    address = next(one for one in shop.addresses("db") if ":" not in one)
+    script = f"(until test -e /tmp/go; do sleep 0.1; done; echo x) | busybox nc {address} 80"
+    shop.engine.docker("exec", "--detach", shop.container("web"), "sh", "-c", script)
+    wait_for("the connection", lambda: shop.inside("web", "grep", ":0050 01 ", "/proc/net/tcp") == 0)
+    with swarmtui.connect(shop.cluster.directory) as cluster:
+        cluster.host.link("web", "db", cut=True)
+        assert [(fault.connections, fault.idle) for fault in cluster.host.faults()] == [(1, 1)]
+        shop.inside("web", "touch", "/tmp/go")
+        wait_for("its data", lambda: cluster.host.faults()[0].idle == 0)
+
+
 def test_the_outside_is_cut_off_from_a_container(shop: Shop) -> None:
     with swarmtui.connect(shop.cluster.directory) as cluster:
         cluster.host.link("@outside", "db", cut=True)

@@ -7,6 +7,7 @@ import socket
 import sys
 import warnings
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -78,6 +79,7 @@ def test_the_counts_can_be_read_after_healing(client: BlockingCluster) -> None:
         assert ask(one) == "ping"
         client.host.heal(["@outside"])
         client.host.partition([["db"], ["@outside"]])
+        other.sendall(b"held\n")
         client.host.undo()
         client.host.link("@outside", "db", reset=True)
         with pytest.raises(ConnectionResetError):
@@ -133,6 +135,15 @@ def test_the_port_answers_as_soon_as_a_killed_service_is_healthy_again(client: B
     client.services.wait_healthy("web")
     with connect(client, "web") as web:
         assert ask(web) == "ping"
+
+
+def test_a_restart_returns_when_the_old_task_has_ended(client: BlockingCluster) -> None:
+    with connect(client, "web") as web:
+        assert ask(web) == "ping"
+        client.host.power("web", "restart")
+        with suppress(ConnectionError):
+            assert ask(web) == ""
+    client.services.wait_healthy("web")
 
 
 def test_wrong_arguments_are_explained_and_inject_nothing(client: BlockingCluster) -> None:

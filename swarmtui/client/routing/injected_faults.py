@@ -40,7 +40,7 @@ class InjectedFaults:
             if id in found:
                 self._reports[id] = found[id]
             elif known is not None:  # it ended, and the host was restarted
-                self._reports[id] = attrs.evolve(known, ended=time.time(), connections=known.connections or None)
+                self._reports[id] = attrs.evolve(known, ended=time.time(), connections=None, idle=0)
 
     async def warn_of_misses(self, *, scan: bool = False, all_end: bool = False) -> None:
         """Warn once of each miss. With `all_end`, active faults count as ended."""

@@ -80,6 +80,10 @@ class Proxy:
         held = Counter((one.caller, self._get_place(one.targets[0])) for one in self._connections if one.relay.is_cut)
         return sum(count for (caller, target), count in held.items() if rule.is_cut and rule.applies_to(caller, target))
 
+    def count_idle_connections(self, fault_id: int) -> int:
+        """Return how many of the connections that a cut affects have had nothing to send so far."""
+        return sum(fault_id in one.counted_by and one.relay.is_idle() for one in self._connections)
+
     def may_be_cut_off(self, task: Task) -> bool:
         """Whether a cut lies between this task and some callers."""
         return conditions_between(self._rules.values(), None, self._get_place(task)).is_cut

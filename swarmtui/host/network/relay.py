@@ -18,7 +18,7 @@ import attrs
 import trio
 
 from swarmtui.objects.traffic import Conditions, Delay
-from swarmtui.platforms.silence import set_packets_ignored
+from swarmtui.platforms.silence import may_have_ignored_data, set_packets_ignored
 
 CHUNK_BYTES = 64 * 1024
 QUEUE_BYTES_MAX = 1024 * 1024  # in one direction; like TCP's window, it limits the throughput under a delay
@@ -63,6 +63,7 @@ class Relay:
         self._backend: trio.SocketStream | None = None
         self._conditions = UNAFFECTED
         self._is_affected = False
+        self._has_held_data = False  # during the current cut
         self._changed = trio.Event()  # set when the conditions change or a queue shrinks
 
     @property
@@ -77,6 +78,12 @@ class Relay:
     def has_backend(self) -> bool:
         return self._backend is not None
 
+    def is_idle(self) -> bool:
+        """Whether neither peer has sent anything since the current cut began."""
+        if self._backend is None or self._has_held_data or not self.is_cut:
+            return False
+        return not any(may_have_ignored_data(stream.socket) for stream in (self.client, self._backend))
+
     def reset_on_close(self) -> None:
         """Make both peers get a reset instead of an end-of-file when the streams are closed."""
         for stream in filter(None, (self.client, self._backend)):
@@ -90,6 +97,7 @@ class Relay:
         if conditions.is_cut != self.is_cut and (self.has_backend or not self._watches_client):
             self._set_packets_ignored(conditions.is_cut)
         self._conditions, self._is_affected = conditions, conditions != UNAFFECTED
+        self._has_held_data &= self.is_cut
         self._wake()
 
     def _set_packets_ignored(self, is_ignored: bool) -> None:
@@ -97,7 +105,9 @@ class Relay:
             set_packets_ignored(stream.socket, is_ignored)
 
     async def wait_open(self) -> None:
+        """Wait until there is no cut."""
         while self.is_cut:
+            self._has_held_data = True
             await self._changed.wait()
 
     async def run(self, backend: trio.SocketStream) -> None:

@@ -15,6 +15,7 @@ from swarmtui.host.events import EventRing
 from swarmtui.host.faults import Fault, InvalidFault
 from swarmtui.host.feed import View
 from swarmtui.host.network.between_containers.faults import ContainerFaults
+from swarmtui.host.network.between_containers.seen import Count
 from swarmtui.host.network.bypasses import DirectConnection, Survey, scan_task_sockets
 from swarmtui.host.network.callers import Callers
 from swarmtui.host.network.containers import Container, ContainersUnknown, running_containers
@@ -115,6 +116,7 @@ class TaskNetwork:
         """Search for traffic that bypasses the active faults now, instead of at the next interval."""
         if self._faults:
             self._request_survey()
+            await self._containers.update_counts()
         await self.wait_settled()
 
     def release(self) -> None:
@@ -135,21 +137,25 @@ class TaskNetwork:
             return report
         bypasses = tuple(dict.fromkeys(one.bypass for one in fault.direct))
         failure = self._containers.failure if fault.affects_containers else ""
-        connections = self._count_affected(report.id)
+        count = self._count_affected(report.id)
         return attrs.evolve(
             report,
             held=self.proxy.count_blocked_connections(fault.rule),
-            connections=connections,
+            connections=None if count is None else count.connections,
+            idle=0 if count is None else count.idle,
             bypasses=bypasses,
-            gaps=(*fault.gaps, *filter(None, (failure, "" if connections else fault.doubt))),
+            gaps=(*fault.gaps, *filter(None, (failure, "" if count and count.connections else fault.doubt))),
         )
 
-    def _count_affected(self, id: int) -> int | None:
-        """Return how many connections the fault has affected, or None if it may have affected some unnoticed."""
+    def _count_affected(self, id: int) -> Count | None:
+        """Count the connections that the fault has affected. Return None if they may all have gone unnoticed."""
         fault = self._faults[id]
         direct = self._containers.count_affected(fault.rule, fault.began or -math.inf)
         is_complete = direct is not None and fault.began is not None
-        return self.proxy.affected[id] + (direct or 0) or (0 if is_complete else None)
+        direct = direct or Count()
+        idle = self.proxy.count_idle_connections(id) if fault.rule.is_cut else 0
+        count = Count(self.proxy.affected[id] + direct.connections, idle + direct.idle)
+        return count if is_complete or count.connections > count.idle else None
 
     # -------------------------------------------------------------------------------------------------- background work
 
@@ -198,7 +204,7 @@ class TaskNetwork:
                 direct=tuple(dict.fromkeys(direct))[:BYPASSES_MAX],
                 gaps=tuple(gaps),
                 affects_containers=coverage.affects_containers(rule, places),
-                doubt="" if self._count_affected(id) else coverage.outside_warning(rule),
+                doubt="" if (self._count_affected(id) or Count()).connections else coverage.outside_warning(rule),
             )
             for warning in self._faults[id].warnings:
                 if warning not in fault.warnings:

@@ -224,6 +224,19 @@ async def test_the_outside_is_cut_off_only_by_name(scene: Scene) -> None:
         await scene.until_received(b"unnamed", b"task", b"named")
 
 
+@pytest.mark.parametrize("action", ["send('held')", "connections[0].close()"])
+async def test_a_held_connection_is_idle_until_it_sends_or_closes(scene: Scene, action: str) -> None:
+    app = await scene.start("app")
+    await scene.call(app, "before")
+    await scene.until_received(b"before")
+    await scene.cut("app", "web")
+    await until(lambda: (scene.fault.connections, scene.fault.idle) == (1, 1), "its last data is acknowledged")
+    assert "had nothing to send" in attrs.evolve(scene.fault, ended=1.0).warnings[0]
+    await app.do(action)
+    await until(lambda: (scene.fault.connections, scene.fault.idle) == (1, 0), "it has something to send")
+    assert not attrs.evolve(scene.fault, ended=1.0).warnings
+
+
 async def test_a_delay_counts_each_connection_once_and_only_if_it_carries_data(scene: Scene) -> None:
     app, worker = await scene.start("app"), await scene.start("worker")
     await scene.call(app, "idle")

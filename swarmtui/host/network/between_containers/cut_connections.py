@@ -14,7 +14,7 @@ import trio
 
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.host.network.between_containers.peers import Sender
-from swarmtui.host.network.between_containers.seen import SeenConnections
+from swarmtui.host.network.between_containers.seen import Count, SeenConnections
 from swarmtui.host.network.containers import LIST_TIMEOUT_S, Container
 from swarmtui.objects.traffic import TrafficRule
 from swarmtui.platforms import proc_net
@@ -30,7 +30,7 @@ class _Watched:
 
     sender: Sender
     pid: int
-    connects: int = 0
+    attempts: int = 0
 
 
 class CutConnections:
@@ -41,8 +41,8 @@ class CutConnections:
         self._seen = SeenConnections()
         self._changed = trio.Event()
 
-    def count(self, rule: TrafficRule, since: float) -> int | None:
-        """Return how many connections across the rule were open at some time after `since`, or None if unknown."""
+    def count(self, rule: TrafficRule, since: float) -> Count | None:
+        """Count the connections across the rule that were open at some time after `since`. None means unknown."""
         if any(not one.pid and one.sender.blocked([rule]) for one in self._watched.values()):
             return None
         return self._seen.count(rule, since)
@@ -55,9 +55,12 @@ class CutConnections:
             pid = known.pid if known and known.pid else await _find_pid(sender.container)
             watched[sender.container.run] = _Watched(sender, pid)
         self._watched = watched
-        for one in watched.values():
-            await self._record(one)
+        await self.record_all()
         self._changed.set()
+
+    async def record_all(self) -> None:
+        for one in self._watched.values():
+            await self._record(one)
 
     def forget(self) -> None:
         self._watched = {}
@@ -68,16 +71,16 @@ class CutConnections:
             self._changed = trio.Event()
             visible = [one for one in self._watched.values() if one.pid]
             for one in visible:
-                if proc_net.count_connects(one.pid) != one.connects:
+                if proc_net.count_attempts(one.pid) != one.attempts:
                     await self._record(one)
             with trio.move_on_after(POLL_INTERVAL_S if visible else math.inf):
                 await self._changed.wait()
 
     async def _record(self, watched: _Watched) -> None:
         if watched.pid:
-            watched.connects = proc_net.count_connects(watched.pid)
-            for local, remote in await run_in_thread(proc_net.open_connections, watched.pid):
-                self._seen.add(watched.sender, local, remote)
+            watched.attempts = proc_net.count_attempts(watched.pid)
+            for local, remote, is_waiting in await run_in_thread(proc_net.open_connections, watched.pid):
+                self._seen.add(watched.sender, local, remote, is_waiting)
 
 
 async def _find_pid(container: Container) -> int:

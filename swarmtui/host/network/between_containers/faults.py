@@ -26,6 +26,7 @@ from swarmtui.host.faults import InvalidFault
 from swarmtui.host.network.between_containers.cuts import Cuts
 from swarmtui.host.network.between_containers.delays import Delays
 from swarmtui.host.network.between_containers.peers import Sender
+from swarmtui.host.network.between_containers.seen import Count
 from swarmtui.host.network.containers import Address, Container, ContainersUnknown
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec
@@ -87,11 +88,14 @@ class ContainerFaults:
             self._rules, self._pulled = wanted, set()
             self._wake()
 
-    def count_affected(self, rule: TrafficRule, since: float) -> int | None:
-        """Return how many connections the rule has affected since this time on trio's clock, or None if unknown."""
+    def count_affected(self, rule: TrafficRule, since: float) -> Count | None:
+        """Count the connections that the rule has affected since this time on trio's clock. None means unknown."""
         if rule.is_cut:
             return self._cuts.connections.count(rule, since)
-        return self._delays.connections.count(rule, since) if rule.has_delay else 0
+        return self._delays.connections.count(rule, since) if rule.has_delay else Count()
+
+    async def update_counts(self) -> None:
+        await self._cuts.connections.record_all()
 
     def on_change(self) -> None:
         """Schedule a poll, because the tasks have changed."""
