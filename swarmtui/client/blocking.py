@@ -104,6 +104,7 @@ if TYPE_CHECKING:
         pace = _call(HostClient.pace)
         heal = _call(HostClient.heal)
         heal_and_report = _call(HostClient.heal_and_report)
+        end_faults = _call(HostClient.end_faults)
         undo = _call(HostClient.undo)
         shut_down = _call(HostClient.shut_down)
         observe = _stream(HostClient.observe)

@@ -249,6 +249,8 @@ class NodeControl:
         themselves.
         """
         await self._tasks.survey()
+        if call.drops_held:
+            self._tasks.proxy.reset_held_connections()
         is_all = not (call.nodes or call.services)
         names = list(self.supervisors) if is_all else [self._find_supervisor(name).node.name for name in call.nodes]
         down = [name for name in names if self.supervisors[name].power in DOWN_WITHOUT_FAULT]

@@ -27,6 +27,7 @@ TEMPLATE_FIELDS = (
 )
 """The fields that a template may use. `Service.Labels` needs a label name: `{{index .Service.Labels "tier"}}`."""
 
+VOLUME_VARIABLE_PREFIX = "SWARMTUI_VOLUME_"
 VOLUMES_DIRECTORY = "volumes"
 """The subdirectory of the cluster's directory that holds the named volumes of processes."""
 

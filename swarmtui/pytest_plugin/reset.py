@@ -16,7 +16,7 @@ from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.health import enabled_health_check, is_paused, is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.wire.host_calls import Power
+from swarmtui.wire.host_calls import Heal, Power
 
 RESET_TIMEOUT_S = 60.0
 ROUND_S = 1.0  # between looks for what else needs a start; a node reports its lost tasks only when it is back
@@ -74,9 +74,12 @@ def _is_down(service: Service, state: State) -> bool:
 
 
 def heal_quietly(cluster: BlockingCluster) -> None:
-    """End the host's faults. The plugin reports misses itself, whatever the filters for warnings are."""
+    """End the host's faults. Drop what they hold, because TCP would deliver it seconds later, during another test.
+
+    The plugin reports misses itself, whatever the filters for warnings are.
+    """
     with warnings.catch_warnings(action="ignore", category=FaultMissedWarning):
-        cluster.host.heal()
+        cluster.host.end_faults(Heal(drops_held=True))
 
 
 class Resetter:

@@ -257,10 +257,14 @@ class HoldPace:
 
 @attrs.frozen
 class Heal:
-    """End all link faults, pauses and kills, or only those of the named nodes, services and slots."""
+    """End all link faults, pauses and kills, or only those of the named nodes, services and slots.
+
+    With `drops_held`, the forwarded connections whose data a cut holds are reset, so that it never arrives.
+    """
 
     nodes: tuple[str, ...] = ()
     services: tuple[End, ...] = ()
+    drops_held: bool = False
 
 
 @attrs.frozen

@@ -105,6 +105,8 @@ def test_it(cluster, pytestconfig):
 
 
 SHARED = """
+HELD = []
+
 @pytest.fixture
 def elsewhere(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -116,13 +118,18 @@ def cleans_up(cluster):
     ask(cluster, "cleaning")
 
 def test_cut(elsewhere, cluster, cleans_up):
-    with connect(cluster) as connection, pytest.raises(TimeoutError):
+    HELD.append(connection := connect(cluster))
+    with pytest.raises(TimeoutError):
         connection.sendall(b"open\\n")
         connection.recv(9)
         cluster.host.link("@outside", "db", cut=True)
         connection.sendall(b"lost\\n")
         connection.settimeout(0.3)
         connection.recv(1)
+
+def test_nothing_that_the_cut_held_arrives_later(cluster):
+    with pytest.raises(ConnectionResetError):
+        HELD.pop().recv(9)
 
 def test_pause(cluster, cleans_up):
     cluster.host.power("db", "pause")
@@ -160,7 +167,7 @@ def test_tests_share_a_cluster_that_is_reset_and_a_failure_shows_what_happened(t
     seed = "  seed: {command: [sh, -c, 'echo once >> seeded']}"
     files = {"test.yaml": project() + seed, "pytest.ini": "[pytest]\nswarmtui_files = test.yaml"}
     run = run_pytest(tmp_path, HELPERS + SHARED, files=files)
-    assert (run.passed, list(run.problems)) == (6, ["test_miss", "test_failure"])
+    assert (run.passed, list(run.problems)) == (7, ["test_miss", "test_failure"])
     assert len(set(run.clusters.values())) == 1
     assert "a fault missed" in run.problems["test_miss"]
     assert "affected no connection" in run.problems["test_miss"]

@@ -12,9 +12,9 @@ from pathlib import Path
 from swarmtui.agent.task.volume_claims import WritableVolume, has_path_per_slot
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
+from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX as PREFIX
 from swarmtui.objects.templates import VOLUMES_DIRECTORY, volumes_in
 
-PREFIX = "SWARMTUI_VOLUME_"
 _VARIABLE = re.compile(rf"{PREFIX}([A-Za-z0-9_]+)")
 
 

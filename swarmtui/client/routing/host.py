@@ -227,19 +227,20 @@ class HostClient:
         """Like `heal`, but also return a `summary`, which leaves out the nodes that failed to start."""
         given = as_names("nodes", nodes)
         if self._are_nodes(given):
-            return await self._end_faults(host_calls.Heal(given))
+            return await self.end_faults(host_calls.Heal(given))
         names = await self._names()
         named = ends_by_argument(fault.traffic for fault in (await self.report(CONNECT_TIMEOUT_S)).faults)
         ends = [resolve_heal_target(argument, names, named) for argument in given]
         services = tuple(end for end in ends if end.kind is EndKind.SERVICE)
         healed = tuple(end.name for end in ends if end.kind is EndKind.NODE)
-        return await self._end_faults(host_calls.Heal(healed, services))
+        return await self.end_faults(host_calls.Heal(healed, services))
 
     async def undo(self) -> str:
         """Undo the most recent fault."""
-        return (await self._end_faults(host_calls.Undo())).text
+        return (await self.end_faults(host_calls.Undo())).text
 
-    async def _end_faults(self, call: Call) -> Done:
+    async def end_faults(self, call: host_calls.Heal | host_calls.Undo) -> Done:
+        """Send the call, and warn of what the ended faults have missed."""
         done = await self._ask_for_done(call)
         await self._injected.warn_of_misses()
         return done

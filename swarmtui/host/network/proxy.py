@@ -84,6 +84,11 @@ class Proxy:
         """Return how many of the connections that a cut affects have had nothing to send so far."""
         return sum(fault_id in one.counted_by and one.relay.is_idle() for one in self._connections)
 
+    def reset_held_connections(self) -> None:
+        for connection in self._connections:
+            if connection.relay.is_cut and not connection.relay.is_idle():
+                connection.reset()
+
     def may_be_cut_off(self, task: Task) -> bool:
         """Whether a cut lies between this task and some callers."""
         return conditions_between(self._rules.values(), None, self._get_place(task)).is_cut

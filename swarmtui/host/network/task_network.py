@@ -136,7 +136,7 @@ class TaskNetwork:
         if fault is None:
             return report
         bypasses = tuple(dict.fromkeys(one.bypass for one in fault.direct))
-        failure = self._containers.failure if fault.affects_containers else ""
+        missed = self._containers.gaps(fault.rule) if fault.affects_containers else []
         count = self._count_affected(report.id)
         return attrs.evolve(
             report,
@@ -144,7 +144,7 @@ class TaskNetwork:
             connections=None if count is None else count.connections,
             idle=0 if count is None else count.idle,
             bypasses=bypasses,
-            gaps=(*fault.gaps, *filter(None, (failure, "" if count and count.connections else fault.doubt))),
+            gaps=(*fault.gaps, *missed, *filter(None, ["" if count and count.connections else fault.doubt])),
         )
 
     def _count_affected(self, id: int) -> Count | None:

@@ -27,6 +27,8 @@ CONSEQUENCES: Mapping[str, str] = {
     "provider": "the provider is not called",
     "pull_refresh_after": "the interval is not used; set pull_policy to one such as every_12h",
     "use_api_socket": "the container cannot reach the engine; mount its socket with volumes",
+    "volumes.target": "a process has no mounts, so it may keep its data in the project's directory, which tests share; "
+    'give it the path {{.Volume "NAME"}}',
     "volumes.options": "it is mounted without unknown options, and a volume also without propagation",
     **{f"build.secrets.{key}": "the Dockerfile's RUN --mount sets owner and mode" for key in ("uid", "gid", "mode")},
     **dict.fromkeys(

@@ -18,7 +18,7 @@ from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.secret_references import CONFIG, SECRET, reference_errors
 from swarmtui.objects.specs import ContainerSpec, EndpointSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.states import MountType, Runtime
-from swarmtui.objects.templates import as_template, check_template
+from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX, as_template, check_template, volumes_in
 from swarmtui.parsing.command_text import read_argv, read_container_argv, read_program
 from swarmtui.parsing.env_file import read_env_file, read_raw_env_file
 from swarmtui.parsing.tables import (
@@ -129,8 +129,14 @@ def _read_process(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
     named = tuple(one for one in spec.mounts if one.type is MountType.VOLUME and one.source and not one.external)
     if named != spec.mounts:  # a process uses the machine's files directly, so other mounts are ignored
         table.problems.skipped.update(table.at(key) for key in ("volumes", "tmpfs") if key in table)
+    if any(not one.read_only for one in named) and not _mentions_a_volume(spec):
+        table.problems.skipped.add(table.at("volumes") + ".target")
     skip_container_options(table)
     return attrs.evolve(spec, mounts=named)
+
+
+def _mentions_a_volume(spec: ContainerSpec) -> bool:
+    return any(volumes_in(text) or VOLUME_VARIABLE_PREFIX in text for text in (*spec.args, *spec.env, spec.dir))
 
 
 def _read_container(table: Table, surroundings: ServiceInputs) -> ContainerSpec:

@@ -113,6 +113,33 @@ async def test_a_stopped_containers_address_stays_blocked_until_another_gets_it(
         assert containers.blocked == {}
 
 
+@pytest.mark.parametrize(
+    ("id", "ip", "one_way", "has_missed"),
+    [
+        ("db2", ".3", False, False),
+        ("db2", ".5", False, True),
+        ("db2", ".5", True, True),
+        ("third2", ".5", False, False),
+    ],
+)
+async def test_a_cut_warns_of_a_container_that_started_before_its_peers_blocked_it(
+    containers: FakeContainers, autojump_clock, id: str, ip: str, one_way: bool, has_missed: bool
+) -> None:
+    rule = cut("web", "db", one_way=one_way)
+    async with containers.running():
+        await containers.set_rules(rule)
+        assert containers.cuts.gaps(rule) == []
+        containers.stop(f"{id[:-1]}1")
+        containers.start(id, ip)
+        await trio.sleep(3 * POLL_INTERVAL_S)
+        assert [gap.partition(",")[0] for gap in containers.cuts.gaps(rule)] == [
+            "db.1 started during this fault"
+        ] * has_missed
+        await containers.set_rules()
+        await containers.set_rules(rule)
+        assert containers.cuts.gaps(rule) == []
+
+
 async def test_a_one_way_cut_blocks_only_the_sender_and_only_on_its_networks(
     containers: FakeContainers, autojump_clock
 ) -> None:

@@ -56,3 +56,19 @@ def test_paths_are_resolved_after_the_project_directory_has_moved(tmp_path: Path
     (tmp_path / "photos").mkdir()
     found = [relocate_path(tmp_path / name, now, [tmp_path]) for name in ("app", "photos", "shop/new")]
     assert found == [now / "app", tmp_path / "photos", now / "new"]
+
+
+@pytest.mark.parametrize(
+    ("service", "warns"),
+    [
+        ("image: redis, x-swarmtui: {command: redis-server}", True),
+        ("""image: redis, x-swarmtui: {command: 'redis-server --dir {{.Volume "data"}}'}""", False),
+        ("image: redis, x-swarmtui: {command: [sh, -c, 'cd $$SWARMTUI_VOLUME_DATA; redis-server']}", False),
+        ("command: sh start.sh", True),
+        ("image: redis", False),
+    ],
+)
+def test_a_process_that_is_not_given_its_volumes_path_gets_a_warning(service: str, warns: bool) -> None:
+    text = f"services: {{db: {{volumes: ['data:/data'], {service}}}}}\nvolumes: {{data: {{}}}}"
+    notes = project(text).notes
+    assert any("a process has no mounts" in note for note in notes) == warns

@@ -30,6 +30,11 @@ class Cuts:
     def keep_only(self, running: Collection[str]) -> None:
         self._blocked = {run: blocked for run, blocked in self._blocked.items() if run in running}
 
+    def blocks(self, sender: Sender, receiver: Sender) -> bool:
+        """Whether the sender already drops all that it could send to the receiver."""
+        reachable = {address.ip for address in receiver.container.all_addresses} & sender.peers.keys()
+        return reachable <= (self._blocked.get(sender.container.run) or frozenset())
+
     def needs_helper(self, sender: Sender, rules: Sequence[TrafficRule]) -> bool:
         return self._blocked.get(sender.container.run, frozenset()) != sender.blocked(rules)
 

@@ -5,7 +5,7 @@ faults or tasks change, and every second, because the engine may restart a conta
 
 A new container blocks nothing at first, so its peers must do the blocking. They keep blocking a stopped container's
 address, because the replacement usually gets the same one. A replacement with a new address can exchange traffic until
-the next poll; an event reports this.
+the next poll; the fault gets a warning.
 
 Podman lets no helper join a paused container. Its peers block it at once, and it is updated when it has resumed.
 """
@@ -59,6 +59,8 @@ class ContainerFaults:
         self._owners: dict[Address, Place] = {}
         self._cuts, self._delays = Cuts(cluster_id), Delays(cluster_id)
         self._seen: set[str] | None = None  # the `Container.run` values at the last poll; None if no rule is active
+        self._polled_rules: set[TrafficRule] = set()
+        self._late: dict[TrafficRule, Place | None] = {}  # the last container that started unaffected by each rule
         self._awaiting_resume: set[str] = set()  # the `Container.run` values of paused ones that could not be updated
         self._pulled: set[str] = set()  # a helper image is pulled at most once per change of the faults
         self._lock = trio.StrictFIFOLock()
@@ -93,6 +95,12 @@ class ContainerFaults:
         if rule.is_cut:
             return self._cuts.connections.count(rule, since)
         return self._delays.connections.count(rule, since) if rule.has_delay else Count()
+
+    def gaps(self, rule: TrafficRule) -> list[str]:
+        """Describe the traffic between containers that the rule has missed."""
+        problem = f"{self._late.get(rule)} started during this fault, which missed its first packets"
+        late = [f"{problem}; to test a start, stop the other service instead"] if self._late.get(rule) else []
+        return [*late, *filter(None, [self.failure])]
 
     async def update_counts(self) -> None:
         await self._cuts.connections.record_all()
@@ -140,7 +148,7 @@ class ContainerFaults:
                 self._report(f"warning: {failure}")
         self.failure = failure
         if not rules:
-            self._owners, self._seen = {}, None
+            self._owners, self._seen, self._late = {}, None, {}
             self._cuts.connections.forget()
             self._delays.connections.clear()
 
@@ -151,6 +159,7 @@ class ContainerFaults:
         running = {container.run for container in containers}
         self._awaiting_resume &= {container.run for container in containers if container.is_paused}
         ready = [one for one in senders if one.container.run not in self._awaiting_resume]
+        self._note_late_starts(senders, rules)
         updates: list[tuple[Cuts | Delays, Sender]] = []
         new, no_image = [], ""
         for effect in (self._cuts, self._delays):
@@ -167,6 +176,17 @@ class ContainerFaults:
             raise _UpdateFailed(no_image)
         for effect, sender in new:
             self._report(f"the {effect.NAME} now applies to {sender.place}; packets may have passed while it started")
+
+    def _note_late_starts(self, senders: Sequence[Sender], rules: Sequence[TrafficRule]) -> None:
+        """Record the new containers that could exchange packets across a rule, before anything is updated."""
+        self._late = {rule: self._late.get(rule) for rule in rules}
+        new = [one for one in senders if self._seen is not None and one.container.run not in self._seen]
+        for rule in self._polled_rules.intersection(rules):
+            for sender in new:
+                across = [one for one in senders if sender.is_across(rule, one)]
+                if not all(rule.is_cut and self._cuts.blocks(one, sender) for one in across):
+                    self._late[rule] = sender.place
+        self._polled_rules = set(rules)
 
     def _find_senders(self, containers: Sequence[Container]) -> list[Sender]:
         places = {one.run: self._get_place(one.task) for one in containers if one.task is not None}

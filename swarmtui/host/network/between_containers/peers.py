@@ -28,6 +28,11 @@ class Sender:
         blocked = self.blocked(rules)  # the route of a delay would bypass an IPv6 cut
         return {ip: delay for ip, delay in delays.items() if ip not in blocked}
 
+    def is_across(self, rule: TrafficRule, other: Sender) -> bool:
+        """Whether the two share a network, and the rule lies between them."""
+        is_peer = any(address.ip in self.peers for address in other.container.all_addresses)
+        return bool(is_peer and self.place and other.place and rule.separates(self.place, other.place))
+
     def _receivers(self, rule: TrafficRule) -> list[str]:
         if self.place is None:
             return []
