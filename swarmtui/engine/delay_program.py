@@ -23,6 +23,7 @@ from contextlib import suppress
 
 QUEUE_PACKETS_MAX = 10_000  # for one peer; further packets are dropped, as by a router
 READ_PACKETS_MAX = 64  # at one time, so that due packets are not held up
+RETRY_S = 0.05
 REPORTED_MAX = 10_000  # connections, between two lines of input
 
 # From linux/if_tun.h, sockios.h, rtnetlink.h, if_link.h and asm/socket.h
@@ -82,6 +83,9 @@ class Peer:
         self.queue: deque[tuple[float, bytes]] = deque()
         self.reported: set[tuple[int, int]] = set()
         device, source = _find_route(family, self.packed)
+        while socket.if_indextoname(device).startswith("delay"):  # the previous helper is about to end
+            time.sleep(RETRY_S)
+            device, source = _find_route(family, self.packed)
         self.source = socket.inet_ntop(family, source)
         name = socket.if_indextoname(device).encode()
         self.sender = socket.socket(family, socket.SOCK_RAW, socket.IPPROTO_RAW)

@@ -10,6 +10,8 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
+
 import swarmtui
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.interpreter.grammar import UsageProblem, parse
@@ -68,6 +70,7 @@ def proposals() -> Iterator[tuple[str, str]]:
                     yield f"{file.relative_to(SOURCE)}", words
 
 
+@pytest.mark.slow
 def test_every_suggested_command_can_be_parsed():
     found = sorted(set(proposals()))
     assert len(found) > 40

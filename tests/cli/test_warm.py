@@ -346,6 +346,7 @@ def test_the_warm_process_exits_with_its_cluster(
     assert run("ask", "ps") == (NOT_RUN, b"")
 
 
+@pytest.mark.slow
 def test_a_warm_process_with_an_idle_timeout_exits_when_idle(environment: dict[str, str]) -> None:
     with (
         tempfile.TemporaryDirectory() as runtime,

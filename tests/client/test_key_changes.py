@@ -126,9 +126,9 @@ async def test_all_streams_raise_no_cluster_when_the_cluster_is_deleted(world, c
             for changes in (cluster.kv.watch(), cluster.watch_records("node"), cluster.events()):
                 nursery.start_soon(follow, changes)
             await until(lambda: watched(world))
+            shutil.rmtree(world.directory)  # first, or a stream could find the cluster merely stopped
             for node in world.nodes.values():
                 await node.die()
-            shutil.rmtree(world.directory)
 
 
 async def test_a_listing_has_the_version_to_watch_from_even_if_it_is_empty(world: FakeSwarm, cluster: Cluster):

@@ -49,6 +49,7 @@ async def names(world: FakeSwarm, monkeypatch: pytest.MonkeyPatch) -> Names:
     return Names("n6", "s", world.directory)
 
 
+@pytest.mark.slow
 async def test_every_command_finishes_quickly_with_a_paused_manager(world, names):
     """New commands are covered automatically."""
     await world.nodes["n1"].die()

@@ -41,6 +41,7 @@ def imported_by(cluster: RealCluster, command: str) -> set[str]:
     return {line.rpartition("|")[2].strip() for line in done.stderr.splitlines()}
 
 
+@pytest.mark.slow
 def test_everyday_commands_import_no_server_code_and_no_cryptography(cluster: RealCluster):
     cluster.up(FILE.format(name="test", managers=1, workers=0, web=1))
     cluster.run("kv", "put", "color", "green")

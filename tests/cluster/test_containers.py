@@ -124,6 +124,7 @@ def start_command(project: RealCluster, *words: str) -> subprocess.Popen[str]:
     )
 
 
+@pytest.mark.slow
 def test_containers_reach_processes_by_name_and_their_volumes_go_with_the_cluster(
     project: RealCluster, engine: OwnEngine
 ) -> None:

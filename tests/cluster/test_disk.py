@@ -41,6 +41,7 @@ def hanging(cluster: RealCluster) -> Iterator[RealCluster]:
     host.wait(10)
 
 
+@pytest.mark.slow
 def test_S59_leader_whose_disk_hangs_loses_leadership(hanging: RealCluster):
     leader = hanging.leader()
     acknowledged: dict[str, int] = {}

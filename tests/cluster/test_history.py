@@ -40,6 +40,7 @@ def journal(cluster: RealCluster, node: str = "") -> str:
     return (journal_directory(cluster.data, node) / "journal.jsonl").read_text()
 
 
+@pytest.mark.slow
 def test_the_journals_let_a_later_console_go_back_to_a_failure(cluster: RealCluster) -> None:
     cluster.up(FILE)
     old = cluster.leader()

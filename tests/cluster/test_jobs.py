@@ -40,6 +40,7 @@ def replicas(cluster: RealCluster) -> dict[str, str]:
     return {row["Name"]: row["Replicas"] for row in cluster.run("service", "ls", "--format", "json").json}
 
 
+@pytest.mark.slow
 def test_the_next_leader_finishes_the_run_and_keeps_the_schedule(cluster: RealCluster):
     assert "tick runs next at" in cluster.up(FILE).stderr
     wait_for("the first two", lambda: lines(cluster, "begun") == ["1", "2"])

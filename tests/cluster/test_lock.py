@@ -115,6 +115,7 @@ def test_a_holder_that_cannot_renew_its_lease_stops_its_command(cluster: RealClu
         holder.end()
 
 
+@pytest.mark.slow
 def test_a_killed_holders_children_are_gone_before_the_next_holder_starts(cluster: RealCluster):
     cluster.up(managers=1)
     step = Path(cluster.directory) / "step"

@@ -15,6 +15,7 @@ pytestmark = pytest.mark.cluster
 REMOVED = Path(__file__).with_name("removed")
 
 
+@pytest.mark.slow
 def test_a_running_cluster_works_after_its_package_is_removed(cluster: RealCluster):
     own, gone = dict(cluster.environment), cluster.directory / "removed.txt"
     path = os.pathsep.join((str(REMOVED), own["PYTHONPATH"]))

@@ -43,6 +43,7 @@ def test_a_stopped_service_frees_its_port_and_starts_again_after_down(cluster: R
     cluster.wait_running("web", 1)
 
 
+@pytest.mark.slow
 def test_attach_can_drive_a_debugger_at_a_breakpoint(cluster: RealCluster) -> None:
     (cluster.directory / "app.py").write_text("answer = 41\nbreakpoint()\nraise SystemExit(answer)\n")
     service = 'command = ["python", "app.py"]\ntty = true\nrestart = "no"\n'

@@ -14,6 +14,7 @@ BAD = "import sys, time; time.sleep(0.3); sys.exit('cannot find the database')"
 POLICY = ("--update-failure-action", "rollback", "--update-max-failure-ratio", "0.5", "--update-delay", "3s")
 
 
+@pytest.mark.slow
 def test_the_next_leader_keeps_the_failure_count_and_rolls_back(cluster: RealCluster):
     """One failure in three is allowed. The leader dies after the first, and its successor rolls back at the second."""
     cluster.up(managers=3, workers=1)

@@ -78,6 +78,7 @@ def test_the_warm_process_runs_commands_and_exits_with_the_cluster(
         assert list(socket.parent.iterdir()) == []
 
 
+@pytest.mark.slow
 def test_a_larger_cluster_starts_a_warm_process_early_and_replaces_a_lost_one(
     runtime: Path, cluster: RealCluster
 ) -> None:

@@ -43,6 +43,7 @@ def cluster(tmp_path: Path) -> Cluster:
     return Cluster(tmp_path)
 
 
+@pytest.mark.slow
 def test_a_cluster_that_runs_for_a_year_always_has_certificates_for_a_month_at_least(cluster: Cluster) -> None:
     begun = cluster.manifest.created_at
     for hour in range(0, 365 * 24, 60):

@@ -9,6 +9,7 @@ import os
 from collections.abc import Callable
 
 import attrs
+import pytest
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
@@ -240,6 +241,7 @@ class Chaos:
             assert len(held) <= max(limit, 1)
 
 
+@pytest.mark.slow
 @settings(
     max_examples=int(os.environ.get("SWARMTUI_EXAMPLES", "60")),
     deadline=None,

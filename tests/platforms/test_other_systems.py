@@ -26,6 +26,7 @@ from swarmtui.platforms import portable
 QUERIES = ("environ", "cmdline", "status", "uids", "create_time", "children", "net_connections", "send_signal", "kill")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", [SystemError, RuntimeError, PermissionError])
 def test_a_process_that_psutil_cannot_read_is_passed_over(error: type[Exception], monkeypatch, tmp_path) -> None:
     process, name = psutil.Process(), ProcessName.of(os.getpid())

@@ -349,6 +349,7 @@ def small() -> Iterator[tuple[float, int, int, int]]:
         yield 6.0, 3, 6, 4
 
 
+@pytest.mark.slow
 @given(histories, st.data())
 @settings(max_examples=300, deadline=None)
 def test_any_history_is_judged_as_the_oracle_does_and_nothing_is_applied_twice(

@@ -115,7 +115,7 @@ class Scene:
         assert [data for _, data in self.received] == list(texts)
 
 
-@pytest.fixture(params=["sock_diag", "psutil"])
+@pytest.fixture(params=["sock_diag", pytest.param("psutil", marks=[pytest.mark.slow] * (sys.platform == "linux"))])
 async def scene(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Scene]:
     if request.param == "psutil":
         monkeypatch.setattr(connections, "_has_sock_diag", lambda: False)

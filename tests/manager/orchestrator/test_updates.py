@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 
 import attrs
+import pytest
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
@@ -297,6 +298,7 @@ def test_without_failures_an_update_respects_its_config_at_every_transaction(
     cluster.check_end()
 
 
+@pytest.mark.slow
 @bounded
 @given(
     seed=st.integers(0, 2**16),
