@@ -13,6 +13,8 @@ from swarmtui.pytest_plugin.clusters import Clusters, Running, Settings
 from swarmtui.pytest_plugin.report import describe_misses, report_sections
 from swarmtui.pytest_plugin.reset import heal_quietly
 
+ACCEPT_MISSES = "ignore::swarmtui.client.FaultMissedWarning"
+
 
 @attrs.define
 class _Test:
@@ -51,10 +53,12 @@ class Hooks:
         self._clusters.remove()
 
     @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_call(self) -> Generator[None, object, object]:
+    def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, object, object]:
         result = yield
-        if self._test is not None and (misses := _find_misses(self._test)):
-            pytest.fail("\n".join(["a fault missed, so the test may have passed without it:", *misses]), pytrace=False)
+        if self._test is not None and not _accepts_misses(item) and (misses := _find_misses(self._test)):
+            advice = f'if that is intended, add @pytest.mark.filterwarnings("{ACCEPT_MISSES}")'
+            lines = ["a fault missed, so the test may have passed without it:", *misses, advice]
+            pytest.fail("\n".join(lines), pytrace=False)
         return result
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -73,6 +77,11 @@ class Hooks:
         finally:
             result = yield
         return result
+
+
+def _accepts_misses(item: pytest.Item) -> bool:
+    """Only a marker that names the class counts, so that a general filter cannot hide a miss."""
+    return any(ACCEPT_MISSES in marker.args for marker in item.iter_markers("filterwarnings"))
 
 
 def _find_misses(test: _Test) -> list[str]:

@@ -165,7 +165,10 @@ def test_a_cut_counts_the_connections_between_containers(shop: Shop) -> None:
         cluster.host.link("web", "db", cut=True)
         assert shop.get("db", next(one for one in shop.addresses("web") if ":" not in one)) == SILENT
         cluster.host.heal()
-        assert [fault.connections for fault in cluster.host.faults()] == [0, 1]
+        cluster.host.link("web", "db", cut=True, one_way=True)  # only the replies are lost
+        assert shop.get("db", next(one for one in shop.addresses("web") if ":" not in one)) == SILENT
+        cluster.host.heal()
+        assert [fault.connections for fault in cluster.host.faults()] == [0, 1, 1]
 
 
 def test_a_cut_between_containers_tells_an_idle_connection_from_one_that_sends(shop: Shop) -> None:

@@ -148,6 +148,10 @@ async def test_trio(cluster):
 def test_miss(cluster):
     cluster.host.link("@outside", "db", delay_ms=1)
 
+@pytest.mark.filterwarnings("ignore::swarmtui.client.FaultMissedWarning")
+def test_intended_miss(cluster):
+    cluster.host.link("@outside", "db", delay_ms=1)
+
 def test_failure(cluster):
     cluster.host.link("@outside", "db", delay_ms=2)
     ask(cluster, "before-the-kill")
@@ -167,7 +171,7 @@ def test_tests_share_a_cluster_that_is_reset_and_a_failure_shows_what_happened(t
     seed = "  seed: {command: [sh, -c, 'echo once >> seeded']}"
     files = {"test.yaml": project() + seed, "pytest.ini": "[pytest]\nswarmtui_files = test.yaml"}
     run = run_pytest(tmp_path, HELPERS + SHARED, files=files)
-    assert (run.passed, list(run.problems)) == (7, ["test_miss", "test_failure"])
+    assert (run.passed, list(run.problems)) == (8, ["test_miss", "test_failure"])
     assert len(set(run.clusters.values())) == 1
     assert "a fault missed" in run.problems["test_miss"]
     assert "affected no connection" in run.problems["test_miss"]

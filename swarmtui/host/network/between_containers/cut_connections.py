@@ -26,7 +26,7 @@ POLL_INTERVAL_S = 0.02
 
 @attrs.define
 class _Watched:
-    """A container that blocks addresses. `pid` is 0 if this machine cannot see its process."""
+    """A container that is cut off from another. `pid` is 0 if this machine cannot see its process."""
 
     sender: Sender
     pid: int
@@ -43,7 +43,7 @@ class CutConnections:
 
     def count(self, rule: TrafficRule, since: float) -> Count | None:
         """Count the connections across the rule that were open at some time after `since`. None means unknown."""
-        if any(not one.pid and one.sender.blocked([rule]) for one in self._watched.values()):
+        if any(not one.pid and one.sender.is_cut_off([rule]) for one in self._watched.values()):
             return None
         return self._seen.count(rule, since)
 

@@ -171,7 +171,7 @@ class ContainerFaults:
             no_image = no_image or problem
         self._seen = running
         await self._update_all(updates, rules)
-        await self._cuts.connections.watch(one for one in senders if one.blocked(rules))
+        await self._cuts.connections.watch(one for one in senders if one.is_cut_off(rules))
         if no_image:
             raise _UpdateFailed(no_image)
         for effect, sender in new:

@@ -28,6 +28,11 @@ class Sender:
         blocked = self.blocked(rules)  # the route of a delay would bypass an IPv6 cut
         return {ip: delay for ip, delay in delays.items() if ip not in blocked}
 
+    def is_cut_off(self, rules: Iterable[TrafficRule]) -> bool:
+        """Whether a cut lies between it and a peer, in either direction."""
+        cuts = [rule for rule in rules if rule.is_cut]
+        return any(self.place and rule.separates(self.place, peer) for rule in cuts for peer in self.peers.values())
+
     def is_across(self, rule: TrafficRule, other: Sender) -> bool:
         """Whether the two share a network, and the rule lies between them."""
         is_peer = any(address.ip in self.peers for address in other.container.all_addresses)
