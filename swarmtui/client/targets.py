@@ -207,6 +207,13 @@ def resolve_sides(sides: Sequence[Sequence[str]], view: Names) -> tuple[tuple[En
     return tuple(tuple(ends[argument] for argument in side) for side in sides)
 
 
+def describe_shadowed_services(arguments: Iterable[str], view: Names) -> tuple[str, ...]:
+    """Return a warning for each argument of a fault that means a node although a service has that name."""
+    services = {service.name for service in view.services}
+    shadowed = (argument for argument in arguments if argument in services and refers_to_node(argument, view))
+    return tuple(f"{one} means a node; write service/{one} for the service, or node/{one}" for one in shadowed)
+
+
 def argument_for(end: End) -> str:
     """Return an argument that `resolve_end` resolves unambiguously to this end."""
     if end.kind is EndKind.NODE or end == OUTSIDE_END:

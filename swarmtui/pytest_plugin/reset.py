@@ -13,6 +13,7 @@ import attrs
 from swarmtui.client import BlockingCluster, ClientError, Consistency, FaultMissedWarning, NoCluster, NoHost
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.health.convergence import compute_convergence
+from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.health import enabled_health_check, is_paused, is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ServiceSpec
@@ -58,6 +59,17 @@ def services_to_start(initial: State, now: State) -> list[str]:
     """Return the services that were meant to run at first, and that will not run again by themselves."""
     wanted = {service.id for service in initial.services if not service.stopped}
     return [service.name for service in now.services if service.id in wanted and _is_down(service, now)]
+
+
+def services_to_restart(now: State) -> list[str]:
+    """Return the services whose crashes would lengthen a later restart delay, or use up its attempts."""
+
+    def has_crashed(service: Service) -> bool:
+        exits = list_exits(service, [task for task in now.tasks if task.service_id == service.id])
+        is_limited = bool(service.spec.task_template.restart_policy.max_attempts)
+        return any(one.restarted and (is_limited or not one.by_user) for one in exits)
+
+    return [one.name for one in now.services if not (one.stopped or one.is_job) and has_crashed(one)]
 
 
 def _is_down(service: Service, state: State) -> bool:
@@ -126,6 +138,10 @@ class Resetter:
         for name in services_to_start(self._initial, state):
             self._cluster.host.power(f"service/{name}", "start")
             starts[name] += 1
+        for name in services_to_restart(state):
+            if not starts[name]:  # it may crash again until its dependencies are back
+                self._cluster.host.power(f"service/{name}", "restart")
+                starts[name] += 1
         self._cluster.services.wait_healthy(timeout_s=ROUND_S)
         self._healthy = self._latest = self._read_state()
 

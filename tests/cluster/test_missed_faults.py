@@ -40,17 +40,19 @@ socketserver.ThreadingTCPServer(("127.0.0.1", int(os.environ["PORT"])), Echo).se
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Three echo servers. One that is sent a number opens a connection to that port, and keeps it."""
+    """Four echo servers. One that is sent a number opens a connection to that port, and keeps it."""
     directory = tmp_path_factory.mktemp("echo")
     (directory / "echo.py").write_text(ECHO)
     service = {"command": [sys.executable, "echo.py"], "ports": ["0:auto"], "restart": "always"}
-    (directory / "compose.yaml").write_text(json.dumps({"services": dict.fromkeys(("db", "web", "api"), service)}))
+    (directory / "compose.yaml").write_text(
+        json.dumps({"services": dict.fromkeys(("db", "web", "api", "leader"), service)})
+    )
     return directory / "compose.yaml"
 
 
 @pytest.fixture(scope="module")
 def running(project: Path) -> Iterator[Path]:
-    with swarmtui.start(project) as cluster:
+    with swarmtui.start(project, workers=1) as cluster:
         yield cluster.directory
 
 
@@ -144,6 +146,13 @@ def test_a_restart_returns_when_the_old_task_has_ended(client: BlockingCluster) 
         with suppress(ConnectionError):
             assert ask(web) == ""
     client.services.wait_healthy("web")
+
+
+def test_a_role_that_is_also_a_services_name_warns(client: BlockingCluster) -> None:
+    with pytest.warns(FaultMissedWarning, match="leader means a node; write service/leader"):
+        client.host.link("leader", "n2", delay_ms=1)
+    client.host.link("node/leader", "n2", delay_ms=1)
+    assert [len(fault.warnings) for fault in client.host.faults()] == [1, 0]
 
 
 def test_wrong_arguments_are_explained_and_inject_nothing(client: BlockingCluster) -> None:

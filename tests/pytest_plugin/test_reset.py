@@ -4,10 +4,10 @@ import attrs
 import pytest
 
 from swarmtui.objects.records import Service, Task, TaskStatus
-from swarmtui.objects.specs import EndpointSpec, PortConfig, ReplicatedMode
+from swarmtui.objects.specs import EndpointSpec, PortConfig, ReplicatedMode, RestartPolicy
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import apply_start, apply_stop
-from swarmtui.pytest_plugin.reset import State, services_to_start
+from swarmtui.pytest_plugin.reset import State, services_to_restart, services_to_start
 from tests.health.test_convergence import NODES, WEB, task
 
 RUNNING = task(1, TaskState.RUNNING)
@@ -43,6 +43,19 @@ def test_only_what_should_run_and_will_not_is_started(
     first: Service, now: Service, tasks: list[Task], is_started: bool
 ) -> None:
     assert services_to_start(State([first]), State([now], [RUNNING, *tasks], NODES)) == ["web"] * is_started
+
+
+@pytest.mark.parametrize(
+    ("by_user", "max_attempts", "is_restarted"), [(False, 0, True), (True, 0, False), (True, 2, True)]
+)
+def test_a_service_is_restarted_if_its_crashes_would_count_in_the_next_test(
+    by_user: bool, max_attempts: int, is_restarted: bool
+) -> None:
+    template = attrs.evolve(WEB.spec.task_template, restart_policy=RestartPolicy(max_attempts=max_attempts))
+    web = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, task_template=template))
+    crashed = attrs.evolve(ended(TaskState.FAILED, by_user=by_user), spec=template)
+    assert services_to_restart(State([web], [RUNNING, crashed], NODES)) == ["web"] * is_restarted
+    assert services_to_restart(State([web], [RUNNING], NODES)) == []
 
 
 FIRST = State([WEB], [RUNNING], NODES, node_pids=frozenset({10, 11}))

@@ -21,6 +21,7 @@ from swarmtui.client.targets import (
     NoSuchTarget,
     ServiceTarget,
     TaskTarget,
+    describe_shadowed_services,
     ends_by_argument,
     resolve,
     resolve_heal_target,
@@ -43,6 +44,8 @@ REPORT_TIMEOUT_S = 1.0  # the host answers from memory
 CONNECT_TIMEOUT_S = 5.0  # separate from the call's timeout, because a suspended host accepts no connection
 COMMAND_TIMEOUT_S = 60.0  # a stop waits for the tasks' grace period
 DOWN_TIMEOUT_S = 600.0  # for the answer; after that the client waits for the host to exit
+
+_Sides = tuple[tuple[End, ...], ...]
 
 
 class HostClient:
@@ -100,11 +103,12 @@ class HostClient:
         the last group, or form a second group if only one is given. The partition heals after `for_s` seconds, if
         given. `@outside` names the callers outside the cluster. Warns with FaultMissedWarning."""
         for_s = _as_time_limit(for_s)
-        sides = await self._resolve_sides([as_names("each group", group) for group in groups])
+        sides, doubts = await self._resolve_sides([as_names("each group", group) for group in groups])
         if any(end.kind is EndKind.SERVICE for side in sides for end in side):
             rule = TrafficRule(sides if len(sides) > 1 else (*sides, ()), has_rest=True)
             return await self._inject(host_calls.SetTraffic(rule, for_s))
-        return await self._inject(host_calls.CutLinks(tuple(tuple(end.name for end in side) for side in sides), for_s))
+        nodes = tuple(tuple(end.name for end in side) for side in sides)
+        return await self._inject(host_calls.CutLinks(nodes, for_s), doubts)
 
     async def link(
         self,
@@ -126,7 +130,8 @@ class HostClient:
         FaultMissedWarning."""
         delay = Delay(as_number("delay_ms", delay_ms), as_number("jitter_ms", jitter_ms))
         loss, for_s, fails = as_number("loss", loss), _as_time_limit(for_s), bool(reset or refuse)
-        (one,), (other,) = sides = await self._resolve_sides([[source], [target]])
+        sides, doubts = await self._resolve_sides([[source], [target]])
+        (one,), (other,) = sides
         if fails and (cut or one.kind is EndKind.NODE):
             problem = "cannot be combined with a cut" if cut else "apply only between services and tasks"
             raise Refused("host", f"reset and refuse {problem}")
@@ -135,9 +140,8 @@ class HostClient:
         if cut and (loss or delay != Delay()):
             self._injected.warn(f"cut {source} {target}: nothing passes a cut, so its delay and loss are ignored")
         if one.kind is EndKind.NODE:
-            return await self._inject(
-                host_calls.SetLink(one.name, other.name, one_way, cut, delay.delay_ms, delay.jitter_ms, loss, for_s)
-            )
+            call = host_calls.SetLink(one.name, other.name, one_way, cut, delay.delay_ms, delay.jitter_ms, loss, for_s)
+            return await self._inject(call, doubts)
         has_delay = not cut and (delay != Delay() or not fails)  # the host refuses an empty delay
         rule = TrafficRule(sides, delay if has_delay else None, one_way, resets=bool(reset), refuses=bool(refuse))
         return await self._inject(host_calls.SetTraffic(rule, for_s))
@@ -148,10 +152,10 @@ class HostClient:
         await self._injected.refresh(scan=True)
         return self._injected.reports
 
-    async def _inject(self, call: Call) -> str:
+    async def _inject(self, call: Call, doubts: tuple[str, ...] = ()) -> str:
         done = await self._ask_for_done(call)
         if done.fault_id:  # an older cluster does not tell
-            await self._injected.add(done.fault_id)
+            await self._injected.add(done.fault_id, doubts)
         return done.text
 
     async def _find_faults(self, call: host_calls.GetFaults) -> Sequence[FaultReport]:
@@ -159,10 +163,13 @@ class HostClient:
         assert isinstance(answer, host_calls.FaultReports)
         return answer.faults
 
-    async def _resolve_sides(self, sides: Sequence[Sequence[str]]) -> tuple[tuple[End, ...], ...]:
-        if self._are_nodes([argument for side in sides for argument in side]):
-            return tuple(tuple(End(EndKind.NODE, argument) for argument in side) for side in sides)
-        return resolve_sides(sides, await self._names())
+    async def _resolve_sides(self, sides: Sequence[Sequence[str]]) -> tuple[_Sides, tuple[str, ...]]:
+        """Return the ends, and warnings about arguments that may have been meant otherwise."""
+        arguments = [argument for side in sides for argument in side]
+        if self._are_nodes(arguments):
+            return tuple(tuple(End(EndKind.NODE, argument) for argument in side) for side in sides), ()
+        names = await self._names()
+        return resolve_sides(sides, names), describe_shadowed_services(arguments, names)
 
     async def _names(self) -> Names:
         self._info()  # raise NoHost rather than a misleading "no such service"

@@ -19,15 +19,17 @@ class InjectedFaults:
     def __init__(self, find: Callable[[GetFaults], Awaitable[Sequence[FaultReport]]]) -> None:
         self._find = find
         self._reports: dict[int, FaultReport | None] = {}  # by ID; None until the host has been asked
+        self._doubts: dict[int, tuple[str, ...]] = {}  # warnings about the caller's arguments, by ID
         self._warned: set[tuple[int, str]] = set()
         self.warns = False
 
     @property
     def reports(self) -> list[FaultReport]:
-        return [report for report in self._reports.values() if report is not None]
+        known = (report for report in self._reports.values() if report is not None)
+        return [attrs.evolve(report, gaps=(*report.gaps, *self._doubts[report.id])) for report in known]
 
-    async def add(self, id: int) -> None:
-        self._reports[id] = None
+    async def add(self, id: int, doubts: tuple[str, ...]) -> None:
+        self._reports[id], self._doubts[id] = None, doubts
         await self.warn_of_misses()
 
     async def refresh(self, *, scan: bool = False) -> None:
