@@ -48,6 +48,8 @@ def test_force_new_cluster_works_twice_and_removed_managers_stay_out(cluster: Re
     assert begun.stdout.startswith("n3 is now the only manager")
     status = cluster.status()
     assert (status["leader"], status["quorum"]["voters"]) == ("n3", 1)
+    shown = cluster.run("status").stdout
+    assert ("swarmtui heal" in shown, "NOTE: n2: it was removed from the cluster" in shown) == (False, True), shown
     assert get(cluster) == "green"
     first = put(cluster, "blue")
     assert first > version + INDEXES_SKIPPED

@@ -11,6 +11,7 @@ epoch is written, `swarmtui heal` can undo everything.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -144,6 +145,7 @@ async def run_init(context: Context, arguments: Arguments) -> None:
         epoch = await _force_new_cluster(context, directory, plan)
         await cluster.host.power(plan.survivor.name, "start")
         await _wait_until_leader(cluster, plan.survivor.name)
+        await _end_faults_of_excluded(cluster, plan)
         _report_recovery(context, directory, plan, epoch, f"{plan.survivor.name} is the leader")
 
 
@@ -212,6 +214,13 @@ async def _stop_nodes(cluster: Cluster, names: Sequence[str]) -> None:
     async with trio.open_nursery() as nursery:
         for name in names:
             nursery.start_soon(partial(cluster.host.power, name, "stop"))
+
+
+async def _end_faults_of_excluded(cluster: Cluster, plan: RecoveryPlan) -> None:
+    """End their kills and stops, so that nothing advises `heal`. They refuse to start, and `status` says why."""
+    if plan.others:
+        with suppress(ExpectedError):  # The recovery has succeeded, and must be reported.
+            await cluster.host.heal_and_report([one.name for one in plan.others])
 
 
 async def _force_new_cluster(context: Context, directory: Path, plan: RecoveryPlan) -> Epoch:

@@ -161,7 +161,7 @@ async def test_recovery_stops_the_survivor_writes_the_epoch_and_restarts_it(
     out = await run_command("swarm init --force-new-cluster --yes")
     assert machine.begun == ("n1",)
     assert machine.cluster is not None
-    assert machine.cluster.host.orders == ["stop n1", "start n1"]
+    assert machine.cluster.host.orders == ["stop n1", "start n1", "heal n2 n3"]
     (document,) = [item for item in out.items if isinstance(item, Document)]
     assert document.value == {"survivor": "n1", "index": 1000, "term": 70, "out": ["id2", "id3"]}
     assert document.text == "n1 is now the only manager, starting at index 1000 and term 70; n1 is the leader"
