@@ -118,6 +118,14 @@ def test_a_restart_is_marked_above_the_first_line_of_the_new_task(observed):
     assert [row.text for row in book.rows] == ["bye", "exited with code 1", "restarted", "hello", "again"]
 
 
+def test_a_task_that_starts_before_the_old_one_stops_is_not_marked_as_restarted(observed):
+    old = attrs.evolve(observed.picture().tasks[0], state=TaskState.RUNNING, since=1.0)
+    new = attrs.evolve(old, id="new", since=5.0, started_at=5.0)
+    before, after = (attrs.evolve(old, state=TaskState.SHUTDOWN, since=time) for time in (4.0, 9.0))
+    texts = [marks_of([new, one])[0].text for one in (old, after, before)]
+    assert texts == ["started as a replacement", "started as a replacement", "restarted"]
+
+
 def test_cleared_lines_and_marks_stay_away_when_they_are_read_again():
     book, old = OutputBook(), OutputLine(1.0, "stdout", "old")
     for lines in ((old,), (old, OutputLine(3.0, "stdout", "new"))):

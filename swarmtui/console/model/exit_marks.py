@@ -28,15 +28,24 @@ class Mark:
 def marks_of(tasks: Sequence[TaskRow]) -> list[Mark]:
     """Return the marks of these started tasks, which are ordered newest first within each slot."""
     oldest = {task.name: task.id for task in tasks}
+    older, last = {}, dict[str, TaskRow]()
+    for task in reversed(tasks):
+        older[task.id], last[task.name] = last.get(task.name), task
     marks = []
     for task in tasks:
         is_restart = task.restarts or task.id != oldest[task.name]
         if is_restart and task.state is not TaskState.REJECTED:
             time = task.started_at or task.since
-            marks.append(Mark(task.id, time, "restarted", "good", is_start=True, has_time=bool(task.started_at)))
+            text = "started as a replacement" if _overlaps(older.get(task.id), time) else "restarted"
+            marks.append(Mark(task.id, time, text, "good", is_start=True, has_time=bool(task.started_at)))
         if ending := _ending(task):
             marks.append(Mark(task.id, task.since, *ending))
     return marks
+
+
+def _overlaps(old: TaskRow | None, time: float) -> bool:
+    """Whether the slot's previous task still ran at this time, as in a start-first update."""
+    return old is not None and (_ending(old) is None or (old.state is TaskState.SHUTDOWN and old.since > time))
 
 
 def _ending(task: TaskRow) -> tuple[str, str] | None:
