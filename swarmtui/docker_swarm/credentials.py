@@ -9,7 +9,7 @@ from typing import Any
 
 _NAME = (
     r"(?:(?<!by)pass|passw(?:or)?d|passphrase|pwd|secret|token|credentials?|(?:[_.-]|api|access|secret|private)key"
-    r"|key_base|masterauth|authorization|(?:auth|basic|digest)\.users|[_.-]pw)"
+    r"|key[_-]base|masterauth|authorization|(?:auth|basic|digest)\.users|[_.-]pw)"
 )
 _VALUE = r"""(?P<value>"[^"]+"|'[^']+'|[^\s"'&;]+)"""
 _IS_NAME = re.compile(rf"{_NAME}$", re.IGNORECASE)
@@ -17,6 +17,7 @@ _IS_OPTION = re.compile(r"pass(?:w|=)|token|secret|key|credential|://[^/]*@", re
 _NOTATIONS = (
     re.compile(r"//[^\s/:@]*:(?P<value>[^\s/]+|(?!\d+/)[^\s@]+)@"),  # the password of a URL
     re.compile(r"https?://(?P<value>[^\s/:@]+)@"),  # a token in place of the user
+    re.compile(r"(?<![\w.-])[\w.-]+:(?P<value>\S{1,256})@(?:tcp[46]?|unix)\("),  # an address of Go's MySQL driver
     re.compile(rf"{_NAME}={_VALUE}", re.IGNORECASE),
     re.compile(rf"(?<![\w-])-[\w.-]*{_NAME} +(?!-){_VALUE}", re.IGNORECASE),
     re.compile(rf'{_NAME}"\s*:\s*(?P<value>"[^"]+")', re.IGNORECASE),

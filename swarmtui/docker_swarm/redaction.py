@@ -56,7 +56,11 @@ def redacted_error(error: str, specs: Any) -> str:
     variables = {str(entry) for name, item in _sensitive_fields(specs) if name == "Env" for entry in item}
     for entry in sorted(variables, key=len, reverse=True):
         error = _hide_variable(error, entry)
-    return _hide_credentials(error, credentials_in(specs))
+    # An image's name is shown elsewhere, so hiding a part of it would tell what the credential is.
+    images = "|".join(re.escape(str(item)) for name, item in _sensitive_fields(specs) if name == "Image" and item)
+    parts = re.split(rf"(\bimage:? (?:{images})(?!\S))", error) if images else [error]
+    values = credentials_in(specs)
+    return "".join(part if number % 2 else _hide_credentials(part, values) for number, part in enumerate(parts))
 
 
 def without_tokens(text: str) -> str:
@@ -97,11 +101,11 @@ def _split_into_words(value: Any) -> list[str]:
 
 
 def _sensitive_fields(value: Any) -> Iterator[tuple[str, Any]]:
-    """Yield the fields that may hold credentials, at any depth."""
+    """Yield the fields that may hold credentials, and the images, at any depth."""
     for item in value if isinstance(value, list) else ():
         yield from _sensitive_fields(item)
     for name, item in value.items() if isinstance(value, dict) else ():
-        if name in (("Env", *COMMANDS) if isinstance(item, list) else ("Labels", "Source", *OPTIONS)):
+        if name in (("Env", *COMMANDS) if isinstance(item, list) else ("Labels", "Source", "Image", *OPTIONS)):
             yield name, item
         else:
             yield from _sensitive_fields(item)

@@ -30,6 +30,9 @@ TEMPLATES = {
     "url": container(Args=[f"postgres://app:a@{SECRET}@db/shop"]),
     "url with a slash": container(Args=[f"amqp://app:{SECRET}@queue", f"amqp://app:a/b{SECRET}x@queue"]),
     "token as user": container(Args=["git", "clone", f"https://{SECRET}@example.com/app"]),
+    "address of Go's MySQL driver": container(Args=["--dsn", f"app:a@{SECRET}@tcp(db:3306)/shop"]),
+    "the same with a socket": container(Args=[f"--dsn=app:{SECRET}@unix(/run/db)/shop"]),
+    "key base": container(Args=[f"--secret-key-base={SECRET}"]),
     "query": container(Args=[f"https://example.com/hook?id=1&access_token={SECRET}"]),
     "json": container(Args=[f'{{"user": "app", "password": "{SECRET}"}}']),
     "mysql": container(Healthcheck={"Test": ["CMD", "mysqladmin", "ping", f"-p{SECRET}"]}),
@@ -83,6 +86,12 @@ def test_the_parts_of_a_variable_that_docker_quotes_are_hidden(variable, error):
     shown = redacted_error(error, container(Env=[variable]))
     assert shown.startswith('expanding env "A=<hidden ')
     assert "Zebra" not in shown
+
+
+@pytest.mark.parametrize("error", ["image postgres:15 could not be accessed", "No such image: postgres:15"])
+def test_an_image_stays_readable_because_hiding_a_part_would_reveal_the_password(error):
+    specs = container(Image="postgres:15", Env=["POSTGRES_PASSWORD=postgres"])
+    assert re.fullmatch(rf"{error} for <hidden \w+>", redacted_error(f"{error} for postgres", specs))
 
 
 def test_a_short_credential_is_hidden_beside_its_name_only():

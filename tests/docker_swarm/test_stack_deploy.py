@@ -146,7 +146,7 @@ def test_every_problem_is_named_before_anything_changes(project):
         "process is left out: it is a process",
         "web: port 8000-8001/tcp is public",
         "/site is not copied",
-        "the data in volume data stays on this machine",
+        "no data is copied from this machine to volume data",
         "each node has its own volume app_data",
         "depends_on is left out",
         "Docker has no schedules",

@@ -69,7 +69,8 @@ async def check_images(plan: Plan, swarm: DockerSwarm, built: Collection[str], r
                 f"{problem}; run docker login, or this deploy would erase the login that the service has"
             )
         elif is_unchanged:
-            service["image"] = in_use  # keep the deployed digest, or Docker replaces every task
+            if "@" in in_use:
+                service["image"] = in_use  # keep the deployed digest, or Docker replaces every task
             plan.warnings.append(f"{problem}; the service keeps the image it has")
         elif await _manager_has_image(swarm, image):
             plan.warnings.append(f"{problem}; the manager has a copy, and tasks fail on nodes that do not")

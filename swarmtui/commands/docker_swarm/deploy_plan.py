@@ -97,8 +97,9 @@ def _check_mode(plan: Plan, key: str, deploy: Mapping[str, Any], deployed: Mappi
 
 
 def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[str, Any] | None) -> Iterator[str]:
-    container = deployed["Spec"]["TaskTemplate"]["ContainerSpec"] if deployed else {}
-    mounted = {mount.get("Source") for mount in container.get("Mounts", ())}
+    task = deployed["Spec"]["TaskTemplate"] if deployed else {}
+    mounted = {mount.get("Source") for mount in task.get("ContainerSpec", {}).get("Mounts", ())}
+    had_constraints = bool((task.get("Placement") or {}).get("Constraints"))
     for mount in service.get("volumes", ()):
         if is_bind(mount):
             yield f"bind mount {mount_source(mount)} is not copied; it must exist on every node that runs the service"
@@ -106,9 +107,10 @@ def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[st
             volume = plan.tables["volumes"][source]
             name = external_name(source, volume) or volume.get("name") or plan.full_name(source)
             if name not in mounted:
-                yield f"the data in volume {source} stays on this machine"
+                yield f"no data is copied from this machine to volume {source}"
             is_local = volume.get("driver", "local") == "local" and not volume.get("driver_opts")
-            if is_local and not service.get("deploy", {}).get("placement", {}).get("constraints"):
+            is_news = name not in mounted or had_constraints
+            if is_local and is_news and not service.get("deploy", {}).get("placement", {}).get("constraints"):
                 yield f"each node has its own volume {name}, empty at first; add a placement constraint to stay on one"
 
 
