@@ -48,12 +48,7 @@ async def find_network(
         return found
     if manifest is None:
         return None
-    if name := preferred_name(spec, manifest, stack):
-        own = {one["Name"]: one for one in await engine.list_networks({CLUSTER: manifest.id})}
-        found = own.get(network_name(spec, manifest, stack)) or own.get(name)
-    else:
-        found = await engine.network(network_name(spec, manifest, stack))
-    if found is None:
+    if (found := await find_by_name(engine, spec, manifest, stack)) is None:
         return None
     labels = found.get("Labels") or {}
     if network_labels(manifest.id, stack).items() <= labels.items() and labels.get(DEFINITION, "") != _settings_digest(
@@ -64,6 +59,14 @@ async def find_network(
             409, f"cannot change the settings of the existing network {spec.key}; first run: swarmtui {command}"
         )
     return found
+
+
+async def find_by_name(engine: Engine, spec: NetworkSpec, manifest: Manifest, stack: str) -> dict[str, Any] | None:
+    """Return the description of the network with one of this network's names, whatever its settings are."""
+    if name := preferred_name(spec, manifest, stack):
+        own = {one["Name"]: one for one in await engine.list_networks({CLUSTER: manifest.id})}
+        return own.get(network_name(spec, manifest, stack)) or own.get(name)
+    return await engine.network(network_name(spec, manifest, stack))
 
 
 async def ensure_network(

@@ -17,6 +17,7 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.secret_references import without_values
 from swarmtui.objects.specs import Placement
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.templates import labels_for_templates
 from swarmtui.objects.updates import is_rolling_back
 from swarmtui.store import Store
 
@@ -109,6 +110,7 @@ def new_task(
         spec=service.spec.task_template,
         service_spec_version=service.spec_version,
         ports=service.spec.endpoint_spec.ports,
+        service_labels=labels_for_templates(service.spec),
         port_hint=last_port,
         failures=failures,
         restarts=restarts,

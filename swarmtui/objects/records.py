@@ -268,6 +268,7 @@ class Task(_Object):
     desired_state: TaskState = TaskState.RUNNING
     data_owner: DataOwner = DataOwner.ANYONE
     needs_pin: bool = False  # whether only `image_id` will do, as in a rollback
+    service_labels: Mapping[str, str] = {}  # those of the service's labels that the templates in `spec` name
 
     @property
     def name(self) -> str:

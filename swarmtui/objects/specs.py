@@ -270,7 +270,8 @@ class PortConfig:
 
     `target_port` 0 means `auto`: each task listens on its own free port, given in `$PORT` and `{{.Task.Port}}`. With
     `publish_mode` HOST, the container engine listens instead, at `address`. `published_range` is the first and last
-    port that `up` may choose as `published_port`, or () if that is fixed.
+    port that `up` may choose as `published_port`, or () if that is fixed. `asked_for_host_mode` has no effect, but
+    Docker's clients identify a port by the mode that they gave it.
     """
 
     published_port: int
@@ -279,6 +280,7 @@ class PortConfig:
     publish_mode: PublishMode = attrs.field(default=PublishMode.UNSET, metadata=ADDED)
     address: str = attrs.field(default="", metadata=ADDED)
     published_range: tuple[int, ...] = attrs.field(default=(), metadata=ADDED)
+    asked_for_host_mode: bool = attrs.field(default=False, metadata=ADDED)
 
     @property
     def binding(self) -> tuple[int, str, str]:

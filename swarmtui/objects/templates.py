@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 
+from swarmtui.objects.specs import HOSTNAME_LABEL, ServiceSpec
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
 TEMPLATE_FIELDS = (
@@ -61,6 +62,20 @@ def check_template(text: str) -> None:
 
 def volumes_in(text: str) -> list[str]:
     return _VOLUME.findall(text) if "{{" in text else []
+
+
+def labels_for_templates(spec: ServiceSpec) -> dict[str, str]:
+    """Return those of the service's labels that its templates name. Every task stores a copy of them."""
+    if not spec.labels:
+        return {}
+    program = spec.task_template.container_spec
+    texts = (
+        *(*program.command, *program.args, *program.env, program.dir),
+        *(program.healthcheck.test if program.healthcheck else ()),
+        *(mount.source for mount in program.mounts),
+        *(program.labels.get(HOSTNAME_LABEL, ""), program.engine_options.get("Hostname", "")),
+    )
+    return {name: spec.labels[name] for text in texts for name in _INDEX.findall(text) if name in spec.labels}
 
 
 def fill_template(

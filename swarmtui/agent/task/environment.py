@@ -182,7 +182,7 @@ def expand_templates(text: str, task: Task, node: NodeEntry, port: int, volume: 
         "Task.Slot": str(task.slot or node.id),  # As in Docker, a global task's slot is its node.
         "Task.Port": str(port),
     }
-    labels = task.spec.container_spec.labels
+    labels = {**task.spec.container_spec.labels, **task.service_labels}  # 0.7.0 read only the container's labels
     return fill_template(text, lambda name: fields.get(name, ""), lambda name: labels.get(name, ""), volume)
 
 

@@ -47,8 +47,13 @@ class Network:
     @property
     def driver(self) -> str:
         if self.name in BUILT_IN_NETWORKS:
-            return self.name
+            return "null" if self.name == "none" else self.name
         return self.spec.driver if self.spec.external else "overlay"
+
+    @property
+    def scope(self) -> str:
+        """The engine's own bridges count as the swarm's, or `docker stack deploy` would refuse to join them."""
+        return "local" if self.name in BUILT_IN_NETWORKS else "swarm"
 
     def spec_for_stack(self, stack: str, manifest: Manifest) -> NetworkSpec:
         if stack == self.stack:

@@ -12,20 +12,25 @@ from contextlib import suppress
 from http import HTTPStatus
 from urllib.parse import quote, urlsplit
 
+import attrs
 import msgspec
 import trio
 
 from swarmtui.agent.containers.cleanup import record_engine
 from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.commands.deploy.cluster_networks import Network, cluster_networks
-from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, Forward, Request
+from swarmtui.commands.deploy.declared_volumes import ask_engine
+from swarmtui.commands.docker_api.logs import task_logs
+from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, Forward, Request, Stream
 from swarmtui.commands.docker_api.reads import read_tables
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.commands.interactive.one_off import Project
+from swarmtui.docker_swarm.fields import Fields
 from swarmtui.engine.address import NoEngine, find_engine, unreachable_text
 from swarmtui.engine.api import EngineRefused
+from swarmtui.engine.labels import CLUSTER, NODE, TASK
 from swarmtui.engine.leftovers import node_engines
 from swarmtui.engine.networks import ensure_network
 from swarmtui.objects.networks import BUILT_IN_NETWORKS, CONTAINER_MODE, DEFAULT_NETWORK
@@ -41,6 +46,17 @@ def is_upload(request: Request) -> bool:
 
 async def forward(context: Context, request: Request) -> Forward:
     return await _forward_as(context, request, request.target, request.body)
+
+
+async def container_logs(context: Context, request: Request) -> Forward | Stream:
+    """Answer for a task whose output only its node has stored, and pass other requests on."""
+    found = Fields(await ask_engine(context, lambda engine: engine.inspect(quote(request.name))) or {})
+    labels, driver = found["Config"].mapping("Labels"), found["HostConfig"]["LogConfig"].text("Type")
+    if driver != "none" or not labels.get(NODE) or labels.get(CLUSTER) != context.cluster.manifest.id:
+        return await forward(context, request)
+    if request.get_time("until"):
+        raise ApiError("--until is not supported by swarmtui for a task's container", HTTPStatus.NOT_IMPLEMENTED)
+    return await task_logs(context, attrs.evolve(request, name=labels[TASK]))
 
 
 async def refuse_volume_prune(context: Context, request: Request) -> Forward:

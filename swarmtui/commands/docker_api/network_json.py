@@ -20,12 +20,16 @@ def network_json(network: Network) -> Json:
     return {
         "Name": network.name,
         "Id": network.id,
-        "Scope": "swarm",
+        "Scope": network.scope,
         "Driver": network.driver,
         "IPAM": {"Driver": network.spec.ipam_driver, "Config": [without_empty_values(pool) for pool in pools]},
         "Internal": network.spec.internal,
         "Attachable": network.is_attachable,
         "Ingress": network is INGRESS,
+        "EnableIPv6": network.spec.enable_ipv6,
+        "ConfigFrom": {"Network": ""},
+        "ConfigOnly": False,
+        "Options": dict(network.spec.driver_opts),
         "Labels": network.labels,
     }
 

@@ -7,7 +7,6 @@ which stands for the host process's forwarding of published ports.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from functools import partial
 from http import HTTPStatus
 
@@ -22,6 +21,7 @@ from swarmtui.commands.deploy.cluster_networks import (
     service_using,
 )
 from swarmtui.commands.deploy.declared_volumes import ask_engine
+from swarmtui.commands.docker_api.bridges import remove_bridge
 from swarmtui.commands.docker_api.fields import NETWORK, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
 from swarmtui.commands.docker_api.network_json import INGRESS, members_json, network_json
@@ -30,7 +30,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.filters import Match, label_matches
 from swarmtui.docker_swarm.fields import Fields
-from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER
 from swarmtui.engine.networks import find_network as find_in_engine
 from swarmtui.objects.manifest import Manifest
@@ -44,7 +44,7 @@ FILTERS: Mapping[str, Match[Network]] = {
     "name": lambda network, name: name in network.name,
     "label": lambda network, label: label_matches(network.labels, label),
     "driver": lambda network, driver: driver == network.driver,
-    "scope": lambda network, scope: scope == "swarm",
+    "scope": lambda network, scope: scope == network.scope,
     "type": lambda network, kind: (kind == "builtin") == (network.name in BUILT_IN_NETWORKS),
 }
 
@@ -97,11 +97,15 @@ async def create(context: Context, request: Request) -> Response:
         fields["Attachable"] = True
     definition = msgspec.json.encode(fields)
     try:
-        name = parse_network(definition).name
+        network = parse_network(definition)
     except ValueError as error:
         raise ApiError(str(error)) from None
+    name = network.name
     if name in (DEFAULT_NETWORK, *BUILT_IN_NETWORKS):
         raise ApiError(f"{name} is a pre-defined network and cannot be created", HTTPStatus.FORBIDDEN)
+    known = await cluster_networks(context, (await read_tables(context, "service")).services)
+    if all(one.name != name for one in known):  # An earlier network of this name may have left its bridge.
+        await remove_bridge(context, network)
     try:
         await context.cluster.kv.cas(KEY_PREFIX + name, 0, definition)
     except Conflict:
@@ -113,32 +117,22 @@ async def create(context: Context, request: Request) -> Response:
 
 
 async def remove(context: Context, request: Request) -> Response:
-    services, manifest = (await read_tables(context, "service")).services, context.cluster.manifest
+    services = (await read_tables(context, "service")).services
     network = find_network(request.name, await _listed_networks(context, services))
-    if service := service_using(network, services, manifest):
-        raise ApiError(f"network {network.name} is in use by service {service.name}")
+    await _refuse_if_used(context, network)
     if network.spec.external:
         raise ApiError(f"network {network.name} is the engine's; remove it with plain docker", HTTPStatus.FORBIDDEN)
     if not network.is_stored:
         raise ApiError(f"{network.name} is a pre-defined network and cannot be removed", HTTPStatus.FORBIDDEN)
-    if user := await ask_engine(context, partial(_remove_from_engine, network, manifest)):
-        raise ApiError(f"network {network.name} is in use by container {user}")
+    await remove_bridge(context, network)
+    await _refuse_if_used(context, network)  # A service may have joined during the wait.
     await context.cluster.kv.delete(KEY_PREFIX + network.name)
     return Response(status=HTTPStatus.NO_CONTENT)
 
 
-async def _remove_from_engine(network: Network, manifest: Manifest, engine: Engine) -> str:
-    """Remove the network's bridge, or return the name of a container outside the cluster that uses it."""
-    found = await _inspect_in_engine(network, manifest, engine)
-    if found is None or (found.get("Labels") or {}).get(CLUSTER) != manifest.id:
-        return ""
-    own = await engine.containers({CLUSTER: manifest.id})
-    for id, container in (found.get("Containers") or {}).items():
-        if id not in own:
-            return str(container["Name"])
-    with suppress(EngineRefused):  # Tasks of removed services are still stopping, so the bridge stays until `down`.
-        await engine.remove_network(found["Id"])
-    return ""
+async def _refuse_if_used(context: Context, network: Network) -> None:
+    if service := service_using(network, (await read_tables(context, "service")).services, context.cluster.manifest):
+        raise ApiError(f"network {network.name} is in use by service {service.name}")
 
 
 def find_network(name_or_id: str, networks: Sequence[Network]) -> Network:

@@ -115,7 +115,12 @@ def _with_publish_mode(port: PortConfig, is_container: bool) -> PortConfig:
     """Set the publish mode: the host process forwards TCP ports, and the container engine publishes UDP ports."""
     mode = PublishMode.INGRESS if port.protocol == "tcp" else PublishMode.HOST
     choices = () if port.published_port else EPHEMERAL_PORTS
-    return attrs.evolve(port, publish_mode=mode if is_container else PublishMode.UNSET, published_range=choices)
+    return attrs.evolve(
+        port,
+        publish_mode=mode if is_container else PublishMode.UNSET,
+        published_range=choices,
+        asked_for_host_mode=port.publish_mode is PublishMode.HOST,
+    )
 
 
 def check_spec(spec: ServiceSpec, kept_mounts: Sequence[Mount] = ()) -> None:

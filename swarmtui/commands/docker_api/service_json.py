@@ -54,6 +54,9 @@ def task_counts_json(service: Service, tasks: Sequence[Task], down_nodes: Collec
 def spec_json(spec: ServiceSpec, manifest: Manifest) -> Json:
     shown = {**service_spec_json(spec), "TaskTemplate": template_json(spec.task_template, manifest)}
     _show_as_ingress(shown["EndpointSpec"]["Ports"])
+    for port, stored in zip(shown["EndpointSpec"]["Ports"], spec.endpoint_spec.ports, strict=True):
+        if stored.asked_for_host_mode:
+            port["PublishMode"] = PublishMode.HOST.value
     if isinstance(spec.mode, JobMode):
         del shown["UpdateConfig"], shown["RollbackConfig"]
     return split_known_fields(shown, service_shape(spec.task_template.is_container))[0]

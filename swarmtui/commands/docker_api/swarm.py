@@ -11,6 +11,7 @@ from swarmtui.commands.docker_api.fields import INTEGER, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
 from swarmtui.commands.docker_api.reads import check_version, read_tables, versioned_json
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.quorum_advice import FORCE_NEW_CLUSTER
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.quantities import SECOND_NS
@@ -51,6 +52,8 @@ async def get_unlock_key(context: Context, request: Request) -> Response:
 
 
 async def refuse_init(context: Context, request: Request) -> Response:
+    if Fields(request.json()).get("ForceNewCluster", False):
+        raise ApiError(f"to recover from a lost quorum, use {FORCE_NEW_CLUSTER}", HTTPStatus.NOT_IMPLEMENTED)
     is_locked = Fields(request.json()).get("AutoLockManagers", False)
     exists = "swarm init is not supported by swarmtui; this cluster is already a swarm, and swarmtui up creates one"
     raise ApiError(NO_AUTOLOCK if is_locked else exists, HTTPStatus.NOT_IMPLEMENTED)

@@ -31,6 +31,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import TaskFile
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import NodeRole
+from swarmtui.objects.templates import labels_for_templates
 
 __all__ = ["CannotRun", "Program", "Project", "command_as_user", "prepare_one_off"]
 
@@ -105,7 +106,12 @@ def _make_task(service: ServiceSpec, command: Sequence[str]) -> Task:
     container = attrs.evolve(template.container_spec, args=args, healthcheck=None)
     task_spec = attrs.evolve(template, container_spec=container)
     return Task(
-        id=new_id(), service_id=new_id(), service_name=service.name, spec=task_spec, ports=service.endpoint_spec.ports
+        id=new_id(),
+        service_id=new_id(),
+        service_name=service.name,
+        spec=task_spec,
+        ports=service.endpoint_spec.ports,
+        service_labels=labels_for_templates(attrs.evolve(service, task_template=task_spec)),
     )
 
 

@@ -38,6 +38,7 @@ from swarmtui.engine.removal import remove_containers
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig, ServiceSpec
+from swarmtui.objects.templates import labels_for_templates
 from swarmtui.platforms.ports import accepts_connections, bind_error
 from swarmtui.util import loopback
 
@@ -58,7 +59,13 @@ async def create_one_off_container(
 ) -> AsyncIterator[tuple[Engine, str]]:
     """Create the container without starting it, and yield its engine and ID. Raises CannotRun."""
     env = project.task_environment(shell)
-    task = Task(id=new_id(), service_id=new_id(), service_name=service.name, spec=service.task_template)
+    task = Task(
+        id=new_id(),
+        service_id=new_id(),
+        service_name=service.name,
+        spec=service.task_template,
+        service_labels=labels_for_templates(service),
+    )
     labels = {CLUSTER: env.manifest.id or task.id, TASK: task.id}
     wanted = service.endpoint_spec.ports if request.publishes_ports else ()
     ports = tuple(one for one in wanted if _can_publish(one))

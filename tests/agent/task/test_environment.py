@@ -11,14 +11,15 @@ from typing import Any
 
 import pytest
 
-from swarmtui.agent.task.environment import Program, TaskEnvironment, make_program
+from swarmtui.agent.task.environment import Program, TaskEnvironment, expand_templates, make_program
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.ports import Ports, is_free
+from swarmtui.manager.tasks import new_task
 from swarmtui.objects.health import needs_task_port
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.records import Task
-from swarmtui.objects.specs import ContainerSpec, HealthConfig, Mount, PortConfig, TaskSpec
-from swarmtui.objects.states import MountType
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.specs import HOSTNAME_LABEL, ContainerSpec, HealthConfig, Mount, PortConfig, ServiceSpec, TaskSpec
+from swarmtui.objects.states import MountType, TaskState
 from tests.agent.fakes import NODE, make_task
 from tests.ports import free_ports
 
@@ -87,6 +88,31 @@ def test_templates_are_filled_in_as_docker_does(tmp_path: Path) -> None:
     argv = make(task_of("echo", text, labels={"tier": "front"}), task_environment(tmp_path), port=20_001).argv
     assert argv[1] == "s1 web node1 n1 t1 web.1.t1 1 20001 front 5000 {{.Task.Slot}}"
     assert make(task_of("echo", "{{.Task.Slot}}", slot=0), task_environment(tmp_path)).argv[1] == "node1"
+
+
+LABEL = '{{index .Service.Labels "tier"}}'
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"command": (LABEL,)},
+        {"args": (LABEL,)},
+        {"env": (f"A={LABEL}",)},
+        {"dir": LABEL},
+        {"healthcheck": HealthConfig(("CMD", LABEL))},
+        {"mounts": (Mount(MountType.VOLUME, LABEL, "/data"),)},
+        {"engine_options": {"Hostname": LABEL}},
+        {"labels": {HOSTNAME_LABEL: LABEL, "tier": "of the container"}},
+    ],
+)
+def test_a_template_gets_the_label_of_the_service(fields: dict[str, Any]) -> None:
+    spec = ServiceSpec("web", labels={"tier": "front", "unused": "x"}, task_template=TaskSpec(ContainerSpec(**fields)))
+    task = new_task(
+        Service(id="s1", spec=spec), "t1", slot=1, node_id="", history=(), desired=TaskState.RUNNING, wall=0
+    )
+    assert expand_templates(LABEL, task, NODE, 0, str) == "front"
+    assert task.service_labels == {"tier": "front"}
 
 
 @pytest.mark.parametrize("text", ["{{.Task.Slto}}", "{{.Secret}}", "{{"])

@@ -328,6 +328,7 @@ def test_the_task_history_limit_can_be_changed(api):
         ("update --dispatcher-heartbeat 9s", "changing Dispatcher.HeartbeatPeriod is not supported"),
         ("init --autolock", "autolock is not supported"),
         ("init", "already a swarm"),
+        ("init --force-new-cluster", "use swarmtui swarm init --force-new-cluster"),
         ("ca --rotate", "cannot rotate or configure a cluster's certificate authority"),
         ("join-token --rotate worker", "has no join tokens"),
     ],

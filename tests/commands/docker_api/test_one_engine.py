@@ -96,6 +96,28 @@ def test_a_created_network_serves_both_deploys_and_docker_run(api: Served, engin
     assert "not manually attachable" in api.docker("run", "--network", "closed", IMAGE, "true", expect=125)
 
 
+def test_a_task_has_logs_and_its_network_can_be_made_again_at_once(api: Served, engine: OwnEngine) -> None:
+    api.docker("network", "create", "--driver", "overlay", "again")
+    options = ("--name", "talker", "--network", "again", "--label", "a=hello", "--stop-grace-period", "2s")
+    line = 'echo {{index .Service.Labels "a"}}; sleep 999'
+    api.docker("service", "create", "--detach", *options, IMAGE, "sh", "-c", line)
+    container = container_of(api, "talker")
+    wait_for("its output", lambda: api.docker("logs", container) == "hello")
+    assert "--until" in api.docker("logs", "--until", "1s", container, expect=1)
+    assert "No such container" in api.docker("logs", "nobody", expect=1)
+    api.sdk.services.get("talker").remove()
+    api.docker("network", "rm", "again")
+    assert b"again" not in engine.docker("network", "ls").stdout
+
+    api.docker("network", "create", "--driver", "overlay", "--attachable", "again")
+    api.docker("run", "--name", "guest", "--network", "again", IMAGE, "echo", "hi")
+    assert api.docker("logs", "guest") == "hi"
+    api.docker("rm", "guest")
+    api.cluster.run("kv", "del", "swarmtui/networks/again")  # leaves the bridge, as `network rm` of 0.7.0 could
+    api.docker("network", "create", "--driver", "overlay", "--attachable", "--internal", "again")
+    api.docker("run", "--rm", "--network", "again", IMAGE, "true")
+
+
 def test_a_network_of_plain_docker_can_be_joined_and_is_never_removed(api: Served, engine: OwnEngine) -> None:
     engine.docker("network", "create", "--label", "com.docker.stack.namespace=guest", "outside")
     text = f"services: {{web: {{{BOX}, networks: [outside, own]}}}}\nnetworks: {{outside: {{external: true}}, own: }}"

@@ -109,3 +109,14 @@ def test_a_spread_over_something_that_is_no_label_is_accepted_and_reported():
     posted = body({"Placement": {"Preferences": [{"Spread": {"SpreadDescriptor": "zone"}}]}})
     assert read(posted).task_template.placement.preferences == ("zone",)
     assert "not node labels" in read_spec(posted, Runtime.CONTAINER, NETWORKS, MANIFEST)[1][0]
+
+
+@pytest.mark.parametrize("runtime", Runtime)
+@pytest.mark.parametrize("protocol", ["tcp", "udp"])
+@pytest.mark.parametrize("mode", ["host", "ingress"])
+def test_a_port_keeps_the_mode_by_which_publish_rm_finds_it(runtime, protocol, mode):
+    ports = [{"Protocol": protocol, "TargetPort": 80, "PublishedPort": 8080, "PublishMode": mode}]
+    stored = read(body(Args=["run"]) | {"EndpointSpec": {"Ports": ports}}, runtime)
+    served = spec_json(stored, MANIFEST)
+    assert served["EndpointSpec"]["Ports"] == ports
+    assert patch_spec(stored, read(served, runtime), read(body(Args=["run"]), runtime)).endpoint_spec.ports == ()

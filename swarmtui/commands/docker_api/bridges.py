@@ -1,0 +1,51 @@
+"""Removes the bridge that stands for one of the cluster's networks in the container engine."""
+
+from __future__ import annotations
+
+from functools import partial
+
+import trio
+
+from swarmtui.commands.deploy.cluster_networks import Network
+from swarmtui.commands.deploy.declared_volumes import ask_engine
+from swarmtui.commands.docker_api.messages import ApiError
+from swarmtui.commands.framework.command import Context
+from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.labels import CLUSTER
+from swarmtui.engine.networks import find_by_name
+from swarmtui.objects.manifest import Manifest
+
+STOP_LIMIT_S = 45.0  # how long to wait for stopping tasks; Docker's SDK for Python gives up after 60 s
+POLL_INTERVAL_S = 0.2
+UNATTACHED_PREFIX = "ep-"  # of an endpoint that the engine lists while its container joins or leaves
+
+
+async def remove_bridge(context: Context, network: Network) -> None:
+    """Remove the bridge of a network that no service uses, once its last tasks have stopped. Raises ApiError."""
+    deadline = trio.current_time() + STOP_LIMIT_S
+    while obstacle := await ask_engine(context, partial(_try_to_remove, network, context.cluster.manifest)):
+        if trio.current_time() >= deadline:
+            raise ApiError(f"network {network.name} {obstacle}")
+        await trio.sleep(POLL_INTERVAL_S)
+
+
+async def _try_to_remove(network: Network, manifest: Manifest, engine: Engine) -> str:
+    """Return what to wait for, or "" if the bridge is gone. Raises ApiError if a container from outside uses it."""
+    found = await find_by_name(engine, network.spec, manifest, network.stack)
+    if found is None or (found.get("Labels") or {}).get(CLUSTER) != manifest.id:
+        return ""
+    # A task's container may be removed or created between two requests, so list them before and after.
+    own = set(await engine.containers({CLUSTER: manifest.id}))
+    members = (await engine.network(found["Id"]) or {}).get("Containers") or {}
+    own.update(await engine.containers({CLUSTER: manifest.id}))
+    for id, container in members.items():
+        if id not in own and not id.startswith(UNATTACHED_PREFIX):
+            raise ApiError(f"network {network.name} is in use by container {container['Name']}")
+    if members:
+        names = ", ".join(one["Name"] for one in members.values())
+        return f"is still in use by {names}; try again when the tasks have stopped"
+    try:
+        await engine.remove_network(found["Id"])
+    except EngineRefused as error:
+        return f"cannot be removed: {error}"
+    return ""
