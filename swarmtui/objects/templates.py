@@ -51,6 +51,8 @@ def check_template(text: str) -> None:
         field = _FIELD.fullmatch(template)
         if field is not None and field[1] == "Service.Labels":
             raise ValueError('template {{.Service.Labels}} needs a label name; use {{index .Service.Labels "NAME"}}')
+        if ".Service.Labels" in template:
+            raise ValueError(f'unknown template {template}; use {{{{index .Service.Labels "NAME"}}}}')
         if field is None or field[1] not in TEMPLATE_FIELDS:
             close = did_you_mean(
                 field[1] if field else template, TEMPLATE_FIELDS, lambda name: "{{." + name + "}}", LOOSELY_SIMILAR

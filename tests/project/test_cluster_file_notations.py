@@ -139,6 +139,12 @@ def test_known_templates_are_accepted_and_filled():
         check_template("{{.Service.Labels}}")
 
 
+@pytest.mark.parametrize("text", ["{{.Service.Labels.a}}", "{{index .Service.Labels `a`}}", "{{.Service.Labels.a_1}}"])
+def test_another_spelling_of_a_label_is_told_the_one_that_works(text):
+    with pytest.raises(ValueError, match=r'use \{\{index .Service.Labels "NAME"\}\}$'):
+        check_template(text)
+
+
 def test_merging_keeps_each_variable_once():
     assert merge_env(("A=1", "B=2"), ("A=3", "C=")) == ("A=3", "B=2", "C=")
 

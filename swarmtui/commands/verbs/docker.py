@@ -25,6 +25,9 @@ async def run_docker(context: Context, arguments: Arguments) -> None:
         from swarmtui.commands.docker_api.swarm import NO_JOIN_TOKENS
 
         raise CommandFailed(NO_JOIN_TOKENS)
+    if words[:2] == ("system", "prune") and "--help" not in words:
+        # The docker command would delete the containers, and then fail at the networks.
+        raise CommandFailed("system prune is not supported by swarmtui, and nothing was deleted; use plain docker")
     context.cluster.check_runs()
     await (_run_docker_cli(context, words) if words else _serve(context))
 

@@ -342,6 +342,10 @@ def test_a_join_token_is_refused_instead_of_printing_a_command_that_cannot_run(a
     assert "has no join tokens" in api.cluster.run("docker", "swarm", "join-token", "worker", expect=1).stderr
 
 
+def test_system_prune_is_refused_before_its_first_step(api):
+    assert "nothing was deleted" in api.cluster.run("docker", "system", "prune", "--force", expect=1).stderr
+
+
 def test_info_has_the_lifetime_of_a_certificate(api):
     assert "Expiry Duration: 3 months" in api.docker("info")
 

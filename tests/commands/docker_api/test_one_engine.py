@@ -113,7 +113,7 @@ def test_a_task_has_logs_and_its_network_can_be_made_again_at_once(api: Served, 
     api.docker("run", "--name", "guest", "--network", "again", IMAGE, "echo", "hi")
     assert api.docker("logs", "guest") == "hi"
     api.docker("rm", "guest")
-    api.cluster.run("kv", "del", "swarmtui/networks/again")  # leaves the bridge, as `network rm` of 0.7.0 could
+    api.cluster.run("kv", "delete", "swarmtui/networks/again")  # leaves the bridge, as `network rm` of 0.7.0 could
     api.docker("network", "create", "--driver", "overlay", "--attachable", "--internal", "again")
     api.docker("run", "--rm", "--network", "again", IMAGE, "true")
 
