@@ -38,6 +38,7 @@ from swarmtui.datadir.markers.synced_files import load_sync_list
 from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output, Signals
 from swarmtui.engine.labels import RUN, TASK
+from swarmtui.engine.signal_numbers import signal_number
 from swarmtui.engine.synced_archive import files_outside_binds, pack_tar
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import HealthConfig, PortConfig
@@ -53,7 +54,6 @@ RESTART_LIMIT_S = 2.0  # how long `docker restart` may take between killing and 
 RESTART_POLL_S = 0.2
 PROBE_WAIT_S = 3.0  # before a pause; a health check that takes longer has certainly started
 LAST_EVENTS_LIMIT_S = 1.0  # how long to wait for events that the engine sent before it became unreachable
-_REAL_TIME_SIGNALS = {"RTMIN": 34, "RTMAX": 64}  # Linux's numbers, which engines use on every platform
 KILLED_CODES = (137, 143, 255)  # exit codes after SIGKILL, SIGTERM, and a crash of the engine's machine
 CANNOT_RUN = 125  # the exit code of `docker run` when it cannot run a container
 
@@ -72,14 +72,6 @@ async def retry_while_engine_down(engine: Engine, on_progress: OnProgress, work:
             if is_reported:
                 on_progress("reconnected to the container engine")
             return result
-
-
-def signal_number(name_or_number: str) -> str:
-    """Convert a stop signal (SIGQUIT, quit, 3 or SIGRTMIN+3) to the number that appears in the engine's events."""
-    name = name_or_number.upper().removeprefix("SIG")
-    if name[:5] in _REAL_TIME_SIGNALS:
-        return str(_REAL_TIME_SIGNALS[name[:5]] + int(name[5:] or 0))
-    return str(signals.Signals.__members__.get(f"SIG{name}", name))
 
 
 @attrs.frozen
@@ -119,6 +111,7 @@ class ContainerWorkload:
         self._lost = False  # whether the launcher was killed
         self._stop_requested = False  # whether a stop or kill was requested
         self._interrupted = False  # whether the engine stopped the container because it was shutting down
+        self._is_reported_stopped = False  # whether the task's status says that its container was stopped
         self._probe = make_container_probe(plan, engine, lambda: self._id)
         self._probing = trio.Lock()
 
@@ -314,6 +307,9 @@ class ContainerWorkload:
                     await retry_while_engine_down(self._engine, self._on_progress, self._create_and_start)
                 except (EngineRefused, OSError) as error:
                     return Exit(CANNOT_RUN, reason=f"after reconnecting to the engine: {error}")
+            if self._is_reported_stopped:
+                self._on_progress("its container was started again")
+                self._is_reported_stopped = False
 
     async def _read_log_since(self, time: str) -> None:
         """Read the output from the engine's log, since attaching would miss the first lines. Raises EngineAway."""
@@ -381,6 +377,9 @@ class ContainerWorkload:
             self._interrupted = signal_number(self._plan.config["StopSignal"]) in sent
             limit_s = SHUTDOWN_LIMIT_S if self._interrupted else RESTART_LIMIT_S if sent else 0.0
             deadline, started_at = trio.current_time() + limit_s, state.get("StartedAt")
+            if self._interrupted:
+                self._on_progress("waits for its container to start again", "its container was stopped from outside")
+                self._is_reported_stopped = True
             while sent and (state := await self._inspect_state() or {}).get("StartedAt") == started_at:
                 if self._stop_requested or trio.current_time() >= deadline:
                     return None

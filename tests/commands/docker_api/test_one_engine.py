@@ -118,6 +118,20 @@ def test_a_task_has_logs_and_its_network_can_be_made_again_at_once(api: Served, 
     api.docker("run", "--rm", "--network", "again", IMAGE, "true")
 
 
+def test_a_task_whose_container_was_stopped_says_so_until_it_is_started(api: Served) -> None:
+    api.docker(*CREATE, "--name", "halted", IMAGE, "sleep", "999")
+    container, service = container_of(api, "halted"), api.sdk.services.get("halted")
+
+    def errors() -> list[str]:
+        return [task["Status"].get("Err", "") for task in service.tasks()]
+
+    api.docker("stop", container)
+    wait_for("the task's error", lambda: any("its container was stopped" in text for text in errors()))
+    api.sdk.api.start(container)
+    wait_for("the same task without an error", lambda: errors() == [""])
+    service.remove()
+
+
 def test_a_network_of_plain_docker_can_be_joined_and_is_never_removed(api: Served, engine: OwnEngine) -> None:
     engine.docker("network", "create", "--label", "com.docker.stack.namespace=guest", "outside")
     text = f"services: {{web: {{{BOX}, networks: [outside, own]}}}}\nnetworks: {{outside: {{external: true}}, own: }}"
