@@ -138,6 +138,7 @@ def _serve() -> None:
 
 
 def _become_program(channel: int, requests: int, out: int, err: int) -> None:
+    from swarmtui.commands.machine import early_host
     from swarmtui.commands.machine import start_host as start
 
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
@@ -157,6 +158,7 @@ def _become_program(channel: int, requests: int, out: int, err: int) -> None:
         os.close(requests)
     elif FORKS_HOSTS:
         start._spawn_host = Forks(socket.socket(fileno=requests)).spawn_host
+        early_host.early_host = contextlib.nullcontext
     code = 0
     try:
         runpy.run_module(sys.argv[0], run_name="__main__")

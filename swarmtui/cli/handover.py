@@ -22,6 +22,7 @@ import sys
 import time
 from _socket import AF_UNIX, SCM_RIGHTS, SOCK_STREAM, SOL_SOCKET, socket
 
+from swarmtui.datadir.host_lock import HOST_INFO
 from swarmtui.platforms.linux_calls import open_path
 from swarmtui.util.local_sockets import (
     STARTING,
@@ -35,7 +36,6 @@ from swarmtui.util.local_sockets import (
 START_TIMEOUT_S = 1.0  # allows for a warm process that is still starting
 RESPONSE_TIMEOUT_S = 0.05  # a running warm process that takes longer is suspended or busy
 ANSWER_BYTES_MAX = 64
-HOST_INFO = ".swarmtui/host.json"
 HOST_INFO_BYTES_MAX = 4096
 UNKNOWN = 3  # the exit code for an unknown outcome
 INTERRUPTED = 130

@@ -1,7 +1,8 @@
 """The `swarmtui` entry point, which keeps startup and exit fast.
 
 If a cluster is running, its warm process runs the commands marked `brief` (`handover`). Otherwise garbage collection is
-switched off during the imports and at exit, which saves a fifth of the time that `swarmtui ps` takes.
+switched off during the imports and at exit, which saves a fifth of the time that `swarmtui ps` takes. `up`
+starts its host before the imports (`commands.machine.early_host`).
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ import gc
 import os
 import sys
 
+from swarmtui.datadir.host_lock import HOST_INFO
 from swarmtui.platforms import IS_LINUX, IS_WINDOWS, USE_WSL
 
 COMPLETE = "__complete"  # the hidden command that shells run on Tab (`commands.verbs.completion`)
@@ -35,10 +37,30 @@ def main() -> int:
         from swarmtui.interpreter.completion import print_completions
 
         return print_completions(argv[1:])
+    atexit.register(gc.freeze)
+    if not _may_start_host(argv):
+        return _run_command_line()
+    from swarmtui.commands.machine.early_host import early_host
+
+    with early_host():
+        return _run_command_line()
+
+
+def _run_command_line() -> int:
     from swarmtui.cli.main import main as run_command_line
 
-    atexit.register(gc.freeze)
     return run_command_line()
+
+
+def _may_start_host(argv: list[str]) -> bool:
+    """Guess whether the command will start a host. A wrong guess only costs time."""
+    from swarmtui.interpreter.global_options import split_global_options
+
+    try:
+        options, words = split_global_options(argv)
+    except ValueError:
+        return False
+    return words[:1] == ["up"] and "docker" not in options and (bool(options) or not os.path.exists(HOST_INFO))
 
 
 def is_completion_request(argv: list[str]) -> bool:

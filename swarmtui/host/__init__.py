@@ -12,6 +12,7 @@ instead of exiting.
 The host takes no part in consensus or failure detection. It restarts a node on its own only after a disk failure.
 
    main, process, host     start-up and the main nursery
+   late_directory          how a host that was started early learns its directory
    answers, node_client    the calls that the host serves, and those that it makes to nodes
    feed                    the host's copy of the services, tasks and nodes, read from the managers
    node_control, faults    control of all nodes, and the injected faults (`pacing`: slow motion)

@@ -35,6 +35,7 @@ from swarmtui.host.bridge import BridgePorts
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import FaultTable
 from swarmtui.host.feed import Feed
+from swarmtui.host.forking.early_nodes import EarlyNodes
 from swarmtui.host.forking.spawning import ForkServer, Spawn
 from swarmtui.host.journal import HostJournal
 from swarmtui.host.leftovers import kill_leftovers, read_processes, write_processes
@@ -81,6 +82,7 @@ class Host:
         events: EventRing,
         *,
         spawn: Spawn,
+        early_nodes: EarlyNodes,
         fork_server: ForkServer | None = None,
     ) -> None:
         self.layout = Layout(directory)
@@ -91,6 +93,7 @@ class Host:
         self._feed = Feed(manifest.managers, self._node_client, self._on_records_changed)
         self._renewals = Renewals(self.layout, self._emit)
         self._spawn = spawn
+        self._early_nodes = early_nodes
         self._fork_server = fork_server
         self._command_socket = ""
         self._find_marked = partial(find_marked, manifest.id)
@@ -237,6 +240,7 @@ class Host:
         for role in (NodeRole.MANAGER, NodeRole.WORKER):
             supervisors = [supervisor for supervisor in self.power.supervisors.values() if supervisor.node.role is role]
             await run_concurrently(supervisor.try_start for supervisor in supervisors)
+        self._early_nodes.discard()
 
     def _make_supervisor(self, node: NodeEntry, startup_faults: Callable[[str], SetLinkFaults]) -> NodeSupervisor:
         return NodeSupervisor(

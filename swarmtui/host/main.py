@@ -1,7 +1,8 @@
 """`python -m swarmtui.host DIRECTORY`: takes the directory's lock and runs the host.
 
 The exit status is 0 after a shutdown, LOCKED_STATUS if another host holds the directory, and otherwise 1, with the
-reason in the last line of host.log. Slow imports are delayed until the lock is held.
+reason in the last line of host.log. Slow imports are delayed until the lock is held, except in a host that was started
+before its directory was known (`late_directory`).
 """
 
 from __future__ import annotations
@@ -15,11 +16,13 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from swarmtui.datadir.host_lock import LOCK_NAME, LOCKED_STATUS
-from swarmtui.host.forking.fork_server import NODE_PROGRAM, WARM, prepare, start_fork_server
+from swarmtui.host.forking.fork_server import NODE_PROGRAM, WARM, Prepared, prepare, start_fork_server
 from swarmtui.host.forking.forks import TITLE_ROOM, set_title
+from swarmtui.host.late_directory import FROM_INPUT, leave_command, receive_directory
 from swarmtui.platforms import IS_LINUX
 from swarmtui.program import command as program_command
 from swarmtui.util.descriptors import raise_limit
+from swarmtui.util.imports import slow_imports
 
 PRIVATE_FILE = 0o600
 PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}  # Python ignores these itself, and resets them for child processes
@@ -45,23 +48,58 @@ def main(
         print("usage: python -m swarmtui.host DIRECTORY", file=sys.stderr)
         return 2
     _reset_signals()
-    forks = bool(program) and IS_LINUX
+    if argv == [FROM_INPUT]:
+        return _run_early(command, program, warm)
     directory = Path(argv[0]).resolve()
     if len(argv) < len(arguments):
-        set_title(f"{sys.executable} -m swarmtui.host {directory}")
+        _show_in_title(directory)
+    if status := _lock(directory):
+        return status
+    return _serve(directory, command, prepare(program, warm) if program and IS_LINUX else None)
+
+
+def _run_early(command: Command, program: str, warm: tuple[str, ...]) -> int:
+    try:
+        prepared = prepare(program, warm)
+    finally:  # also after an error, so that its traceback is written to the log
+        directory = receive_directory()
+    if directory is None:
+        return 0
+    directory = directory.resolve()
+    _show_in_title(directory)
+    if status := _lock(directory):
+        return status
+    # If `up` was interrupted before we had the lock, a `down` may have found no host since then.
+    return _serve(directory, command, prepared) if leave_command() else 0
+
+
+def _show_in_title(directory: Path) -> None:
+    set_title(f"{sys.executable} -m swarmtui.host {directory}")
+
+
+def _lock(directory: Path) -> int:
+    """Take the directory's lock until this process exits. Return 0, or else the exit status."""
     try:
         lock = os.open(directory / LOCK_NAME, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, PRIVATE_FILE)
     except OSError as error:
         print(f"{directory}: {error.strerror}", file=sys.stderr)
         return 1
-    if not _acquire_lock(lock):
-        return LOCKED_STATUS
-    fork_server = start_fork_server(prepare(program, warm)) if forks else None
+    return 0 if _acquire_lock(lock) else LOCKED_STATUS
+
+
+def _serve(directory: Path, command: Command, prepared: Prepared | None) -> int:
+    from swarmtui.host.forking.early_nodes import EarlyNodes
+
+    fork_server = start_fork_server(prepared) if prepared is not None else None
+    early_nodes = EarlyNodes()
+    if fork_server is None:
+        early_nodes.start(directory, command)
     raise_limit()  # after the fork, so that nodes start with the user's original limit
 
-    from swarmtui.host.process import serve_directory
+    with slow_imports():
+        from swarmtui.host.process import serve_directory
 
-    return serve_directory(directory, command, fork_server)
+    return serve_directory(directory, command, fork_server, early_nodes)
 
 
 def _reset_signals() -> None:

@@ -13,6 +13,7 @@ import trio
 from swarmtui.datadir.files import last_line
 from swarmtui.datadir.layout import NodeLayout
 from swarmtui.datadir.process_identity import ProcessName
+from swarmtui.host.forking.early_nodes import open_log
 from swarmtui.host.forking.spawning import NodeProcess, Spawn
 from swarmtui.storage.errors import UNUSABLE_STATUS
 from swarmtui.util.errors import ErrorWithAdvice
@@ -46,7 +47,7 @@ async def start_run(spawn: Spawn, layout: NodeLayout) -> NodeRun:
 
 
 async def _start_once(spawn: Spawn, layout: NodeLayout) -> NodeRun:
-    log = os.open(layout.log, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
+    log = open_log(layout.log)
     try:
         process = await spawn(layout.directory, log)
     finally:

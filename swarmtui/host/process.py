@@ -14,6 +14,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.host.events import EventRing
 from swarmtui.host.forking import preload
+from swarmtui.host.forking.early_nodes import EarlyNodes
 from swarmtui.host.forking.spawning import ForkServer, forking_spawner, interpreter_spawner
 from swarmtui.host.host import Host
 from swarmtui.host.log import HostLog
@@ -22,11 +23,13 @@ from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.certificates import NotCertified
 
 
-def serve_directory(directory: Path, command: Callable[[Path], Sequence[str]], control: socket.socket | None) -> int:
+def serve_directory(
+    directory: Path, command: Callable[[Path], Sequence[str]], control: socket.socket | None, early_nodes: EarlyNodes
+) -> int:
     """Run the host until it shuts down, and return the exit status. `control` is the socket to the fork server."""
     layout = Layout(directory)
     log = HostLog(layout.host_log)
-    spawn, fork_server = interpreter_spawner(command), None
+    spawn, fork_server = interpreter_spawner(command, early_nodes), None
     if control is not None:
         fork_server = ForkServer(control)
         spawn = forking_spawner(fork_server, spawn)
@@ -36,10 +39,13 @@ def serve_directory(directory: Path, command: Callable[[Path], Sequence[str]], c
         log.write("all modules are loaded: the package may be replaced")
         manifest = reconcile_manifest(layout, read_manifest(directory))
         events = EventRing(on_event=log.event)
-        trio.run(_run, Host(directory, manifest, events, spawn=spawn, fork_server=fork_server))
+        host = Host(directory, manifest, events, spawn=spawn, early_nodes=early_nodes, fork_server=fork_server)
+        trio.run(_run, host)
     except BaseException as error:
         log.write(_fatal_error_message(primary_error(error), error, directory))
         return 1
+    finally:
+        early_nodes.discard()
     return 0
 
 

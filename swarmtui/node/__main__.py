@@ -15,6 +15,7 @@ from pathlib import Path
 
 from swarmtui.agent.launcher.client import start_launcher
 from swarmtui.util.descriptors import raise_limit
+from swarmtui.util.imports import slow_imports
 
 EXIT_FAILED = 1
 
@@ -31,12 +32,12 @@ def main(arguments: list[str]) -> int:
         return EXIT_FAILED
     raise_limit()  # after starting the launcher, so that tasks inherit the user's descriptor limit
 
-    from swarmtui.node.run import CannotStart, run
-    from swarmtui.storage.errors import DISK_FAILED_STATUS, UNUSABLE_STATUS, DiskFailure
-    from swarmtui.util.exception_groups import primary_error
+    with slow_imports():
+        from swarmtui.node.run import CannotStart, run
+        from swarmtui.storage.errors import DISK_FAILED_STATUS, UNUSABLE_STATUS, DiskFailure
+        from swarmtui.util.exception_groups import primary_error
 
     logging.basicConfig(format="%(asctime)s %(levelname)s %(name)s %(message)s", level=logging.INFO, stream=sys.stderr)
-    gc.freeze()
     gc.set_threshold(10_000, 100, 50)  # collect garbage rarely: a full collection once per 50 M allocations
     try:
         run(directory, launcher)

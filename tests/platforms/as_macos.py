@@ -43,15 +43,19 @@ def can_isolate() -> bool:
     return bool(shutil.which("unshare")) and subprocess.run(isolated("true"), check=False).returncode == 0
 
 
-def run_pytest(directory: Path, *arguments: str) -> int:
-    # -a keeps the bytecode of unchanged files valid.
-    subprocess.run(["cp", "-a", *COPIED, directory], cwd=ROOT, check=True)
+def rewrite_sources(directory: Path) -> None:
     for path in directory.rglob("*.py"):
         text = original = path.read_text()
         for pattern, replacement in REWRITES:
             text = re.sub(pattern, replacement, text)
         if text != original:
             path.write_text(text)
+
+
+def run_pytest(directory: Path, *arguments: str) -> int:
+    # -a keeps the bytecode of unchanged files valid.
+    subprocess.run(["cp", "-a", *COPIED, directory], cwd=ROOT, check=True)
+    rewrite_sources(directory)
     command = isolated(sys.executable, "-m", "pytest", f"--basetemp={directory / 'tmp'}", *arguments)
     environment = os.environ | {"PYTHONPATH": str(directory)}
     return subprocess.run(command, cwd=directory, env=environment, check=False).returncode

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import trio
 
+from swarmtui.commands.machine.early_host import assign_early_host, discard_early_host
 from swarmtui.datadir.files import PRIVATE_FILE, last_line
 from swarmtui.datadir.host_info import HostInfo, is_locked, is_same_directory, read_info, running_host, served_directory
 from swarmtui.datadir.host_lock import LOCKED_STATUS
@@ -50,6 +51,7 @@ async def ensure_host(
         while True:
             info = running_host(directory)
             if info is not None:
+                discard_early_host()
                 return info
             if started is None:
                 _fail_if_disk_is_full(directory)
@@ -111,7 +113,7 @@ def _spawn_host(layout: Layout, command: Callable[[Path], Sequence[str]]) -> sub
         raise HostFailed(f"{layout.directory} is not writable: {error.strerror}") from None
     try:
         # The host is long-lived, so its working directory must not be one that the user may want to remove.
-        return subprocess.Popen(
+        return assign_early_host(layout.directory, log) or subprocess.Popen(
             command(layout.directory), stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/", start_new_session=True
         )
     except OSError as error:

@@ -6,6 +6,7 @@
     addresses   updates the addresses that refer to the old ports
     old_ports   finds what listens on the ports that it replaced
     project     starts it like `up -d`, and describes a failure
+    owner       keeps the cluster for as long as the caller of `swarmtui.start` needs it
 
 `swarmtui.start` runs this package as a program (`__main__`).
 """

@@ -20,7 +20,6 @@ from __future__ import annotations
 
 import contextlib
 import errno
-import gc
 import importlib
 import json
 import os
@@ -36,6 +35,7 @@ from typing import Any, NamedTuple, NoReturn
 from swarmtui.host.forking.command_socket import CommandSocket
 from swarmtui.host.forking.forks import ENDING_SIGNALS, close_files, release_memory, reset_signals, set_title
 from swarmtui.util.descriptors import nonblocking_pipe
+from swarmtui.util.imports import slow_imports
 from swarmtui.util.local_sockets import installed_code_hash, is_warm_process_enabled, remove_abandoned
 
 MESSAGE_BYTES_MAX = 64 * 1024
@@ -58,15 +58,10 @@ class Prepared(NamedTuple):
 def prepare(program: str, preload: tuple[str, ...]) -> Prepared:
     """Import `program`, a module with `main(arguments) -> status`, and the `preload` modules that it will need."""
     imported = installed_code_hash() if is_warm_process_enabled() else ""  # first, to detect an upgrade during imports
-    thresholds = gc.get_threshold()
-    # Skip full garbage collections during the imports: they would free little, and cost about 5 % of the time.
-    gc.set_threshold(*thresholds[:2], 1_000_000)
-    run = importlib.import_module(program).main
-    for name in preload:
-        getattr(importlib.import_module(name), "warm_up", _do_nothing)()
-    gc.collect(1)
-    gc.set_threshold(*thresholds)
-    gc.freeze()  # keeps the existing objects' pages shared with the forks
+    with slow_imports():
+        run = importlib.import_module(program).main
+        for name in preload:
+            getattr(importlib.import_module(name), "warm_up", _do_nothing)()
     release_memory()
     return Prepared(run, program.removesuffix(".__main__"), imported)
 

@@ -20,9 +20,9 @@ import attrs
 import trio
 
 from swarmtui.datadir.process_identity import ProcessName
+from swarmtui.host.forking.early_nodes import EarlyNodes, start_interpreter
 from swarmtui.host.forking.fork_server import MESSAGE_BYTES_MAX
 from swarmtui.platforms.linux_calls import open_process
-from swarmtui.util.descriptors import with_original_limit
 from swarmtui.util.local_sockets import is_warm_process_enabled, warm_socket_path
 
 FORK_TIMEOUT_S = 15.0  # the fork server may still be importing on a slow machine
@@ -93,26 +93,12 @@ class FreshProcess:
         return status
 
 
-def interpreter_spawner(command: Callable[[Path], Sequence[str]]) -> Spawn:
-    """Return a Spawn that runs each node with the command line that `command` builds."""
+def interpreter_spawner(command: Callable[[Path], Sequence[str]], early_nodes: EarlyNodes) -> Spawn:
+    """Return a Spawn that runs each node with the command line that `command` builds, unless it was started early."""
 
     async def spawn(directory: Path, log: int) -> NodeProcess:
-        read_end, write_end = os.pipe()
-        try:
-            process = subprocess.Popen(  # noqa: ASYNC220  a matter of milliseconds, and a thread may be refused
-                with_original_limit(command(directory)),
-                stdin=read_end,
-                stdout=log,
-                stderr=log,
-                cwd="/",
-                process_group=0,
-            )
-        except BaseException:
-            os.close(write_end)
-            raise
-        finally:
-            os.close(read_end)
-        return FreshProcess(process, trio.lowlevel.FdStream(write_end))
+        started = early_nodes.take(directory, log) or start_interpreter(command(directory), log)
+        return FreshProcess(started.process, trio.lowlevel.FdStream(started.pipe))
 
     return spawn
 

@@ -1,0 +1,95 @@
+"""The process that owns the cluster of one `swarmtui.start`. `client.temporary` starts it and defines the protocol."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import sys
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+
+import attrs
+import trio
+
+from swarmtui.client.errors import ClientError
+from swarmtui.client.temporary import StartReply, StartRequest
+from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Recorder
+from swarmtui.commands.machine.machine import ThisMachine
+from swarmtui.commands.temporary.directory import temporary_directory
+from swarmtui.commands.temporary.ports import Reservations, fixed_ports, open_reservations
+from swarmtui.commands.temporary.project import IsolatedProject, read_isolated_project, start_project
+from swarmtui.datadir.temporary_clusters import temporary_root
+from swarmtui.objects.codec import decode_json
+from swarmtui.util.exception_groups import open_unwrapping_nursery
+
+CALLER_POLL_S = 0.5
+
+Reply = Callable[[StartReply], None]
+
+
+def main(caller: int) -> None:
+    request = decode_json(sys.argv[1], StartRequest)
+    reply = partial(_send_reply, os.dup(sys.stdout.fileno()))
+    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keeps build output out of the reply pipe
+    signal.signal(signal.SIGTERM, lambda *_: None)  # SIGTERM must not interrupt the cleanup
+    context = Context(out=Recorder(), place=Place(None, Path.cwd(), os.environ), machine=ThisMachine())
+    root = temporary_root()
+    try:
+        project = read_isolated_project(context, request)
+        with (
+            open_reservations(root) as reservations,
+            temporary_directory(context, root, for_other_users=project.switches_user) as base,
+        ):
+            work = partial(_start_and_keep_cluster, context, request, project, base, reservations, reply)
+            trio.run(_run_until_stopped, work, caller)
+    except (CommandFailed, ClientError) as error:
+        reply(StartReply(error=str(error)))
+        sys.exit(1)
+
+
+def _send_reply(descriptor: int, reply: StartReply) -> None:
+    with suppress(BrokenPipeError), open(descriptor, "wb", closefd=False) as pipe:  # the caller may have been killed
+        pipe.write(json.dumps(attrs.asdict(reply)).encode() + b"\n")
+
+
+async def _start_and_keep_cluster(
+    context: Context,
+    request: StartRequest,
+    project: IsolatedProject,
+    base: Path,
+    reservations: Reservations,
+    reply: Reply,
+) -> None:
+    directory = await start_project(
+        context, request, project, base, reservations, lambda one: reply(StartReply(warning=one))
+    )
+    reply(
+        StartReply(
+            directory=str(directory), fixed_ports=tuple(fixed_ports(project.file, free_ports=request.free_ports))
+        )
+    )
+    await trio.sleep_forever()
+
+
+async def _run_until_stopped(work: Callable[[], Awaitable[None]], caller: int) -> None:
+    async def cancel_after(wait: Callable[[], Awaitable[object]]) -> None:
+        await wait()
+        nursery.cancel_scope.cancel()
+
+    with trio.open_signal_receiver(signal.SIGTERM) as signals:
+        async with open_unwrapping_nursery() as nursery:
+            nursery.start_soon(cancel_after, partial(anext, signals))
+            nursery.start_soon(cancel_after, partial(trio.lowlevel.wait_readable, sys.stdin))
+            nursery.start_soon(cancel_after, partial(_wait_for_exit, caller))
+            await work()
+
+
+async def _wait_for_exit(caller: int) -> None:
+    """Standard input does not show that the caller has exited while a child that it forked keeps the pipe open."""
+    while os.getppid() == caller:  # noqa: ASYNC110 (no event for this works on every system)
+        await trio.sleep(CALLER_POLL_S)

@@ -1,0 +1,37 @@
+"""How a host that was started early learns its directory. `commands.machine.early_host` describes the steps."""
+
+from __future__ import annotations
+
+import os
+import select
+import socket
+from pathlib import Path
+
+FROM_INPUT = "-"  # the host's argument in place of a directory
+PATH_BYTES_MAX = 64 * 1024
+INPUT, OUTPUT, ERRORS = 0, 1, 2
+
+
+def send_directory(channel: socket.socket, directory: Path, log: int) -> None:
+    """Raises OSError if the host has exited."""
+    socket.send_fds(channel, [os.fsencode(directory)], [log])
+
+
+def receive_directory() -> Path | None:
+    """Wait for the directory, and redirect all output to its log. Return None if the command has exited instead."""
+    with socket.socket(fileno=os.dup(INPUT)) as channel:
+        path, logs, _, _ = socket.recv_fds(channel, PATH_BYTES_MAX, 1)
+    for log in logs:
+        os.dup2(log, OUTPUT)
+        os.dup2(log, ERRORS)
+        os.close(log)
+    return Path(os.fsdecode(path)) if path else None
+
+
+def leave_command() -> bool:
+    """Close the connection to the command, and return whether the command was still waiting for this host."""
+    has_exited = bool(select.select([INPUT], [], [], 0)[0])  # it sends nothing after the directory
+    null = os.open(os.devnull, os.O_RDONLY)
+    os.dup2(null, INPUT)
+    os.close(null)
+    return not has_exited
