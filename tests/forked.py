@@ -35,6 +35,7 @@ LAZY = (
     "host.main",
     "host.provision.create",
 )
+EXIT_LIMIT_S = 30.0
 FORKS_HOSTS = sys.platform == "linux"  # a host is identified by its command line, which a fork must overwrite
 
 
@@ -56,6 +57,14 @@ class Forked:
         if self.returncode is None and waiting.poll(timeout_s * 1000):
             self.returncode = int(self._line() or -1)
         return self.returncode
+
+    def kill(self) -> None:
+        if self.poll() is None:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(self.pid, signal.SIGKILL)
+
+    def wait(self) -> None:
+        self.poll(EXIT_LIMIT_S)
 
     def _line(self) -> bytes:
         with self._channel.makefile("rb", buffering=0) as lines:

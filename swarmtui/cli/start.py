@@ -38,7 +38,7 @@ def main() -> int:
 
         return print_completions(argv[1:])
     atexit.register(gc.freeze)
-    if not _may_start_host(argv):
+    if not may_start_host(argv):
         return _run_command_line()
     from swarmtui.commands.machine.early_host import early_host
 
@@ -52,7 +52,7 @@ def _run_command_line() -> int:
     return run_command_line()
 
 
-def _may_start_host(argv: list[str]) -> bool:
+def may_start_host(argv: list[str]) -> bool:
     """Guess whether the command will start a host. A wrong guess only costs time."""
     from swarmtui.interpreter.global_options import split_global_options
 

@@ -18,7 +18,7 @@ def send_directory(channel: socket.socket, directory: Path, log: int) -> None:
 
 
 def receive_directory() -> Path | None:
-    """Wait for the directory, and redirect all output to its log. Return None if the command has exited instead."""
+    """Wait for the directory, and redirect all output to its log. Return None if the command has given up instead."""
     with socket.socket(fileno=os.dup(INPUT)) as channel:
         path, logs, _, _ = socket.recv_fds(channel, PATH_BYTES_MAX, 1)
     for log in logs:
@@ -30,8 +30,8 @@ def receive_directory() -> Path | None:
 
 def leave_command() -> bool:
     """Close the connection to the command, and return whether the command was still waiting for this host."""
-    has_exited = bool(select.select([INPUT], [], [], 0)[0])  # it sends nothing after the directory
+    has_given_up = bool(select.select([INPUT], [], [], 0)[0])  # it sends nothing after the directory
     null = os.open(os.devnull, os.O_RDONLY)
     os.dup2(null, INPUT)
     os.close(null)
-    return not has_exited
+    return not has_given_up

@@ -4,7 +4,7 @@
    starts it, with a socket as its input --> imports its modules
    selects the project and creates the
    cluster; sends the directory and log  --> takes the directory's lock
-   exits, which closes the socket        --> exits too, unless it has the lock by then
+   stops waiting, and closes the socket  --> exits, unless it has the lock by then
 
 An early host touches no file before it has its directory, so nothing is left if the command refuses or is killed.
 Other systems cannot change a process's command line, by which other commands find the directory that a host serves.
@@ -17,7 +17,7 @@ from __future__ import annotations
 import socket
 import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from swarmtui.host.forking.forks import TITLE_ROOM
@@ -25,55 +25,52 @@ from swarmtui.host.late_directory import FROM_INPUT, send_directory
 from swarmtui.platforms import IS_LINUX
 from swarmtui.program import command
 
-_waiting: list[tuple[subprocess.Popen[bytes], socket.socket]] = []  # the early host, until it has its directory
+
+class _EarlyHost:
+    def __init__(self) -> None:
+        """Start the process. Raises OSError."""
+        argv, null = command("swarmtui.host", FROM_INPUT, *TITLE_ROOM), subprocess.DEVNULL
+        self.channel, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        with theirs:
+            self.process = subprocess.Popen(
+                argv, stdin=theirs, stdout=null, stderr=null, cwd="/", start_new_session=True
+            )
+        self.is_assigned = False
+
+
+_host: _EarlyHost | None = None
 
 
 @contextmanager
 def early_host() -> Iterator[None]:
-    """Keep an early host for `assign_early_host` during the block, if one can be started."""
-    if not IS_LINUX or (started := _start()) is None:
+    """Keep an early host for `assign_early_host` during the block."""
+    global _host
+    with suppress(OSError):  # the ordinary start of the host tries again, and reports the error
+        _host = _EarlyHost() if IS_LINUX else None
+    try:
         yield
-        return
-    with started[1]:
-        _waiting.append(started)
-        try:
-            yield
-        finally:
-            discard_early_host()
+    finally:
+        release_early_host()
 
 
 def assign_early_host(directory: Path, log: int) -> subprocess.Popen[bytes] | None:
-    """Make the early host serve this directory and write to `log`. Return None if there is no early host."""
-    if not _waiting:
+    """Make the early host serve this directory and write to `log`. Return None if there is none to be had."""
+    if _host is None or _host.is_assigned:
         return None
-    process, channel = _waiting[0]
     try:
-        send_directory(channel, directory, log)
+        send_directory(_host.channel, directory, log)
     except OSError:  # it was killed
-        discard_early_host()
         return None
-    _waiting.clear()
-    return process
+    _host.is_assigned = True
+    return _host.process
 
 
-def discard_early_host() -> None:
-    """Kill the early host, unless it has been given a directory."""
-    while _waiting:
-        process, _ = _waiting.pop()
-        process.kill()
-        process.wait()
-
-
-def _start() -> tuple[subprocess.Popen[bytes], socket.socket] | None:
-    """Return None if the system refuses. The ordinary start of the host then tries again, and reports the error."""
-    try:
-        ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-    except OSError:
-        return None
-    with theirs:
-        try:
-            argv, null = command("swarmtui.host", FROM_INPUT, *TITLE_ROOM), subprocess.DEVNULL
-            return subprocess.Popen(argv, stdin=theirs, stdout=null, stderr=null, cwd="/", start_new_session=True), ours
-        except OSError:
-            ours.close()
-            return None
+def release_early_host() -> None:
+    """Stop waiting for the early host. It goes on only if it has locked its directory."""
+    global _host
+    host, _host = _host, None
+    if host is not None:
+        host.channel.close()
+        if not host.is_assigned:  # it would first finish its imports
+            host.process.kill()
+            host.process.wait()

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.commands.machine.early_host import assign_early_host, discard_early_host
+from swarmtui.commands.machine.early_host import assign_early_host, release_early_host
 from swarmtui.datadir.files import PRIVATE_FILE, last_line
 from swarmtui.datadir.host_info import HostInfo, is_locked, is_same_directory, read_info, running_host, served_directory
 from swarmtui.datadir.host_lock import LOCKED_STATUS
@@ -43,7 +43,13 @@ async def ensure_host(
 
     The host inherits our environment and runs in its own session, so it outlives this process.
     """
-    layout = locate(directory)
+    try:
+        return await _ensure_host(locate(directory), command, limit_s)
+    finally:
+        release_early_host()
+
+
+async def _ensure_host(layout: Layout, command: Callable[[Path], Sequence[str]], limit_s: float) -> HostInfo:
     directory = layout.directory
     await _wait_for_host_exit_after_rename(directory)
     started: subprocess.Popen[bytes] | None = None
@@ -51,7 +57,10 @@ async def ensure_host(
         while True:
             info = running_host(directory)
             if info is not None:
-                discard_early_host()
+                if started is not None and started.pid != info.pid:
+                    # It waits for the lock, and would start the cluster again after a prompt `down`.
+                    started.kill()
+                    started.wait()
                 return info
             if started is None:
                 _fail_if_disk_is_full(directory)
