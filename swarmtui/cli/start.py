@@ -41,7 +41,9 @@ def main() -> int:
     if not may_start_host(argv):
         return _run_command_line()
     from swarmtui.commands.machine.early_host import early_host
+    from swarmtui.interpreter.streams import open_missing_streams
 
+    open_missing_streams()  # before the socket to the host is opened
     with early_host():
         return _run_command_line()
 

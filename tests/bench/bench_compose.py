@@ -1,6 +1,6 @@
 """Times `up`, an unchanged `up` and `down` beside Docker Compose. Needs root, dockerd and docker-compose.
 
-python -m tests.bench.bench_compose [--containers 10] [--rounds 3] [--interval 1s]
+python -m tests.bench.bench_compose [--containers 10] [--rounds 5] [--interval 1s] [--baseline PYTHON]
 
 Each service has a health check and depends on its parent in a binary tree. The engine runs a check for the first time
 after one interval and swarmtui runs it at once, so `--interval 100ms` shows the comparison without that advantage.
@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import statistics
 import subprocess
 import sys
@@ -42,6 +43,7 @@ def measure(program: list[str], engine: OwnEngine, containers: int, interval: st
     """Return the seconds that each step takes in a new project."""
     with tempfile.TemporaryDirectory() as directory:
         project = Project(Path(directory), engine)
+        del project.environment["PYTHONPATH"]  # or the baseline would run this checkout
         (project.directory / "compose.yaml").write_text(compose_file(containers, interval))
         seconds, running = {}, {}
         try:
@@ -68,18 +70,21 @@ def measure(program: list[str], engine: OwnEngine, containers: int, interval: st
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--containers", type=int, default=10, choices=range(1, 14))  # the engine's subnets hold 13
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--interval", default="1s", help="time between health checks")
+    parser.add_argument("--baseline", metavar="PYTHON", help="an interpreter that has another release installed")
     options = parser.parse_args()
+    programs = PROGRAMS | ({"baseline": [options.baseline, "-m", "swarmtui"]} if options.baseline else {})
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # or every run would include compiling
     if why_no_compose():
         sys.exit(why_no_compose())
     with own_engine() as engine:
         rounds = [
-            {name: measure(program, engine, options.containers, options.interval) for name, program in PROGRAMS.items()}
+            {name: measure(program, engine, options.containers, options.interval) for name, program in programs.items()}
             for _ in range(options.rounds)
         ]
     for step in STEPS:
-        medians = (f"{name} {statistics.median(one[name][step] for one in rounds):.2f} s" for name in PROGRAMS)
+        medians = (f"{name} {statistics.median(one[name][step] for one in rounds):.2f} s" for name in programs)
         print(f"{step}: {', '.join(medians)}")
 
 

@@ -33,7 +33,7 @@ class _EarlyHost:
         self.channel, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with theirs:
             self.process = subprocess.Popen(
-                argv, stdin=theirs, stdout=null, stderr=null, cwd="/", start_new_session=True
+                argv, stdin=theirs.fileno(), stdout=null, stderr=null, cwd="/", start_new_session=True
             )
         self.is_assigned = False
 

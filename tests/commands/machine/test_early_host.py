@@ -16,7 +16,7 @@ import trio
 from swarmtui.cli.start import may_start_host
 from swarmtui.commands.machine.early_host import early_host
 from swarmtui.commands.machine.start_host import HostFailed, ensure_host
-from swarmtui.datadir.host_info import is_locked, running_host, served_directory
+from swarmtui.datadir.host_info import is_locked, parse_host_directory, running_host, served_directory
 from swarmtui.host.late_directory import FROM_INPUT
 from swarmtui.program import command
 from tests.host.conftest import machine as machine
@@ -141,3 +141,16 @@ def test_which_commands_start_one(
     (tmp_path / ".swarmtui").mkdir()
     (tmp_path / ".swarmtui" / "host.json").touch()
     assert may_start_host(line.split()) == in_running_project
+
+
+@pytest.mark.slow
+def test_two_ups_at_once_leave_one_host_even_if_one_has_no_standard_streams(tmp_path: Path) -> None:
+    (tmp_path / "cluster.toml").write_text("[cluster]\nmanagers = 1\nworkers = 0\n")
+    up = command("swarmtui", "up", "-d")
+    ups = [subprocess.Popen(argv, cwd=tmp_path) for argv in (up, ["sh", "-c", '"$@" <&- >&- 2>&-', "sh", *up])]
+    try:
+        assert [one.wait(2 * LIMIT_S) for one in ups] == [0, 0]
+        hosts = (parse_host_directory(one.info["cmdline"] or []) for one in psutil.process_iter(["cmdline"]))
+        assert list(hosts).count(tmp_path / ".swarmtui") == 1
+    finally:
+        subprocess.run(command("swarmtui", "down", "--volumes"), cwd=tmp_path, timeout=LIMIT_S, check=True)
