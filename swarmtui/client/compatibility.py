@@ -17,12 +17,14 @@ from pathlib import Path
 from typing import Any
 
 import attrs
+import msgspec
 import trio
 
 from swarmtui.client.errors import Refused
 from swarmtui.datadir.host_info import running_host
 from swarmtui.objects.run_state import STORED_FLAGS, RunState
 from swarmtui.version import FIRST_RELEASE, __version__, rank
+from swarmtui.wire.calls import Call
 from swarmtui.wire.host_calls import MakeNode, PowerNode
 
 RELEASES_FILE = Path(__file__).with_name("releases.json")
@@ -98,20 +100,27 @@ def _unknown_names(value: Any, schema: Schema) -> Iterator[str]:
     elif isinstance(value, tuple | list | Mapping):
         for item in value.values() if isinstance(value, Mapping) else value:
             yield from _unknown_names(item, schema)
-    elif attrs.has(type(value)):
+    elif attrs.has(type(value)) or isinstance(value, Call):
         if name not in schema:
             yield getattr(value, "WORD", name)
             return
-        for field in attrs.fields(type(value)):
-            item = getattr(value, field.name)
-            if item == _default_value(field) or f"{name}.{field.name}" in OPTIONAL:  # a default is never sent
+        for field, default in _defaults(type(value)).items():
+            item = getattr(value, field)
+            if item == default or f"{name}.{field}" in OPTIONAL:  # a default is never sent
                 continue
             if isinstance(item, RunState):
                 yield from (flag for flag in STORED_FLAGS[item] if flag not in schema[name])
-            elif field.name in schema[name]:
+            elif field in schema[name]:
                 yield from _unknown_names(item, schema)
             else:
-                yield field.name
+                yield field
+
+
+def _defaults(cls: type) -> dict[str, object]:
+    """Return each field of an attrs class or a Struct, with its default or a marker that it has none."""
+    if attrs.has(cls):
+        return {field.name: _default_value(field) for field in attrs.fields(cls)}
+    return {field.name: field.default for field in msgspec.structs.fields(cls)}
 
 
 def _default_value(field: attrs.Attribute[Any]) -> object:

@@ -21,7 +21,7 @@ from functools import partial
 from time import time as wall_time
 from typing import Protocol
 
-import attrs
+import msgspec
 import psutil
 import trio
 
@@ -219,7 +219,7 @@ class NodeSupervisor:
             raise PowerRefused(f"{self.node.name} is refused: {why.problem}", advice=why.advice)
         self.trim_log()
         self._wanted = Power.EXITED
-        faults = attrs.asdict(self._startup_faults(self.node.id))
+        faults = msgspec.to_builtins(self._startup_faults(self.node.id))
         line = json.dumps({**faults, "managers": dict(self._managers())}).encode() + b"\n"
         try:
             run = await start_run(self._spawn_process, self._layout)

@@ -29,14 +29,13 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import TYPE_CHECKING
 
-import attrs
+from msgspec import Struct
 
 if TYPE_CHECKING:
     from swarmtui.raft.core import RaftCore
 
 
-@attrs.frozen
-class Attestation:
+class Attestation(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
     """A member's view of the current term and leader.
 
     `quorum` and `commit` are set only by a leader that can serve reads: `quorum` lists the queried voters, including
@@ -45,9 +44,9 @@ class Attestation:
 
     member: str
     term: int
-    leader: str = ""
-    commit: int = 0
-    quorum: tuple[str, ...] = ()
+    leader: str
+    commit: int
+    quorum: tuple[str, ...]
 
 
 def attest(core: RaftCore, queried_ids: Collection[str]) -> Attestation:

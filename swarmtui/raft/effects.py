@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import Any
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.raft.configuration import Configuration
 from swarmtui.raft.entries import Entry
@@ -36,13 +37,11 @@ class HardState:
     commit: int = 0  # speeds up recovery; need not be synced
 
 
-@attrs.define
-class Send:
+class Send(Struct):
     message: AnyMessage
 
 
-@attrs.define
-class Write:
+class Write(Struct):
     """Persist log and hard state changes atomically, then feed `Written(sequence)`.
 
     Drop the entries after `truncate_after` (unless None), append `entries`, and replace the hard state (unless None).
@@ -55,15 +54,13 @@ class Write:
     entries: tuple[Entry, ...]
 
 
-@attrs.define
-class Apply:
+class Apply(Struct):
     """Apply these committed, locally durable entries in order, then feed Applied."""
 
     entries: tuple[Entry, ...]
 
 
-@attrs.define
-class Accepted:
+class Accepted(Struct):
     """The proposal was appended in `term`, starting at `first_index`.
 
     It is not committed yet. It has succeeded only if the entries later applied at those indexes have this term.
@@ -74,8 +71,7 @@ class Accepted:
     first_index: int
 
 
-@attrs.define
-class Refused:
+class Refused(Struct):
     """The request was refused, and nothing was appended."""
 
     ticket: int
@@ -92,16 +88,14 @@ class Refused:
         return str(self.why)
 
 
-@attrs.define
-class ReadReady:
+class ReadReady(Struct):
     """The read can be served from local state, which has been applied up to at least `index`."""
 
     ticket: int
     index: int
 
 
-@attrs.define
-class ReadRefused:
+class ReadRefused(Struct):
     ticket: int
     why: Why
 
@@ -110,8 +104,7 @@ class ReadRefused:
         return str(self.why)
 
 
-@attrs.define
-class RoleChanged:
+class RoleChanged(Struct):
     """This node's role, term or leader changed.
 
     `leader` is "" if unknown. For a new leader, `votes` names the nodes that elected it. `first_index` is the index of
@@ -131,8 +124,7 @@ class RoleChanged:
         return str(self.why)
 
 
-@attrs.define
-class MembersChanged:
+class MembersChanged(Struct):
     """The configuration at `index` took effect or was committed.
 
     An older configuration takes effect again when a newer one is truncated. Not emitted at startup: read the initial
@@ -144,8 +136,7 @@ class MembersChanged:
     committed: bool
 
 
-@attrs.define
-class Expelled:
+class Expelled(Struct):
     """This node's removal is committed. Emitted once per run, at startup if it was removed earlier."""
 
     why: Why
@@ -155,8 +146,7 @@ class Expelled:
         return str(self.why)
 
 
-@attrs.define
-class ReadChunk:
+class ReadChunk(Struct):
     """Read up to `bytes_max` of the snapshot to send to `peer`, then feed ChunkRead."""
 
     peer: str
@@ -165,8 +155,7 @@ class ReadChunk:
     bytes_max: int
 
 
-@attrs.define
-class WriteChunk:
+class WriteChunk(Struct):
     """Store a chunk of the leader's snapshot, then feed ChunkWritten."""
 
     mark: SnapshotMark
@@ -174,8 +163,7 @@ class WriteChunk:
     data: bytes
 
 
-@attrs.define
-class InstallSnapshot:
+class InstallSnapshot(Struct):
     """Reset the state machine from the received snapshot, then feed SnapshotInstalled.
 
     Replace the log on disk with `kept`: the entries after the snapshot if the log matches it, and otherwise none.
@@ -185,7 +173,7 @@ class InstallSnapshot:
     kept: tuple[Entry, ...]
 
 
-@attrs.define
+@attrs.define  # a Struct cannot leave a field out of its repr
 class Compact:
     """Delete the entries up to `index`, and all but the latest snapshot, from disk.
 
@@ -218,8 +206,7 @@ _OPERAND_TEXTS = {
 """Text templates for the operands of `Narrate`. Other operands are shown as name and value: `to n2`."""
 
 
-@attrs.define
-class Narrate:
+class Narrate(Struct):
     """An event for observers.
 
     `topic` is `election` or `raft`, `what` is a stable name, `operands` holds the details, and `why` the reason, if

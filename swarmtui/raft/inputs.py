@@ -7,32 +7,28 @@ from __future__ import annotations
 
 import enum
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.raft.changes import Change
 from swarmtui.raft.entries import EntryKind
 from swarmtui.raft.messages import AnyMessage, SnapshotMark
 
 
-@attrs.define
-class Tick:
+class Tick(Struct):
     """Time has passed. Feed it at `RaftCore.deadline`; extra ticks are harmless."""
 
 
-@attrs.define
-class Gap:
+class Gap(Struct):
     """The machine slept for more than an election timeout. Restart the timeouts so that no peer is blamed."""
 
 
-@attrs.define
-class Received:
+class Received(Struct):
     """A message whose sender was authenticated as `message.source`."""
 
     message: AnyMessage
 
 
-@attrs.define
-class Proposed:
+class Proposed(Struct):
     """Append one entry per payload, if this node is the leader of `term`. Answered by Accepted or Refused."""
 
     ticket: int
@@ -41,22 +37,19 @@ class Proposed:
     kind: EntryKind = EntryKind.TRANSACTIONS
 
 
-@attrs.define
-class Written:
+class Written(Struct):
     """The Write with this sequence number and all earlier ones are durable."""
 
     sequence: int
 
 
-@attrs.define
-class Applied:
+class Applied(Struct):
     """The state machine has applied all entries up to `index` (lastApplied)."""
 
     index: int
 
 
-@attrs.define
-class LeaderLost:
+class LeaderLost(Struct):
     """The connection to the leader of `term` closed, and reconnecting was refused.
 
     This is only a hint: it speeds up the election and does not affect safety.
@@ -66,37 +59,32 @@ class LeaderLost:
     term: int
 
 
-@attrs.define
-class Unreachable:
+class Unreachable(Struct):
     """The transport dropped messages to this peer, because of a full queue or a broken connection."""
 
     peer: str
 
 
-@attrs.define
-class Reachable:
+class Reachable(Struct):
     """A new connection to this peer is established, so lost messages can be resent."""
 
     peer: str
 
 
-@attrs.define
-class ReadAsked:
+class ReadAsked(Struct):
     """Request a linearizable read. Answered by ReadReady or ReadRefused."""
 
     ticket: int
 
 
-@attrs.define
-class TransferAsked:
+class TransferAsked(Struct):
     """Transfer leadership to `target`, or if empty to the most up-to-date voter. Answered by Accepted or Refused."""
 
     ticket: int
     target: str = ""
 
 
-@attrs.define
-class MembersAsked:
+class MembersAsked(Struct):
     """Apply these membership changes together, if this node is the leader of `term`.
 
     Answered by Accepted once the first entry is appended (MembersChanged reports further progress), or by Refused with
@@ -114,25 +102,21 @@ class MembersAsked:
     changes: tuple[Change, ...]
 
 
-@attrs.define
-class CampaignAsked:
+class CampaignAsked(Struct):
     """Start an election immediately. Used by the first manager of a new cluster."""
 
 
-@attrs.define
-class TimeoutAsked:
+class TimeoutAsked(Struct):
     """Expire the election timer now. A leader ignores this."""
 
 
-@attrs.define
-class SnapshotTaken:
+class SnapshotTaken(Struct):
     """The snapshot `mark` is durable, so the log can be compacted."""
 
     mark: SnapshotMark
 
 
-@attrs.define
-class ChunkRead:
+class ChunkRead(Struct):
     """The result of ReadChunk. `missing` is set, and `data` empty, if the snapshot has been deleted."""
 
     peer: str
@@ -148,8 +132,7 @@ class ChunkOutcome(enum.Enum):
     DAMAGED = "damaged"  # checksum mismatch: restart the transfer
 
 
-@attrs.define
-class ChunkWritten:
+class ChunkWritten(Struct):
     """The result of WriteChunk."""
 
     mark: SnapshotMark
@@ -157,8 +140,7 @@ class ChunkWritten:
     outcome: ChunkOutcome
 
 
-@attrs.define
-class SnapshotInstalled:
+class SnapshotInstalled(Struct):
     """The result of InstallSnapshot: the state machine is restored, and the log on disk starts after `mark`."""
 
     mark: SnapshotMark

@@ -7,22 +7,21 @@ term is examined. A pre-vote carries the term that the candidate would use, and 
 from __future__ import annotations
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.raft.configuration import Configuration
 from swarmtui.raft.entries import Entry
 from swarmtui.raft.reasons import Why
 
 
-@attrs.define(kw_only=True)
-class Message:
+class Message(Struct, kw_only=True):
     cluster: str
     source: str
     target: str
     term: int
 
 
-@attrs.define(kw_only=True)
-class VoteRequest(Message):
+class VoteRequest(Message, kw_only=True):
     """RequestVote (section 5.2).
 
     `last_index` and `last_term` are lastLogIndex and lastLogTerm. `pre` marks a non-binding pre-vote. `transfer` marks
@@ -35,8 +34,7 @@ class VoteRequest(Message):
     transfer: bool = False
 
 
-@attrs.define(kw_only=True)
-class VoteReply(Message):
+class VoteReply(Message, kw_only=True):
     """The reply to RequestVote.
 
     `term` is the requested term if granted, and the voter's own term if refused. `why` is the reason for a refusal.
@@ -47,8 +45,7 @@ class VoteReply(Message):
     why: Why | None = None
 
 
-@attrs.define(kw_only=True)
-class Append(Message):
+class Append(Message, kw_only=True):
     """AppendEntries (section 5.3), which is a heartbeat or probe if it has no entries.
 
     `previous_index`, `previous_term` and `commit` are prevLogIndex, prevLogTerm and leaderCommit. `session` identifies
@@ -63,8 +60,7 @@ class Append(Message):
     entries: tuple[Entry, ...] = ()
 
 
-@attrs.define(kw_only=True)
-class AppendReply(Message):
+class AppendReply(Message, kw_only=True):
     """The reply to AppendEntries.
 
     If accepted, `previous_index` is the last index known to match the leader's log, and `match` the last one that is
@@ -95,8 +91,7 @@ class SnapshotMark:
     checksum: str
 
 
-@attrs.define(kw_only=True)
-class SnapshotChunk(Message):
+class SnapshotChunk(Message, kw_only=True):
     """InstallSnapshot (Figure 13): the chunk at `offset`. `chunk_checksum` is the CRC-32 of `data`."""
 
     session: int
@@ -107,8 +102,7 @@ class SnapshotChunk(Message):
     round: int = 0
 
 
-@attrs.define(kw_only=True)
-class SnapshotReply(Message):
+class SnapshotReply(Message, kw_only=True):
     """The reply to InstallSnapshot. The follower has stored `next_offset` bytes, and the leader resumes there."""
 
     session: int
@@ -118,20 +112,17 @@ class SnapshotReply(Message):
     round: int = 0
 
 
-@attrs.define(kw_only=True)
-class TimeoutNow(Message):
+class TimeoutNow(Message, kw_only=True):
     """Tells the target of a leadership transfer to start an election without a pre-vote (dissertation 3.10)."""
 
 
-@attrs.define(kw_only=True)
-class ReadRequest(Message):
+class ReadRequest(Message, kw_only=True):
     """A follower's request for a read index (dissertation 6.4). The follower chooses `ticket`."""
 
     ticket: int
 
 
-@attrs.define(kw_only=True)
-class ReadReply(Message):
+class ReadReply(Message, kw_only=True):
     """The reply to ReadRequest. If `index` is 0 the read was refused, and `why` is the reason."""
 
     ticket: int
@@ -139,8 +130,7 @@ class ReadReply(Message):
     why: Why | None = None
 
 
-@attrs.define(kw_only=True)
-class RemovedNotice(Message):
+class RemovedNotice(Message, kw_only=True):
     """Tells a node that its removal is committed, as of the configuration at `index`.
 
     It is sent in reply to any message from a removed node. The receiver ignores its term.

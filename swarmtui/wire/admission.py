@@ -8,10 +8,11 @@ import attrs
 
 from swarmtui.objects.dispatch import AgentMessage, Register, Relay
 from swarmtui.objects.membership import node_of
+from swarmtui.raft import messages as raft_messages
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.channels import Channel, allowed_channels
-from swarmtui.wire.codec import MalformedMessage, Message, is_raft_message
+from swarmtui.wire.codec import MalformedMessage, Message
 from swarmtui.wire.frames import BadFrame
 from swarmtui.wire.messages import Envelope, Goodbye, Hello
 
@@ -19,12 +20,13 @@ _CHANNELS: tuple[Channel, ...] = tuple(Channel)
 _ENVELOPES: frozenset[type] = frozenset(get_args(Envelope))
 _MESSAGE_TYPES: dict[Channel, frozenset[type]] = {
     Channel.CONTROL: frozenset({Hello, Goodbye}),
+    Channel.RAFT: frozenset(get_args(raft_messages.AnyMessage)),
     Channel.FORWARD: _ENVELOPES,
     Channel.AGENT: frozenset(get_args(AgentMessage)),
     Channel.CLIENT: _ENVELOPES,
     Channel.OUTPUT: _ENVELOPES,
 }
-"""The message types that each channel may carry. The RAFT channel is checked with `is_raft_message`."""
+"""The message types that each channel may carry."""
 
 
 class WrongChannel(Exception):
@@ -63,8 +65,7 @@ class Admission:
     @staticmethod
     def check_kind(channel: Channel, message: Message) -> None:
         """Raise MalformedMessage if the channel may not carry this type of message."""
-        is_allowed = is_raft_message(message) if channel is Channel.RAFT else type(message) in _MESSAGE_TYPES[channel]
-        if not is_allowed:
+        if type(message) not in _MESSAGE_TYPES[channel]:
             raise MalformedMessage(f"{type(message).__name__} on the {channel.name.lower()} channel")
 
     def forged_sender(self, message: Message) -> str:
@@ -72,7 +73,7 @@ class Admission:
         if type(message) in _ENVELOPES:
             return ""
         peer = self._peer
-        if is_raft_message(message):
+        if isinstance(message, raft_messages.Message):
             return "" if node_of(message.source) == peer.node_id else message.source
         if isinstance(message, Register):
             return "" if message.node_id == peer.node_id else message.node_id

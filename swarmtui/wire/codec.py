@@ -9,6 +9,9 @@ proposal. The codec copies it whole and does no work per entry.
 
 A class must be in one of the unions `Message`, `Call` and `Answer`. Decoding is strict and never converts between
 types, because Raft and the store trust their input.
+
+Most messages are msgspec Structs, which are cheap to define and need no generated code. What the Python API returns or
+the disk holds is an attrs class, and `objects.codec` converts it, also where it is a field of a Struct.
 """
 
 from __future__ import annotations
@@ -18,11 +21,10 @@ from collections.abc import Callable
 from functools import cache
 from itertools import groupby
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any, TypeAlias, TypeGuard, get_args
+from typing import Any, TypeAlias, get_args
 
 import attrs
 import msgspec
-from cattrs.gen import make_dict_structure_fn, make_dict_unstructure_fn, override
 
 from swarmtui.objects import codec as objects_codec
 from swarmtui.objects.codec import MalformedObject, converter
@@ -31,16 +33,15 @@ from swarmtui.objects.operations import Result, Verdict
 from swarmtui.objects.records import KeyValue
 from swarmtui.objects.transactions import Bundle
 from swarmtui.raft.entries import MalformedEntry, decode_entries, encode_entries
+from swarmtui.raft.messages import AnyMessage, Append, SnapshotChunk
 from swarmtui.raft.reasons import Why, reason_from_peer
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.key_calls import Attestation, KeyRows
 from swarmtui.wire.messages import Cancel, Ended, Failed, Goodbye, Hello, More, Reply, Request
-from swarmtui.wire.node_calls import Fate, Outcome, Proposed
+from swarmtui.wire.node_calls import Fate, Outcome, Propose, Proposed
 
-if TYPE_CHECKING:
-    from swarmtui.raft.messages import AnyMessage
-
-Message: TypeAlias = "AnyMessage | AgentMessage | Request | Reply | Ended | Failed | Cancel | More | Hello | Goodbye"
+_BareMessage: TypeAlias = AnyMessage | AgentMessage | Ended | Failed | Cancel | More | Hello | Goodbye
+Message: TypeAlias = _BareMessage | Request | Reply
 
 OUTCOMES_MAX = 100_000  # in one answer
 REASON_OPERANDS_MAX = 20
@@ -55,43 +56,75 @@ class MalformedMessage(Exception):
     """The bytes are not a message that this version can decode, or the message cannot be encoded."""
 
 
-@attrs.frozen
-class _Codec:
+class _Codec(msgspec.Struct, frozen=True):
     """The encoder and decoder of one class: `write(message) -> fields, blob` and `read(fields, blob) -> message`."""
 
     write: Callable[[Any], tuple[Any, bytes]]
     read: Callable[[Any, bytes], Any]
 
 
-def _plain_codec(cls: type) -> _Codec:
-    """Return a codec that puts all fields in the head. Each direction's hook is built on its first use."""
+def _without_blob(write: Callable[[Any], Any], read: Callable[[Any], Any]) -> _Codec:
+    """Return a codec that puts all fields in the head."""
 
     def decode_fields(fields: Any, blob: bytes) -> Any:
         if blob:
-            raise MalformedMessage(f"{cls.__name__} with {len(blob)} bytes too many")
-        return converter.structure(fields, cls)
+            raise MalformedMessage(f"a message with {len(blob)} bytes too many")
+        return read(fields)
 
-    return _Codec(lambda message: (converter.unstructure(message), b""), decode_fields)
-
-
-def _hooks_omitting_fields(cls: type, *names: str) -> tuple[Callable[[Any], Any], Callable[[Any, Any], Any]]:
-    """Return cattrs hooks that omit the fields `names` when encoding and pass them through unchanged when decoding."""
-    omitted: dict[str, Any] = {name: override(omit=True) for name in names}
-    passed: dict[str, Any] = {name: override(struct_hook=lambda value, _: value) for name in names}
-    write: Any = make_dict_unstructure_fn(cls, converter, _cattrs_omit_if_default=True, **omitted)
-    read: Any = make_dict_structure_fn(cls, converter, **passed)
-    return write, read
+    return _Codec(lambda message: (write(message), b""), decode_fields)
 
 
-def _blob_codec(cls: type, field: str, pack: Callable[[Any], bytes], unpack: Callable[[bytes], Any]) -> _Codec:
-    """Return a codec that puts one field in the blob and the others in the head."""
-    write, read = _hooks_omitting_fields(cls, field)
+def _with_blob(cls: type, name: str, pack: Callable[[Any], bytes], unpack: Callable[[bytes], Any]) -> _Codec:
+    """Return a codec that puts one field of a Struct in the blob and the others in the head."""
+    head = _StructFields(cls, blob_field=name)
+
+    def encode_fields(message: Any) -> tuple[Any, bytes]:
+        fields = head.write(message)
+        return fields, pack(fields.pop(name))
 
     def decode_fields(fields: Any, blob: bytes) -> Any:
-        fields[field] = unpack(blob)
-        return read(fields, cls)
+        fields[name] = unpack(blob)
+        return head.read(fields)
 
-    return _Codec(lambda message: (write(message), pack(getattr(message, field))), decode_fields)
+    return _Codec(encode_fields, decode_fields)
+
+
+class _StructFields:
+    """Converts between a Struct and the map of its fields, which omits defaults as in `objects.codec`.
+
+    The value of `blob_field` passes through unchanged.
+    """
+
+    def __init__(self, cls: type, blob_field: str = "") -> None:
+        fields = [field for field in msgspec.structs.fields(cls) if field.name != blob_field]
+        self._cls = cls
+        self._defaults = [(field.name, field.default) for field in fields if not field.required]
+        self._objects = [(field.name, field.type) for field in fields if _holds_attrs_class(field.type)]
+
+    def write(self, message: Any) -> dict[str, Any]:
+        fields = msgspec.structs.asdict(message)
+        # The option `omit_defaults` of msgspec compares by identity, so it would send a float that equals its default.
+        for name, default in self._defaults:
+            if fields[name] == default:
+                del fields[name]
+        for name, kind in self._objects:
+            if name in fields:
+                fields[name] = converter.unstructure(fields[name], kind)
+        return fields
+
+    def read(self, fields: Any) -> Any:
+        for name, kind in self._objects:
+            if name in fields:
+                fields[name] = converter.structure(fields[name], kind)
+        return _convert(fields, self._cls)
+
+
+def _holds_attrs_class(kind: Any) -> bool:
+    return attrs.has(kind) or any(map(_holds_attrs_class, get_args(kind)))
+
+
+def _convert(fields: Any, cls: type) -> Any:
+    return msgspec.convert(fields, cls, builtin_types=(bytes,))  # or a string would be read as base64
 
 
 # ---- reasons ----
@@ -122,37 +155,32 @@ converter.register_structure_hook(Why, _read_reason)
 # ---- proposals ----
 
 
-def _proposed_codec() -> _Codec:
-    """Return the codec of Proposed, which run-length encodes successes.
+def _write_proposed(answer: Proposed) -> list[Any]:
+    """Encode a run of plain successes as [index, count], and any other outcome in full.
 
-    Under load many transactions share a log entry and so have the same outcome. A run of plain successes is encoded as
-    [index, count], and any other outcome in full.
+    Under load many transactions share a log entry and so have the same outcome.
     """
-    write, read = converter.get_unstructure_hook(Outcome), converter.get_structure_hook(Outcome)
+    encoded: list[Any] = []
+    for _, run in groupby(answer.outcomes, id):  # the transactions of one entry share one Outcome object
+        same = list(run)
+        index = _index_if_plain_success(same[0])
+        encoded += [(index, len(same))] if index is not None else map(objects_codec.plain, same)
+    return encoded
 
-    def encode_fields(answer: Proposed) -> tuple[Any, bytes]:
-        encoded: list[Any] = []
-        for _, run in groupby(answer.outcomes, id):  # the transactions of one entry share one Outcome object
-            same = list(run)
-            index = _index_if_plain_success(same[0])
-            encoded += [(index, len(same))] if index is not None else [write(outcome) for outcome in same]
-        return encoded, b""
 
-    def decode_fields(encoded: Any, blob: bytes) -> Proposed:
-        if type(encoded) is not list or blob:
-            raise MalformedMessage("Proposed must be a list of outcomes")
-        outcomes: list[Outcome] = []
-        for one in encoded:
-            if type(one) is not list:
-                outcomes.append(read(one, Outcome))
-                continue
-            index, count = _check_int(one[0]), _check_int(one[1])
-            if not 0 < count <= OUTCOMES_MAX - len(outcomes):
-                raise MalformedMessage(f"{count} outcomes, at most {OUTCOMES_MAX} in one answer")
-            outcomes += [Outcome(Fate.DONE, Result(Verdict.DONE, index))] * count
-        return Proposed(tuple(outcomes))
-
-    return _Codec(encode_fields, decode_fields)
+def _read_proposed(encoded: Any) -> Proposed:
+    if type(encoded) is not list:
+        raise MalformedMessage("Proposed must be a list of outcomes")
+    outcomes: list[Outcome] = []
+    for one in encoded:
+        if type(one) is not list:
+            outcomes.append(converter.structure(one, Outcome))
+            continue
+        index, count = _check_int(one[0]), _check_int(one[1])
+        if not 0 < count <= OUTCOMES_MAX - len(outcomes):
+            raise MalformedMessage(f"{count} outcomes, at most {OUTCOMES_MAX} in one answer")
+        outcomes += [Outcome(Fate.DONE, Result(Verdict.DONE, index))] * count
+    return Proposed(tuple(outcomes))
 
 
 def _index_if_plain_success(outcome: Outcome) -> int | None:
@@ -167,101 +195,57 @@ def _index_if_plain_success(outcome: Outcome) -> int | None:
     return result.index
 
 
+# ---- rows of keys ----
+
 _unpack_rows = msgspec.msgpack.Decoder(tuple[KeyValue | None, ...]).decode
 
 
-def _key_rows_codec() -> _Codec:
-    """Return the codec of KeyRows. The rows go in the blob, and msgspec checks their types when decoding."""
-
-    def encode_fields(answer: KeyRows) -> tuple[Any, bytes]:
-        attestation = answer.attestation and _write_attestation(answer.attestation)
-        return (answer.index, answer.term, answer.refused, attestation), _pack(answer.rows)
-
-    def decode_fields(fields: Any, blob: bytes) -> KeyRows:
-        index, term, refused, encoded = fields
-        if type(refused) is not str:
-            raise MalformedMessage("KeyRows.refused must be a string")
-        attestation = None if encoded is None else _read_attestation(encoded)
-        return KeyRows(_check_int(index), _check_int(term), _unpack_rows(blob), refused, attestation)
-
-    return _Codec(encode_fields, decode_fields)
+def _write_key_rows(answer: KeyRows) -> tuple[Any, bytes]:
+    return (answer.index, answer.term, answer.refused, answer.attestation), _pack(answer.rows)
 
 
-def _attestation_codec() -> _Codec:
-    """Return the codec of Attestation. It uses a compact tuple, because every quorum read sends attestations."""
-
-    def decode_fields(fields: Any, blob: bytes) -> Attestation:
-        if blob:
-            raise MalformedMessage(f"Attestation with {len(blob)} bytes too many")
-        return _read_attestation(fields)
-
-    return _Codec(lambda attestation: (_write_attestation(attestation), b""), decode_fields)
-
-
-def _write_attestation(attestation: Attestation) -> tuple[Any, ...]:
-    return attestation.member, attestation.term, attestation.leader, attestation.commit, attestation.quorum
-
-
-def _read_attestation(fields: Any) -> Attestation:
-    member, term, leader, commit, quorum = fields
-    if type(quorum) is not list or not all(type(text) is str for text in (member, leader, *quorum)):
-        raise MalformedMessage("an attestation must consist of IDs and numbers")
-    return Attestation(member, _check_int(term), leader, _check_int(commit), tuple(quorum))
+def _read_key_rows(fields: Any, blob: bytes) -> Any:
+    index, term, refused, attestation = fields
+    return _convert((index, term, _unpack_rows(blob), refused, attestation), KeyRows)
 
 
 # ---- codecs by class ----
 
-_SPECIAL_CODECS: dict[str, Callable[[type], _Codec]] = {
-    "Append": lambda cls: _blob_codec(cls, "entries", encode_entries, decode_entries),
-    "SnapshotChunk": lambda cls: _blob_codec(cls, "data", bytes, bytes),
-    "Propose": lambda cls: _blob_codec(cls, "bundle", attrgetter("array"), Bundle.read),
-    "Proposed": lambda _: _proposed_codec(),
-    "KeyRows": lambda _: _key_rows_codec(),
-    "Attestation": lambda _: _attestation_codec(),
+_SPECIAL_CODECS: dict[type, _Codec] = {
+    Append: _with_blob(Append, "entries", encode_entries, decode_entries),
+    SnapshotChunk: _with_blob(SnapshotChunk, "data", bytes, bytes),
+    Propose: _with_blob(Propose, "bundle", attrgetter("array"), Bundle.read),
+    Proposed: _without_blob(_write_proposed, _read_proposed),
+    KeyRows: _Codec(_write_key_rows, _read_key_rows),
+    Attestation: _without_blob(msgspec.structs.astuple, lambda fields: _convert(fields, Attestation)),
 }
-"""The custom codecs, keyed by class name. All other classes use `_plain_codec`."""
 
 CALLS: dict[str, type] = {cls.__name__: cls for cls in get_args(Call)}
 ANSWERS: dict[str, type] = {cls.__name__: cls for cls in get_args(Answer)}
-_BARE_MESSAGES: dict[str, type] = {
-    cls.__name__: cls for cls in (*get_args(AgentMessage), Hello, Goodbye, Ended, Failed, Cancel, More)
-}
-_codecs: dict[type, _Codec] = {}
+_BARE_MESSAGES: dict[str, type] = {cls.__name__: cls for cls in get_args(_BareMessage)}
 
 
 @cache
-def _raft_messages() -> dict[str, type]:
-    from swarmtui.raft.messages import AnyMessage  # slow to import, and clients never need it
-
-    return {cls.__name__: cls for cls in get_args(AnyMessage)}
-
-
-def is_raft_message(message: Message) -> TypeGuard[AnyMessage]:
-    return type(message).__name__ in _raft_messages()
-
-
-def _message_class(name: str) -> type:
-    """Return the class of a message other than Request and Reply. Raises KeyError."""
-    return _BARE_MESSAGES.get(name) or _raft_messages()[name]
-
-
 def _codec_for(cls: type) -> _Codec:
-    codec = _codecs.get(cls)
-    if codec is None:  # built on first use, because building all eighty codecs would slow down startup
-        codec = _codecs[cls] = _SPECIAL_CODECS.get(cls.__name__, _plain_codec)(cls)
-    return codec
+    if cls in _SPECIAL_CODECS:
+        return _SPECIAL_CODECS[cls]
+    if attrs.has(cls):
+        return _without_blob(converter.unstructure, lambda fields: converter.structure(fields, cls))
+    head = _StructFields(cls)
+    return _without_blob(head.write, head.read)
 
 
 def prepare(*only: type) -> None:
-    """Build the codecs in advance: for the classes in `only`, or else for all classes (about 50 ms).
+    """Build the codecs in advance: for the classes in `only`, or else for all classes.
 
     This lets a manager answer its first vote request without delay, and the fork server share the codecs.
     """
-    for cls in only or (*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values(), *_raft_messages().values()):
+    for cls in only or (*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values()):
         _codec_for(cls)
-        if cls.__name__ not in _SPECIAL_CODECS:
-            converter.get_structure_hook(cls)
-            converter.get_unstructure_hook(cls)
+        for kind in (cls,) if attrs.has(cls) else (field.type for field in msgspec.structs.fields(cls)):
+            if _holds_attrs_class(kind):
+                converter.get_structure_hook(kind)
+                converter.get_unstructure_hook(kind)
     objects_codec.build_deferred_hooks()
 
 
@@ -279,7 +263,7 @@ def encode_message(message: Message) -> bytes:
             head = _pack(("Reply", (message.id, message.more), name, fields))
         else:
             name = cls.__name__
-            fields, blob = _codec_for(_message_class(name)).write(message)
+            fields, blob = _codec_for(_BARE_MESSAGES[name]).write(message)
             head = _pack((name, fields))
     except KeyError:
         raise MalformedMessage(f"{cls.__name__} is not a wire message, or does not contain one") from None
@@ -313,7 +297,7 @@ def _read_message(head: Any, blob: bytes) -> Message:
         _, (id, more), answered, fields = head
         return Reply(_check_int(id), _codec_for(ANSWERS[answered]).read(fields, blob), bool(more))
     _, fields = head
-    message: Message = _codec_for(_message_class(name)).read(fields, blob)
+    message: Message = _codec_for(_BARE_MESSAGES[name]).read(fields, blob)
     return message
 
 

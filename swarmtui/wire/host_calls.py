@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from typing import ClassVar, Literal
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.objects import older_wording
 from swarmtui.objects.manifest import NodeEntry
@@ -20,8 +21,7 @@ LEAVE_LIMIT_S = 8.0  # how long a container may then take to leave its service's
 PowerAction = Literal["kill", "stop", "start", "restart", "pause", "resume"]
 
 
-@attrs.frozen
-class GetHost:
+class GetHost(Struct, frozen=True):
     """Request the state of the host and its node processes. Answered by HostReport."""
 
 
@@ -152,23 +152,20 @@ class HostReport:
     is_shutting_down: bool = False
 
 
-@attrs.frozen
-class GetFaults:
+class GetFaults(Struct, frozen=True):
     """Request these faults, active or recently ended. With `scan`, first search for traffic that bypasses them."""
 
     ids: tuple[int, ...]
     scan: bool = False
 
 
-@attrs.frozen
-class FaultReports:
+class FaultReports(Struct, frozen=True):
     """The answer to GetFaults. It omits the faults that the host does not remember."""
 
     faults: tuple[FaultReport, ...]
 
 
-@attrs.frozen
-class PowerNode:
+class PowerNode(Struct, frozen=True):
     """Apply a PowerAction to the named node, and undo it after `for_s` seconds if given. Idempotent."""
 
     node: str
@@ -177,8 +174,7 @@ class PowerNode:
     order: str = ""  # an ID shared by all calls of one command
 
 
-@attrs.frozen
-class MakeNode:
+class MakeNode(Struct, frozen=True):
     """Create and start a node whose record already exists. Without an address it gets a free port.
 
     Answered by Done, with the address as its text.
@@ -187,31 +183,27 @@ class MakeNode:
     entry: NodeEntry
 
 
-@attrs.frozen
-class ForgetNode:
+class ForgetNode(Struct, frozen=True):
     """End a removed node's process and delete its directory."""
 
     node: str
 
 
-@attrs.frozen
-class MoveNode:
+class MoveNode(Struct, frozen=True):
     """Change the address of a stopped node, effective at its next start. "" selects a free port."""
 
     node: str
     address: str
 
 
-@attrs.frozen
-class CutLinks:
+class CutLinks(Struct, frozen=True):
     """Partition the cluster into these groups of node names. The host turns the partition into link faults."""
 
     groups: tuple[tuple[str, ...], ...]
     for_s: float | None = None
 
 
-@attrs.frozen
-class SetLink:
+class SetLink(Struct, frozen=True):
     """Cut a link, or add delay, jitter and loss to it. Affects both directions unless `one_way`."""
 
     source: str
@@ -224,8 +216,7 @@ class SetLink:
     for_s: float | None = None
 
 
-@attrs.frozen
-class SetTraffic:
+class SetTraffic(Struct, frozen=True):
     """Apply `partition`, `cut` or `link` to services and slots. The host enforces it without involving the nodes."""
 
     WORD: ClassVar[str] = "faults between services"
@@ -234,8 +225,7 @@ class SetTraffic:
     for_s: float | None = None
 
 
-@attrs.frozen
-class SetPace:
+class SetPace(Struct, frozen=True):
     """Set the slow-motion factor (None keeps it), then slow down by `steps` more levels.
 
     With a `holder`, slow motion lasts only while HoldPace calls keep arriving. `stop` also freezes the timers.
@@ -248,15 +238,13 @@ class SetPace:
     stop: bool = False
 
 
-@attrs.frozen
-class HoldPace:
+class HoldPace(Struct, frozen=True):
     """Keep slow motion going for `holder`. Refused if it has ended or another client has changed it."""
 
     holder: str
 
 
-@attrs.frozen
-class Heal:
+class Heal(Struct, frozen=True):
     """End all link faults, pauses and kills, or only those of the named nodes, services and slots.
 
     With `drops_held`, the forwarded connections whose data a cut holds are reset, so that it never arrives.
@@ -267,13 +255,11 @@ class Heal:
     drops_held: bool = False
 
 
-@attrs.frozen
-class Undo:
+class Undo(Struct, frozen=True):
     """End the most recent fault."""
 
 
-@attrs.frozen
-class DrainTask:
+class DrainTask(Struct, frozen=True):
     """Stop forwarding new connections to a task that the calling node is about to stop.
 
     Answered by Done once the task's open connections have closed. It is refused while the cluster shuts down.
@@ -282,21 +268,18 @@ class DrainTask:
     task_id: str
 
 
-@attrs.frozen
-class ShutDown:
+class ShutDown(Struct, frozen=True):
     """Stop all nodes and then the host, for `down`."""
 
 
-@attrs.frozen
-class ReadJournal:
+class ReadJournal(Struct, frozen=True):
     """Request a stream of JournalPiece with the named node's journal, or the host's own if `node` is ""."""
 
     node: str = ""
     events_only: bool = False
 
 
-@attrs.frozen
-class JournalPiece:
+class JournalPiece(Struct, frozen=True):
     """Complete journal lines in the format of `objects.timed_lines`."""
 
     lines: bytes

@@ -6,7 +6,7 @@ They are separate from `node_calls` because they import `raft`. The agent import
 
 from __future__ import annotations
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.records import KeyValue
 from swarmtui.raft.attestation import Attestation as Attestation  # the answer to Attest
@@ -17,8 +17,7 @@ QUORUM_NODES_MAX = 100  # managers in one quorum read
 KEYS_BYTES_MAX = 4 * 1024 * 1024  # bytes of values in one KeyRows; a single larger value is allowed
 
 
-@attrs.define
-class GetKeys:
+class GetKeys(Struct):
     """Read up to KEYS_PER_CALL_MAX keys linearizably in one call. Answered by KeyRows.
 
     If `asked` lists node IDs, this is a quorum read: the manager answers immediately without confirming its state, and
@@ -30,15 +29,13 @@ class GetKeys:
     asked: tuple[str, ...] = ()
 
 
-@attrs.frozen
-class Attest:
+class Attest(Struct, frozen=True):
     """Request a manager's Attestation for a quorum read. `asked` has the IDs of all nodes in that read."""
 
     asked: tuple[str, ...]
 
 
-@attrs.define
-class KeyRows:
+class KeyRows(Struct, array_like=True):
     """The answer to GetKeys: one row per key as of `index`, with None for a missing key.
 
     `rows` is cut short if the values exceed KEYS_BYTES_MAX. If the read failed, `refused` is the reason. For a quorum

@@ -2,36 +2,32 @@
 
 from __future__ import annotations
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.wire.calls import PROTOCOL_VERSION, Answer, Call
 
 
-@attrs.define
-class Hello:
+class Hello(Struct):
     """The first message of each side. A listener sends it only after admitting the peer."""
 
     protocol: int = PROTOCOL_VERSION
 
 
-@attrs.define
-class Goodbye:
+class Goodbye(Struct):
     """The last message before a connection closes. `reason` is for display, and `rule` is a code from `rules`."""
 
     reason: str
     rule: str = ""
 
 
-@attrs.define
-class Request:
+class Request(Struct):
     """A call. The caller chooses `id`, which is unique among the connection's unanswered calls."""
 
     id: int
     call: Call
 
 
-@attrs.define
-class Reply:
+class Reply(Struct):
     """An answer to the call `id`. `more` is set on an item of a stream, and on all but the last part of an answer."""
 
     id: int
@@ -39,15 +35,13 @@ class Reply:
     more: bool = False
 
 
-@attrs.define
-class Ended:
+class Ended(Struct):
     """The stream of the call `id` is complete."""
 
     id: int
 
 
-@attrs.define
-class Failed:
+class Failed(Struct):
     """A call was refused or failed, or its stream broke off. `reason` is for display, and `rule` is a code."""
 
     id: int
@@ -55,15 +49,13 @@ class Failed:
     reason: str
 
 
-@attrs.define
-class Cancel:
+class Cancel(Struct):
     """The caller no longer wants answers to the call `id`."""
 
     id: int
 
 
-@attrs.define
-class More:
+class More(Struct):
     """Flow control: the caller has room for `count` more items of the stream `id`."""
 
     id: int

@@ -8,6 +8,7 @@ from __future__ import annotations
 import enum
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Result, Transaction
@@ -28,8 +29,7 @@ class Fate(enum.StrEnum):
     UNKNOWN = "unknown"
 
 
-@attrs.frozen
-class GetStatus:
+class GetStatus(Struct, frozen=True):
     """Request a node's own view of its state. Always answered, from memory, by NodeReport."""
 
 
@@ -85,8 +85,7 @@ class NodeReport:
     is_behind: bool = False  # the agent has no session, or has task states that the leader has not acknowledged
 
 
-@attrs.define
-class Propose:
+class Propose(Struct):
     """Submit transactions, each of which succeeds or fails independently. Answered by Proposed.
 
     A follower forwards the call to the leader, at most once. The bundle's bytes are forwarded and logged unchanged:
@@ -131,8 +130,7 @@ class Outcome:
     voters: int = 0
 
 
-@attrs.define
-class Proposed:
+class Proposed(Struct):
     """The answer to Propose: the outcome of each transaction, in order."""
 
     outcomes: tuple[Outcome, ...]
@@ -146,8 +144,7 @@ class Consistency(enum.StrEnum):
     STALE = "stale"  # returns local state immediately
 
 
-@attrs.frozen
-class ListRecords:
+class ListRecords(Struct, frozen=True):
     """List the records of some tables, optionally filtered by service, node or ID prefix. Answered by Records."""
 
     tables: tuple[str, ...]
@@ -171,8 +168,7 @@ class Records:
     node: str = ""
 
 
-@attrs.frozen
-class GetKey:
+class GetKey(Struct, frozen=True):
     """Read one key. Answered by Records, with one record or none."""
 
     key: str
@@ -180,8 +176,7 @@ class GetKey:
     timeout_s: float = 5.0
 
 
-@attrs.frozen
-class LogRange:
+class LogRange(Struct, frozen=True):
     """Read up to LOG_RANGE_MAX entries of this node's log, from `first` to `last`. Compacted entries are omitted."""
 
     first: int
@@ -214,8 +209,7 @@ class LogLines:
     commit: int
 
 
-@attrs.frozen
-class Observe:
+class Observe(Struct, frozen=True):
     """Request a stream of Mark and Event.
 
     Marks are coalesced to at most 20 a second. Events start after `after_seq` (0: from now; -1: all that are still
@@ -249,8 +243,7 @@ class Mark:
     vote: str = ""
 
 
-@attrs.frozen
-class WatchRecords:
+class WatchRecords(Struct, frozen=True):
     """Request a stream of RecordsChanged for the records in `tables` whose ID starts with `prefix`.
 
     The stream starts with all records (`reset`) and continues with changes as this node applies them. A slow reader
@@ -291,20 +284,17 @@ class Done:
     fault_id: int = 0  # from the host: the network fault that the call began
 
 
-@attrs.frozen
-class TransferLeadership:
+class TransferLeadership(Struct, frozen=True):
     """Transfer leadership to the manager with the ID `target`, or to the most up-to-date one if it is ""."""
 
     target: str = ""
 
 
-@attrs.frozen
-class TakeSnapshot:
+class TakeSnapshot(Struct, frozen=True):
     """Take a snapshot of this node's state now."""
 
 
-@attrs.frozen
-class StreamState:
+class StreamState(Struct, frozen=True):
     """Request the whole store at one linearizable index as a stream of StatePiece, for a backup. Includes all secrets.
 
     With `stale`, the node sends its local state without consulting a quorum.
@@ -314,8 +304,7 @@ class StreamState:
     stale: bool = False
 
 
-@attrs.frozen
-class StatePiece:
+class StatePiece(Struct, frozen=True):
     """A piece of a store snapshot at (index, term). The `last` piece has no data and marks the snapshot as complete."""
 
     index: int
@@ -341,31 +330,26 @@ class LinkFault:
     until: float | None = None
 
 
-@attrs.frozen
-class MayLeave:
+class MayLeave(Struct, frozen=True):
     """Ask the leader whether this manager could be removed now. If not, `Done.refused` gives the reason."""
 
     node_id: str
 
 
-@attrs.frozen
-class ReadRole:
+class ReadRole(Struct, frozen=True):
     """Make the node reload its certificate, role and address, which the host has changed on disk."""
 
 
-@attrs.frozen
-class SetLinkFaults:
+class SetLinkFaults(Struct, frozen=True):
     """Replace all of the node's link faults and its slow-motion setting."""
 
     faults: tuple[LinkFault, ...]
     stretch: Stretch = Stretch()
 
 
-@attrs.frozen
-class ExpireTimer:
+class ExpireTimer(Struct, frozen=True):
     """Make this manager's election timer expire now."""
 
 
-@attrs.frozen
-class StopNode:
+class StopNode(Struct, frozen=True):
     """Shut the node down cleanly: hand over leadership, stop its tasks and exit with status 0."""

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import attrs
+from msgspec import Struct
 
 OUTPUT_TAIL_MAX = 10_000_000  # more lines than a task's output files can hold
 
 
-@attrs.frozen
-class TaskOutput:
+class TaskOutput(Struct, frozen=True):
     """Request a stream of OutputLines from a task that runs or ran on this node."""
 
     task_id: str
@@ -42,8 +42,7 @@ class OutputLines:
     caught_up: bool = False  # this item completes the requested tail; later items are new output
 
 
-@attrs.frozen
-class SignalTask:
+class SignalTask(Struct, frozen=True):
     """Signal all processes of a task on this node.
 
     `action` is kill (SIGKILL), stop (the stop signal, then SIGKILL after the grace period), pause (SIGSTOP) or resume
@@ -54,16 +53,14 @@ class SignalTask:
     action: str
 
 
-@attrs.frozen
-class EnterTask:
+class EnterTask(Struct, frozen=True):
     """Request the environment of a task on this node. With `attach`, also request a socket for its input and output."""
 
     task_id: str
     attach: bool = False
 
 
-@attrs.frozen
-class TaskSurroundings:
+class TaskSurroundings(Struct, frozen=True):
     """The answer to EnterTask.
 
     `environment` (NAME=value) and `directory` are raw bytes. `socket` is a local socket that accepts one attaching

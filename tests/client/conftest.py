@@ -219,7 +219,7 @@ class FakeNode:
         leader = self.leader
         if leader is self and len(asked) >= 3:
             return Attestation(self.entry.id, self.term, self.entry.id, self.world.store.index, tuple(asked))
-        return Attestation(self.entry.id, self.term, leader.entry.id if leader else "")
+        return Attestation(self.entry.id, self.term, leader.entry.id if leader else "", commit=0, quorum=())
 
     @property
     def leader(self) -> FakeNode | None:

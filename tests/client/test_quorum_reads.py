@@ -234,9 +234,11 @@ async def test_a_client_that_stalls_past_the_timeout_still_receives_the_attestat
         await trio.testing.wait_all_tasks_blocked()
         mock_clock.jump(2 * quorum_reads.ATTESTATION_TIMEOUT_S)
         await trio.testing.wait_all_tasks_blocked()
-        request.attestation = Attestation("a", 1)
+        request.attestation = Attestation("a", 1, leader="", commit=0, quorum=())
         request.finished.set()
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(stall_and_receive)
-        assert await quorum_reads._collect_attestations([request]) == [Attestation("a", 1)]
+        assert await quorum_reads._collect_attestations([request]) == [
+            Attestation("a", 1, leader="", commit=0, quorum=())
+        ]

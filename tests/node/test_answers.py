@@ -41,7 +41,7 @@ async def test_a_quorum_read_returns_rows_and_an_attestation_without_contacting_
     asked = answers(SimpleNamespace(consensus=follower))(GetKeys(("color", "shape"), asked=("a", "b")), None)
     rows = await asked
     assert isinstance(rows, KeyRows)
-    assert (rows.index, rows.attestation) == (1, Attestation("a", 1))
+    assert (rows.index, rows.attestation) == (1, Attestation("a", 1, leader="", commit=0, quorum=()))
     assert [row and row.value for row in rows.rows] == [b"red", None]
     assert not follower.core.has_effects
 

@@ -7,6 +7,7 @@ import json
 from typing import Any, get_args
 
 import attrs
+import msgspec
 
 from swarmtui.client.compatibility import RELEASES_FILE
 from swarmtui.objects.operations import Transaction
@@ -25,8 +26,8 @@ def current_schema() -> dict[str, set[str]]:
             pending += get_args(kind)
         elif issubclass(kind, enum.Enum):
             schema[kind.__name__] = {str(member.value) for member in kind} - {""}
-        elif attrs.has(kind) and kind.__name__ not in schema:
-            fields = attrs.fields(attrs.resolve_types(kind))
+        elif (attrs.has(kind) or kind in get_args(Call)) and kind.__name__ not in schema:
+            fields = attrs.fields(attrs.resolve_types(kind)) if attrs.has(kind) else msgspec.structs.fields(kind)
             schema[kind.__name__] = {field.name for field in fields}
             pending += [field.type for field in fields]
     del schema["RunState"]  # It is sent as flags.

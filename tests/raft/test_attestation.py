@@ -13,7 +13,7 @@ from swarmtui.raft.messages import AppendReply
 
 N4 = Member("n4", "n4", "a4")
 LEADER = Attestation("n1", 5, "n1", commit=9, quorum=("n1", "n2"))
-WITNESS = Attestation("n2", 5, "n1")
+WITNESS = Attestation("n2", 5, "n1", commit=0, quorum=())
 
 
 def attestations_from(cluster, *ids: str) -> list[Attestation]:
@@ -29,7 +29,7 @@ def test_the_leader_and_a_voter_of_three_are_enough():
 
 
 def test_a_voter_with_a_lower_term_counts():
-    assert is_read_linearizable(9, [LEADER, Attestation("n2", 3)])
+    assert is_read_linearizable(9, [LEADER, Attestation("n2", 3, leader="", commit=0, quorum=())])
 
 
 @pytest.mark.parametrize(
@@ -37,11 +37,11 @@ def test_a_voter_with_a_lower_term_counts():
     [
         (9, []),
         (9, [LEADER]),
-        (9, [WITNESS, Attestation("n3", 5, "n1")]),
-        (9, [LEADER, Attestation("n3", 5, "n1")]),
+        (9, [WITNESS, Attestation("n3", 5, "n1", commit=0, quorum=())]),
+        (9, [LEADER, Attestation("n3", 5, "n1", commit=0, quorum=())]),
         (8, [LEADER, WITNESS]),
-        (9, [LEADER, Attestation("n2", 6)]),
-        (9, [LEADER, Attestation("n2", 6, "n2", commit=12)]),
+        (9, [LEADER, Attestation("n2", 6, leader="", commit=0, quorum=())]),
+        (9, [LEADER, Attestation("n2", 6, "n2", commit=12, quorum=())]),
         (9, [LEADER, Attestation("n2", 6, "n2", commit=12, quorum=("n1", "n2"))]),
         (12, [LEADER, Attestation("n2", 6, "n2", commit=12, quorum=("n2", "n3"))]),
     ],
@@ -69,8 +69,8 @@ def test_the_leader_of_the_later_term_decides():
 def test_all_of_the_quorum_must_have_answered():
     leader = Attestation("n1", 5, "n1", commit=9, quorum=("n1", "n2", "n3"))
     assert not is_read_linearizable(9, [leader, WITNESS])
-    assert not is_read_linearizable(9, [leader, WITNESS, Attestation("n3", 6)])
-    assert is_read_linearizable(9, [leader, WITNESS, Attestation("n3", 5)])
+    assert not is_read_linearizable(9, [leader, WITNESS, Attestation("n3", 6, leader="", commit=0, quorum=())])
+    assert is_read_linearizable(9, [leader, WITNESS, Attestation("n3", 5, leader="", commit=0, quorum=())])
 
 
 # ---- what members attest ----
@@ -81,7 +81,7 @@ def test_members_attest_their_term_and_leader(led_by_n1):
     leader, voter = attestations_from(cluster, "n1", "n2")
     term, commit = cluster.cores["n1"].term, cluster.cores["n1"].log.commit
     assert leader == Attestation("n1", term, "n1", commit, ("n1", "n2"))
-    assert voter == Attestation("n2", term, "n1")
+    assert voter == Attestation("n2", term, "n1", commit=0, quorum=())
 
 
 @pytest.mark.parametrize(
@@ -156,7 +156,9 @@ def test_a_leader_allows_no_read_before_its_no_op_commits(make_cluster):
     cluster.carry_out = without_acknowledgements
     cluster.feed("n1", CampaignAsked())
     assert cluster.leader == "n1"
-    assert attestations_from(cluster, "n1", "n2")[0] == Attestation("n1", cluster.cores["n1"].term, "n1")
+    assert attestations_from(cluster, "n1", "n2")[0] == Attestation(
+        "n1", cluster.cores["n1"].term, "n1", commit=0, quorum=()
+    )
     assert not is_read_linearizable(100, attestations_from(cluster, "n1", "n2"))
     cluster.carry_out = carry_out
     cluster.run(0.5)

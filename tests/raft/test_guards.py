@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import zlib
 
-import attrs
 import pytest
+from msgspec.structs import replace
 
 from swarmtui.raft.changes import Remove
 from swarmtui.raft.configuration import Configuration, Member
@@ -302,7 +302,7 @@ def led_with_three_entries(cluster):
 def test_a_late_acknowledgement_does_not_lower_match_index(cluster):
     """A peer's replies may be reordered (raft.tla#18, PySyncObj#166)."""
     leader, progress, answer = led_with_three_entries(cluster)
-    cluster.feed(leader.node_id, Received(attrs.evolve(answer, match=2, previous_index=2)))
+    cluster.feed(leader.node_id, Received(replace(answer, match=2, previous_index=2)))
     assert (progress.match, progress.next) == (5, 6)
 
 
@@ -311,7 +311,7 @@ def test_a_late_acknowledgement_does_not_lower_next_index_while_probing(cluster)
     leader, progress, answer = led_with_three_entries(cluster)
     leader.feed(Unreachable(answer.source), cluster.now)
     assert progress.state is ProgressState.PROBE
-    leader.feed(Received(attrs.evolve(answer, match=2, previous_index=2)), cluster.now)
+    leader.feed(Received(replace(answer, match=2, previous_index=2)), cluster.now)
     assert (progress.match, progress.next) == (5, 6)
     leader.drain()
 
@@ -353,7 +353,7 @@ def test_a_second_leader_of_a_term_stops_its_follower(cluster):
     core = cluster.cores["n1"]
     core.feed(append(), 0.0)
     with pytest.raises(InvariantViolation, match="one leader in a term: term=2 leader=n2 other=n3"):
-        core.feed(Received(attrs.evolve(append().message, source="n3")), 0.0)
+        core.feed(Received(replace(append().message, source="n3")), 0.0)
 
 
 def test_a_second_vote_in_a_term_stops_the_node(cluster):
@@ -361,7 +361,7 @@ def test_a_second_vote_in_a_term_stops_the_node(cluster):
     reply = VoteReply(cluster="c", source="n1", target="n2", term=1, granted=True)
     vote_for(core, reply)
     with pytest.raises(InvariantViolation, match="one vote in a term"):
-        vote_for(core, attrs.evolve(reply, target="n3"))
+        vote_for(core, replace(reply, target="n3"))
 
 
 def test_a_snapshot_of_what_is_not_applied_stops_the_node(cluster):

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import attrs
 import pytest
+from msgspec.structs import replace
 
 from swarmtui.raft import log_changes
 from swarmtui.raft.changes import AddLearner, AddVoter, Demote, Move, Remove, leave_joint
@@ -435,7 +435,7 @@ def test_removal_is_committed_before_the_change_behind_it_is(cluster):
     cluster.feed("n1", Received(VoteRequest(cluster="c", source="n3", target="n1", term=99, last_index=9, last_term=9)))
     assert isinstance(cluster.emitted("n1", Send)[-1].message, RemovedNotice)
     assert core.term == 2
-    cluster.feed("n1", Received(attrs.evolve(append, previous_index=3, previous_term=2, commit=3, entries=())))
+    cluster.feed("n1", Received(replace(append, previous_index=3, previous_term=2, commit=3, entries=())))
     told = [(one.index, one.committed) for one in cluster.emitted("n1", MembersChanged)]
     assert told == [(3, False), (2, True), (3, True)]
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import random
 
-import attrs
 import pytest
+from msgspec.structs import replace
 
 from swarmtui.raft import log_changes
 from swarmtui.raft.configuration import Configuration, Member, encode_configuration
@@ -144,7 +144,7 @@ def test_S24_acknowledgement_from_an_earlier_session_is_ignored(cluster):
     cluster.feed(leader.node_id, Received(late))
     assert progress.match == 0
     assert leader.log.commit == index - 1
-    cluster.feed(leader.node_id, Received(attrs.evolve(late, session=progress.session)))
+    cluster.feed(leader.node_id, Received(replace(late, session=progress.session)))
     assert progress.match == index
 
 
@@ -287,7 +287,7 @@ def no_gap(script: Script) -> None:
 def test_S58_foreign_message_is_dropped_without_affecting_the_term(cluster, broken):
     """A message for another cluster or node is dropped and reported, without affecting the term."""
     message = append(source="n3", term=99)
-    cluster.feed("n1", Received(attrs.evolve(message, **broken)))
+    cluster.feed("n1", Received(replace(message, **broken)))
     assert cluster.cores["n1"].term == 1
     assert any(isinstance(e, Narrate) and e.what == "dropped" for e in cluster.effects["n1"])
 

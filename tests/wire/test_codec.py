@@ -1,6 +1,7 @@
 """Every message survives encoding and decoding, and no input crashes the decoder."""
 
 from contextlib import suppress
+from pathlib import Path
 from typing import get_args
 
 import msgspec
@@ -39,7 +40,6 @@ from swarmtui.wire.codec import (
     CALLS,
     MalformedMessage,
     _codec_for,
-    _raft_messages,
     decode_message,
     encode_message,
     prepare,
@@ -118,7 +118,7 @@ MESSAGES = [
     Request(6, GetKeys(("a",), asked=("n1", "n2"))),
     Reply(6, KeyRows(9, 3, (None,), attestation=Attestation("n1", 3, "n1", 9, ("n1", "n2")))),
     Request(7, Attest(("n1", "n2"))),
-    Reply(7, Attestation("n2", 3)),
+    Reply(7, Attestation("n2", 3, leader="", commit=0, quorum=())),
     Cancel(4),
     More(4, 32),
 ]
@@ -129,9 +129,26 @@ def test_a_message_survives_encoding_and_decoding(message):
     assert decode_message(encode_message(message)) == message
 
 
+def test_messages_have_the_bytes_that_version_0_7_sends():
+    """The file has one line for each of the first MESSAGES, written by that version. Add new messages at the end."""
+    lines = (Path(__file__).parents[1] / "data" / "messages-0.7.0.hex").read_text().split()
+    assert [encode_message(message).hex() for message in MESSAGES[: len(lines)]] == lines
+
+
+def test_a_value_that_equals_its_default_is_not_sent():
+    computed = GetKeys(("a",), timeout_s=float("5"))
+    assert encode_message(Request(1, computed)) == encode_message(Request(1, GetKeys(("a",))))
+    assert b"timeout_s" not in encode_message(Request(1, computed))
+
+
+def test_a_field_of_a_newer_version_is_ignored():
+    head = msgspec.msgpack.encode(["Request", 1, "PowerNode", {"node": "n1", "action": "kill", "gently": True}])
+    assert decode_message(len(head).to_bytes(4, "big") + head) == Request(1, PowerNode("n1", "kill"))
+
+
 def test_every_message_of_every_union_can_be_written_and_read():
     """A class added to a union needs no change in the codec, but its fields must be encodable."""
-    known = {*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values(), *_raft_messages().values()}
+    known = {*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values()}
     for union in (AnyMessage, AgentMessage, Call, Answer):
         assert known >= set(get_args(union))
     for cls in known:
@@ -147,7 +164,7 @@ def test_no_codec_is_built_after_prepare(monkeypatch):
     def made(*_):
         raise AssertionError("a hook was made for a message")
 
-    monkeypatch.setattr("swarmtui.wire.codec._plain_codec", made)
+    monkeypatch.setattr("swarmtui.wire.codec._StructFields", made)
     monkeypatch.setattr("cattrs.converters.make_dict_unstructure_fn", made)
     monkeypatch.setattr("cattrs.converters.make_dict_structure_fn", made)
     for message in MESSAGES:
@@ -270,7 +287,7 @@ values = st.recursive(
 
 
 @given(
-    st.sampled_from(sorted({*_BARE_MESSAGES, *_raft_messages(), *CALLS, *ANSWERS, "Request", "Reply"})),
+    st.sampled_from(sorted({*_BARE_MESSAGES, *CALLS, *ANSWERS, "Request", "Reply"})),
     st.lists(values, max_size=4),
     st.binary(max_size=9),
 )
@@ -303,7 +320,7 @@ def test_a_message_with_one_value_changed_is_read_or_refused(message, data):
 )
 def test_a_string_is_never_converted_to_a_number(name, fields):
     head = msgspec.msgpack.encode([name, {**HEAD, "term": "3", **fields}])
-    with pytest.raises(MalformedMessage, match="int expected"):
+    with pytest.raises(MalformedMessage, match="Expected `int`, got `str`"):
         decode_message(len(head).to_bytes(4, "big") + head)
 
 

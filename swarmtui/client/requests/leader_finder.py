@@ -10,6 +10,7 @@ from collections.abc import Callable
 
 import attrs
 import trio
+from msgspec.structs import replace
 
 from swarmtui.client.errors import NotReached, Refused
 from swarmtui.client.routing.connections import Connections
@@ -69,7 +70,7 @@ class LeaderFinder:
                 return last_refusals or (NOT_ACCEPTED,) * call.count
         for _ in range(SEARCHES_MAX):
             managers, reachable_counts = await self._rank_managers(deadline, was_refused=bool(last_refusals))
-            call = attrs.evolve(call, timeout_s=max(0.0, deadline - self._connections.clock.now()))
+            call = replace(call, timeout_s=max(0.0, deadline - self._connections.clock.now()))
             if last_refusals and max(reachable_counts.values(), default=0) < last_refusals[0].needed:
                 return last_refusals  # no other manager can reach a quorum either
             for manager in managers:
@@ -90,7 +91,7 @@ class LeaderFinder:
     ) -> tuple[Outcome, ...] | None:
         """Connect to a manager and send the call. Return the outcomes, or None if the call was certainly not sent."""
         if self._has_just_lost_leader():
-            call = attrs.evolve(call, lost=self._lost_leader_id)
+            call = replace(call, lost=self._lost_leader_id)
         try:
             caller = await self._connections.link(manager).caller(DIAL_TIMEOUT_S)
         except NotReached:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import attrs
+from msgspec.structs import replace
 
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.log_lines import entry_text
@@ -34,7 +34,7 @@ class RaftEvents:
             data = {**event_data(effect), "entries": entries}
             self._events.emit(effect.topic, str(effect), term=effect.term, index=effect.index, data=data)
         else:
-            line = attrs.evolve(effect, why=in_real_time(effect.why)) if effect.why else effect
+            line = replace(effect, why=in_real_time(effect.why)) if effect.why else effect
             self._events.emit(effect.topic, line, term=effect.term, index=effect.index, data=event_data(effect))
 
     def with_target_node_name(self, why: Why) -> Why:
