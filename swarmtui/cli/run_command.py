@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import os
 import sys
+import tempfile
 import time
+import traceback
 from collections.abc import Callable
 from functools import cache
 from select import POLLERR, POLLHUP, poll
@@ -18,6 +20,8 @@ import trio
 
 from swarmtui.client.discovery import CLUSTER_VARIABLE
 from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Needs, Place, Risk
+from swarmtui.commands.machine.machine import ThisMachine
+from swarmtui.commands.registry import REGISTRY
 from swarmtui.commands.selection.project import ProjectNotStarted, select
 from swarmtui.commands.selection.scopes import Scope, command_scope
 from swarmtui.interpreter.execution import (
@@ -72,13 +76,9 @@ def run(
         if not place.can_show_console and not parsed.docker:
             terminal.out.write(group_help() + "\n")
             return DONE
-        from swarmtui.commands.registry import REGISTRY
-
         command = REGISTRY[("console",)]
         arguments = Arguments.of(command.parameters)
     if machine is None:
-        from swarmtui.commands.machine.machine import ThisMachine
-
         machine = ThisMachine()
     context = Context(out=terminal, place=place, machine=machine, read_input=cache(_read_standard_input))
     # With --docker, ask for confirmation even if standard output is a pipe.
@@ -182,9 +182,6 @@ async def _execute(
 
 def _report_unexpected(error: Exception, terminal: Terminal) -> int:
     """Write an internal error's traceback to a file, and print one line that names the file."""
-    import tempfile
-    import traceback
-
     details = "".join(traceback.format_exception(error))
     try:
         handle, name = tempfile.mkstemp(prefix=f"swarmtui-error-{time.strftime('%Y%m%d-%H%M%S')}-", suffix=".txt")

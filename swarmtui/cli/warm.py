@@ -31,8 +31,6 @@ LAZY_IMPORTS = (
     "encodings.idna",
     "swarmtui.cli.run_command",
     "swarmtui.client.cluster",
-    "swarmtui.client.discovery",
-    "swarmtui.commands.machine.machine",
     "swarmtui.commands.query.quorum_advice",
     "swarmtui.commands.selection.identity",
     "swarmtui.parsing.toml",

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import trio
 
+from swarmtui.client.blocking_bridge import BlockingConnection
 from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.client.discovery import find_cluster
 
@@ -44,8 +45,6 @@ class Connection:
         await self._connection.__aexit__(*error)
 
     def __enter__(self) -> BlockingCluster:
-        from swarmtui.client.blocking_bridge import BlockingConnection
-
         self._mark_used()
         self._blocking = BlockingConnection(self._connection)
         return self._blocking.__enter__()

@@ -12,6 +12,7 @@ from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict, Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.routing.connections import Connections
+from swarmtui.datadir.layout import Layout
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Remove, Transaction, Update, Verdict
 from swarmtui.objects.records import Config, Secret, Service
@@ -173,7 +174,6 @@ def _to_bytes(data: Data) -> bytes | bytearray:
 
 def read_secrets_key(cluster: Connections) -> SecretsKey:
     """Return the cluster's key for secrets. Raises Refused."""
-    from swarmtui.datadir.layout import Layout
     from swarmtui.datadir.secrets_keys import find_key
 
     try:

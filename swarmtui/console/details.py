@@ -13,6 +13,7 @@ from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.columns import format_usage
 from swarmtui.console.panes.task_list import task_appearance
+from swarmtui.console.spec_text import change_lines, spec_lines
 from swarmtui.objects.records import Service
 from swarmtui.util.durations import clock_text, format_age
 
@@ -95,8 +96,6 @@ def _service_lines(service: ServiceRow, picture: Picture, hides_values: bool) ->
 
 
 def _spec_lines(service: Service, hides_values: bool) -> list[str]:
-    from swarmtui.console.spec_text import change_lines, spec_lines  # keeps start-up fast
-
     sections = {}
     if service.previous_spec is not None:
         changes = change_lines(service.previous_spec, service.spec, hides_values=hides_values)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.manifest import Manifest, NodeEntry
+from swarmtui.storage.errors import StorageError
 from swarmtui.util.errors import ErrorWithAdvice
 
 if TYPE_CHECKING:
@@ -38,7 +39,6 @@ def _newest_snapshot(raft: Path) -> SnapshotMark | None:
             return None  # the usual case, which avoids the slow imports below
     except OSError:
         return None
-    from swarmtui.storage.errors import StorageError
     from swarmtui.storage.snapshots import SnapshotFiles
 
     try:

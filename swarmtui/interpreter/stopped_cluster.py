@@ -18,6 +18,8 @@ from swarmtui.commands.machine.last_run import LastRun
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.verbs.cp import copy_files
+from swarmtui.commands.verbs.ps import run_ps
 from swarmtui.datadir.host_info import is_locked
 from swarmtui.engine.leftovers import node_engines
 
@@ -65,8 +67,6 @@ class _WithoutNotes:
 
 
 async def _run_ps(context: Context, arguments: Arguments, run: LastRun) -> None:
-    from swarmtui.commands.verbs.ps import run_ps
-
     await run_ps(attrs.evolve(context, out=_WithoutNotes(context.out)), arguments)
     if not arguments.get_flag("quiet"):
         context.out.show(Note(f"{(await run.status()).name} is not running"))
@@ -77,8 +77,6 @@ async def _run_logs(context: Context, arguments: Arguments, run: LastRun) -> Non
 
 
 async def _run_cp(context: Context, arguments: Arguments, run: LastRun) -> None:
-    from swarmtui.commands.verbs.cp import copy_files
-
     await copy_files(context, arguments, run.directory)
 
 

@@ -13,6 +13,9 @@ import attrs
 
 from swarmtui.objects.manifest import Manifest
 from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
+from swarmtui.parsing.located import Source
+from swarmtui.parsing.tables import InvalidClusterFile
+from swarmtui.parsing.yaml import read_yaml
 from swarmtui.project.file_text import FileText, is_yaml
 
 NAME_OPTION, NAME_VARIABLE = "--project-name", "COMPOSE_PROJECT_NAME"
@@ -57,14 +60,9 @@ def compose_name(text: str) -> str:
 
 def _written_names(file: FileText) -> Iterator[str]:
     """Yield the name of each of the file's documents, the last first."""
-    from swarmtui.parsing.located import Source
-    from swarmtui.parsing.tables import InvalidClusterFile
-
     names: list[object] = []
     with suppress(InvalidClusterFile):  # reported when the whole project is read
         if is_yaml(file.name):
-            from swarmtui.parsing.yaml import read_yaml
-
             names = [name.value for one in read_yaml(file.text, Source(file.name)) if (name := one.get("name"))]
         else:
             from swarmtui.parsing.toml import read_toml

@@ -12,6 +12,7 @@ from swarmtui.commands.deploy.cluster_networks import cluster_networks
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.views import fetch
+from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.labels import network_name
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS, NetworkSpec
@@ -63,8 +64,7 @@ async def find_network_problem(
     }
     if not networks:
         return ""
-    # These modules are imported late, because they load an HTTP client.
-    from swarmtui.engine.address import NoEngine, find_engine
+    # This module is imported late, because it loads an HTTP client.
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused
     from swarmtui.engine.networks import find_network
 

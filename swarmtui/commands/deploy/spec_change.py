@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from swarmtui.client.changes import change_spec as write_change
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
@@ -18,8 +19,6 @@ async def change_spec(context: Context, name_or_id: str, change: Callable[[Servi
     Concurrent changes to other fields are kept. A concurrent change to the same field is rejected, like Docker's
     `update out of sequence`.
     """
-    from swarmtui.client.changes import change_spec as write_change
-
     service = find_service(name_or_id, (await fetch(context, "service")).services)
     written = await write_change(context.cluster, service, change, with_spec)
     if written.spec == service.spec:

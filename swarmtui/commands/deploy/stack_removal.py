@@ -11,6 +11,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.stop_start import wait_until_stopped
 from swarmtui.objects.operations import Remove, Transaction
@@ -79,7 +80,6 @@ async def _wait_and_remove_network(context: Context, stack: str, services: Seque
     for service in services:
         await wait_until_stopped(context, service, hint_command=f"swarmtui stack ps {stack}")
     if any(service.spec.task_template.is_container for service in services):
-        from swarmtui.commands.interactive.attach import NotReached
         from swarmtui.commands.interactive.containers import remove_stack_network
 
         try:

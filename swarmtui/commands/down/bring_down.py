@@ -7,6 +7,7 @@ from pathlib import Path
 
 import attrs
 
+from swarmtui.commands.down.deletion import delete_data
 from swarmtui.commands.down.facts import Found, find_target, read_down_facts
 from swarmtui.commands.down.plan import DownFacts, DownOptions, Step, Target, plan_down
 from swarmtui.commands.framework.command import Context
@@ -77,7 +78,6 @@ async def _stop(context: Context, directory: Path, name: str) -> None:
 
 
 async def _delete(context: Context, found: Found, facts: DownFacts) -> None:
-    from swarmtui.commands.down.deletion import delete_data
     from swarmtui.commands.down.report import describe_kept
 
     directory, record = found.directory, found.record

@@ -10,9 +10,11 @@ import attrs
 from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, holds_cluster, uncertain_origin_message
 from swarmtui.client.errors import NoCluster
 from swarmtui.commands.down.plan import DownFacts, DownOptions, Target
+from swarmtui.commands.down.volumes import find_volumes
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.deleted_cluster import wait_until_ended
+from swarmtui.commands.selection.former_cluster import find_former_cluster
 from swarmtui.commands.selection.identity import files_in_compose, read_identity, stated_name
 from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.project import Selection, select, select_files_of
@@ -56,8 +58,6 @@ async def find_target(context: Context, options: DownOptions) -> Found:
 
 
 async def _find_deleted_cluster(context: Context) -> Found | None:
-    from swarmtui.commands.selection.former_cluster import find_former_cluster  # loads the project's parsers
-
     with suppress(CommandFailed):  # the error of the first search is the one to show
         selection = select(context, Scope.FILES)
         if context.place.selector or holds_cluster(selection.directory):
@@ -90,7 +90,6 @@ async def read_down_facts(context: Context, found: Found, options: DownOptions) 
     if not options.volumes:
         return attrs.evolve(facts, compose_advice=_compose_advice(context, found))
     from swarmtui.commands.down.rules import UNKNOWN_FILES, read_rules  # loads the project's parsers
-    from swarmtui.commands.down.volumes import find_volumes
 
     if found.target is Target.ABANDONED:  # its path may hold another project by now
         return attrs.evolve(facts, rules=UNKNOWN_FILES, volumes=await find_volumes(found.record, None))

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from swarmtui.commands.down.plan import Volume
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.datadir.cluster_records import ClusterRecord
 from swarmtui.datadir.markers.volume_engines import VOLUME_ENGINES_NAME
 from swarmtui.engine.labels import (
@@ -83,7 +84,6 @@ async def _engine_volumes(engine: Engine, record: ClusterRecord, mounted_by_name
 @contextlib.asynccontextmanager
 async def engine_of_volumes(address: str, record: ClusterRecord) -> AsyncIterator[Engine]:
     """Connect to an engine that holds the cluster's volumes. Raises CommandFailed."""
-    from swarmtui.commands.interactive.attach import NotReached
     from swarmtui.commands.interactive.containers import connect_to_engine  # loads an HTTP client
 
     try:

@@ -7,7 +7,10 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.labels import CLUSTER, SERVICE
+from swarmtui.engine.leftovers import node_engines
 from swarmtui.objects.records import Service
 from swarmtui.objects.updates import is_rolling_back
 
@@ -24,7 +27,6 @@ async def newer_images(context: Context, services: Iterable[Service]) -> dict[st
     pinned = [service for service in services if service.image_id]
     if not pinned:
         return {}
-    from swarmtui.commands.interactive.attach import NotReached
     from swarmtui.commands.interactive.containers import connect_to_engine  # loads an HTTP client
 
     newer = {}
@@ -51,9 +53,6 @@ async def _is_pin_usable(engine: Engine, service: Service, cluster_id: str) -> b
 
 def engine_addresses(context: Context) -> list[str]:
     """Return the addresses of the engines that run the cluster's containers."""
-    from swarmtui.engine.address import NoEngine, find_engine
-    from swarmtui.engine.leftovers import node_engines
-
     addresses = node_engines(context.cluster.directory)
     with suppress(NoEngine):  # right after a start, no node has recorded its engine yet
         addresses = addresses or [str(find_engine(context.place.environment))]

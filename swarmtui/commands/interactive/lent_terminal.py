@@ -7,6 +7,8 @@ import signal
 import termios
 from contextlib import suppress
 
+from swarmtui.platforms.processes import scan
+
 
 class SavedTerminal:
     """Saves the terminal's state before a program uses it. Does nothing unless we are in the terminal's foreground."""
@@ -29,6 +31,4 @@ class SavedTerminal:
 
 
 def _is_other_live_group(group: int) -> bool:
-    from swarmtui.platforms.processes import scan
-
     return group != os.getpgrp() and any(one.group == group and not one.zombie for one in scan().values())

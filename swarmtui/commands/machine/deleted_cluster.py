@@ -6,6 +6,7 @@ from collections.abc import Collection
 from contextlib import aclosing, suppress
 from pathlib import Path
 
+import psutil
 import trio
 
 from swarmtui.commands.framework.command import Context
@@ -34,8 +35,6 @@ async def wait_until_ended(context: Context, record: ClusterRecord, directory: P
 
 def _has_host(directories: Collection[Path]) -> bool:
     """Whether a host still serves one of these paths, although no cluster is there."""
-    import psutil  # slow to import
-
     hosts = (parse_host_directory(one.info["cmdline"] or []) for one in psutil.process_iter(["cmdline"]))
     return any(one is not None and one in directories and not has_manifest(one) for one in hosts)
 

@@ -1,7 +1,7 @@
 """Gives commands access to this machine's cluster directories, host processes and ports.
 
-The methods import what they need when called, because most commands only talk to a running cluster and must start
-quickly.
+The methods that act on processes, or create a cluster, import what they need when called, because most commands only
+talk to a running cluster and must start quickly.
 """
 
 from __future__ import annotations
@@ -12,21 +12,35 @@ from contextlib import AbstractAsyncContextManager, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from swarmtui.client.discovery import (
+    FoundCluster,
+    default_cluster_parent,
+    find_cluster,
+    find_copy_source,
+    list_clusters,
+    register_cluster,
+)
+from swarmtui.client.host_exit import wait_for_host_exit
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, TryLater
+from swarmtui.datadir.host_info import is_locked, running_host
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME as CLUSTER_FILE
 from swarmtui.datadir.layout import DIRECTORY_NAME as CLUSTER_DIRECTORY
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
+from swarmtui.datadir.removal import remove_cluster_directory
+from swarmtui.datadir.user_state import state_directory
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.util.threads import run_in_thread
 
 if TYPE_CHECKING:
     from swarmtui.agent.processes.usage import Usage
     from swarmtui.client.cluster import Cluster
-    from swarmtui.client.discovery import FoundCluster
     from swarmtui.commands.interactive.one_off import Program, Project
     from swarmtui.datadir.cluster_records import ClusterRecord
     from swarmtui.host.provision.recovery import Epoch
     from swarmtui.host.provision.restore import Backup
     from swarmtui.host.provision.survey import Survey
-    from swarmtui.objects.manifest import Manifest
-    from swarmtui.objects.specs import ServiceSpec
     from swarmtui.project.cluster_file import ClusterFile
 
 __all__ = ["CLUSTER_DIRECTORY", "CLUSTER_FILE", "ThisMachine"]
@@ -40,18 +54,12 @@ class ThisMachine:
     """Implements `framework.machine_api.Machine`."""
 
     def find(self, selector: str | None, start: Path, *, stopped_default: bool = False) -> Path:
-        from swarmtui.client.discovery import find_cluster
-
         return find_cluster(selector, start, stopped_default=stopped_default)
 
     def clusters(self) -> Sequence[FoundCluster]:
-        from swarmtui.client.discovery import list_clusters
-
         return list_clusters()
 
     def default_base(self) -> Path:
-        from swarmtui.client.discovery import default_cluster_parent
-
         return default_cluster_parent()
 
     def default_project_text(self) -> str:
@@ -94,8 +102,6 @@ class ThisMachine:
             raise CommandFailed(str(error)) from None
 
     def find_copy_source(self, directory: Path) -> Path | None:
-        from swarmtui.client.discovery import find_copy_source
-
         return find_copy_source(directory)
 
     def read_backup(self, path: Path) -> Backup:
@@ -113,16 +119,12 @@ class ThisMachine:
         return build_cluster_file(backup.head)
 
     def manifest(self, directory: Path) -> Manifest:
-        from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
-
         try:
             return read_manifest(directory)
         except UnreadableCluster as error:
             raise CommandFailed(str(error)) from None
 
     def is_running(self, directory: Path) -> bool:
-        from swarmtui.datadir.host_info import running_host
-
         return running_host(directory) is not None
 
     async def ensure_host(self, directory: Path, timeout_s: float = 0.0) -> None:
@@ -134,9 +136,6 @@ class ThisMachine:
             raise CommandFailed(str(error)) from None
 
     def register(self, directory: Path) -> str:
-        from swarmtui.client.discovery import register_cluster
-        from swarmtui.datadir.user_state import state_directory
-
         try:
             register_cluster(directory)
         except OSError as error:
@@ -155,7 +154,6 @@ class ThisMachine:
 
     def force_shutdown(self, directory: Path) -> None:
         from swarmtui.commands.machine.force_down import signal_shutdown
-        from swarmtui.datadir.host_info import running_host
 
         info = running_host(directory)
         if info is not None:
@@ -173,13 +171,9 @@ class ThisMachine:
             return ()  # without write permission, nothing can have been started here
 
     async def wait_for_host_exit(self, directory: Path) -> bool:
-        from swarmtui.client.host_exit import wait_for_host_exit
-
         return await wait_for_host_exit(directory)
 
     def remove(self, directory: Path, record: ClusterRecord | None = None, volumes: Collection[str] = ()) -> None:
-        from swarmtui.datadir.removal import remove_cluster_directory
-
         try:
             remove_cluster_directory(directory, record, volumes)
         except PermissionError as error:
@@ -190,7 +184,6 @@ class ThisMachine:
             raise CommandFailed(f"cannot delete {directory}: {error.strerror}") from None
 
     def survey_managers(self, directory: Path) -> Sequence[Survey]:
-        from swarmtui.datadir.manifest_file import UnreadableCluster
         from swarmtui.host.provision.recovery import survey_managers
 
         try:
@@ -208,8 +201,6 @@ class ThisMachine:
 
     def connect(self, directory: Path) -> AbstractAsyncContextManager[Cluster]:
         from swarmtui.client.cluster import connect_to
-        from swarmtui.datadir.host_info import is_locked, running_host
-        from swarmtui.datadir.layout import Layout
 
         is_task = not Layout(directory).nodes.is_dir()  # a task's SWARMTUI_CLUSTER directory has no `nodes`
         if not is_task and running_host(directory) is None and not is_locked(directory):
@@ -252,7 +243,6 @@ class ThisMachine:
 
     async def measure_usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
         from swarmtui.agent.processes.usage import measure_usage
-        from swarmtui.util.threads import run_in_thread
 
         return await run_in_thread(measure_usage, pids)
 

@@ -10,9 +10,12 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProgress
 from swarmtui.datadir.layout import Layout
 from swarmtui.health.slot_progress import SlotMark
+from swarmtui.objects.records import Task
+from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:
@@ -33,11 +36,6 @@ class DownProgress:
             records = (await cluster.records("task")).records
         except ExpectedError:
             return
-        # These imports come late so that they do not delay the shutdown request.
-        from swarmtui.agent.task.directory import TaskDirectory
-        from swarmtui.objects.records import Task
-        from swarmtui.objects.states import TaskState
-
         nodes = {node.id: self._layout.node(node.name) for node in cluster.manifest.nodes}
         for task in records:
             if (

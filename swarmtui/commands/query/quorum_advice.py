@@ -19,6 +19,7 @@ import attrs
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import SomeFailed, TryLater
 from swarmtui.commands.framework.output import Failure
+from swarmtui.datadir.manifest_file import UnreadableCluster
 from swarmtui.host.provision.survey import Condition, Survey
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
@@ -107,7 +108,6 @@ async def _find_voters(cluster: Cluster, managers: Sequence[NodePower]) -> Seque
 
 
 def _lost_voters(cluster: Cluster, voters: Sequence[NodePower]) -> Sequence[Survey]:
-    from swarmtui.datadir.manifest_file import UnreadableCluster
     from swarmtui.host.provision.recovery import lost_managers
 
     off = [node.name for node in voters if node.power in OFF]

@@ -14,6 +14,7 @@ from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
+from swarmtui.commands.options.service import scaled_spec
 from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.views import Tables, fetch
@@ -143,8 +144,6 @@ async def _write_services(context: Context, deployment: Deployment, file: Cluste
     else:
         refused = await apply_file(context, file, options.reset, rerun=not project.is_restore, renewal=renewal)
     for name, replicas in options.scale:  # also overrides a count that was set by hand
-        from swarmtui.commands.options.service import scaled_spec
-
         await change_spec(context, name, partial(scaled_spec, replicas=replicas))
     await recreate(context, marked, renewal)
     return refused

@@ -9,6 +9,7 @@ from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.deploy.timing import with_timing_profile
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.options.service import scaled_spec
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.parsing.tables import typo_hint
 
@@ -27,8 +28,6 @@ def with_up_options(context: Context, project: LoadedProject, options: UpOptions
 def _with_scale(project: LoadedProject, options: UpOptions) -> LoadedProject:
     """Apply --scale as if it were in the file, so that the next `up` restores the file's count, as in Compose."""
     for name, replicas in options.scale:
-        from swarmtui.commands.options.service import scaled_spec
-
         if project.file is None or name not in project.services:
             raise CommandFailed(f"--scale: no such service: {name}; {typo_hint(name, project.services)}")
         services = {**project.services, name: scaled_spec(project.services[name], replicas)}

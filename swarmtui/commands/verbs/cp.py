@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
+from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine
@@ -76,8 +77,6 @@ async def _task_surroundings(context: Context, directory: Path, task: Task) -> A
     elif "{{" in task.spec.container_spec.dir:
         raise CommandFailed(f"{task.name} is not running, and its working directory is a template")
     else:
-        from swarmtui.agent.task.stored_paths import resolve_path
-
         path = resolve_path(task.spec.container_spec.dir, directory, context.machine.manifest(directory))
         yield TaskSurroundings(directory=os.fsencode(path))
 

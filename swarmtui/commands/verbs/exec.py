@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
+from swarmtui.commands.machine.docker_command import docker_argv_for_engine
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_options, wants_terminal
 from swarmtui.commands.query.running_task import TARGET, locate_task, replica_name
@@ -62,8 +63,6 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
 
 def _docker_exec_command(context: Context, surroundings: TaskSurroundings, arguments: Arguments) -> tuple[str, ...]:
     """Build the `docker exec` command line. The docker CLI handles the terminal, for Podman too."""
-    from swarmtui.commands.machine.docker_command import docker_argv_for_engine
-
     words = [*docker_argv_for_engine(surroundings.engine, context.place.environment), "exec"]
     words.append("--detach" if arguments.get_flag("detach") else "--interactive")
     if wants_terminal(arguments):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from swarmtui.client.locks import LOCK_NAME
 from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag, option, positional
 from swarmtui.commands.framework.errors import FailedWith, WrongUsage
 from swarmtui.objects.quantities import parse_duration_s
@@ -16,8 +17,6 @@ TTL = option(
 
 
 def parse_lock_name(text: str) -> str:
-    from swarmtui.client.locks import LOCK_NAME  # slow to import
-
     if not LOCK_NAME.fullmatch(text):
         raise ValueError(f"invalid lock name {text!r}: expected 1 to 128 letters, digits and . _ : -")
     return text

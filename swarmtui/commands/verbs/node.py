@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 import attrs
 
+from swarmtui.client.changes import change_spec
 from swarmtui.commands.framework.command import YES, Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.effects import Effect, View, predict_demotion, predict_drain
@@ -125,8 +126,6 @@ def _updated_spec(spec: NodeSpec, arguments: Arguments) -> NodeSpec:
 
 async def change_node(context: Context, node: Node, change: Callable[[NodeSpec], NodeSpec]) -> None:
     """Apply `change` to a node's spec. Fails if another client has changed the same field since the node was read."""
-    from swarmtui.client.changes import change_spec
-
     written = await change_spec(context.cluster, node, change, lambda node, spec: attrs.evolve(node, spec=spec))
     if written.spec == node.spec:
         await fetch(context, "node", consistent=True)  # nothing was written, so check for a quorum

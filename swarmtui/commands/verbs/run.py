@@ -30,9 +30,11 @@ from swarmtui.commands.options.compose import IMAGE_OPTIONS
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, ENTRYPOINT, OVERRIDES, wants_terminal, with_overrides
 from swarmtui.commands.options.project import FILE_OPTIONS
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.query.views import fetch
 from swarmtui.objects.addresses import published_addresses
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.quantities import SECOND_NS
+from swarmtui.parsing.tables import typo_hint
 from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:
@@ -120,8 +122,6 @@ def _load_with_service(context: Context, options: UpOptions, name: str) -> Loade
 
 async def _running_services(context: Context, directory: Path) -> dict[str, Service]:
     """Return the cluster's services by name, or {} if the cluster is not running or does not respond."""
-    from swarmtui.commands.query.views import fetch
-
     if not context.machine.is_running(directory):
         return {}
     try:
@@ -146,8 +146,6 @@ def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dic
         )
     found = stands.spec if stands is not None else wanted
     if found is None:
-        from swarmtui.parsing.tables import typo_hint
-
         raise CommandFailed(f"no such service: {name}; {typo_hint(name, sorted({*file_specs, *deployed}))}")
     return found
 

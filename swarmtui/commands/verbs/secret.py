@@ -9,6 +9,8 @@ from functools import partial
 
 import attrs
 
+from swarmtui.client.errors import Refused
+from swarmtui.client.secrets import find_value
 from swarmtui.commands.deploy.apply_secrets import read_value, value_store
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.docker_text import time_ago
@@ -127,9 +129,6 @@ def _listing_row(record: Secret | Config, services: Sequence[Service], now: floa
 
 
 async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None:
-    from swarmtui.client.errors import Refused
-    from swarmtui.client.secrets import find_value
-
     tables = await fetch_for_listing(context, arguments, kind)
 
     def find(word: str) -> Secret | Config:

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
+from swarmtui.client.changes import resume_update, roll_back
+from swarmtui.commands.deploy.port_choice import with_chosen_ports
+from swarmtui.commands.deploy.renew import change_and_renew
 from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import (
     YES,
@@ -19,6 +22,8 @@ from swarmtui.commands.framework.command import (
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
+from swarmtui.commands.images.newer_images import newer_images
+from swarmtui.commands.images.pins import refuse_rollback_without_image
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 from swarmtui.commands.options.scale import SCALES
 from swarmtui.commands.options.secrets import make_id_resolver
@@ -73,8 +78,6 @@ async def run_create(context: Context, arguments: Arguments) -> None:
     name = arguments.get_text("name") or random_service_name()
     spec = build_spec(arguments, name, _service_inputs(context), lambda text: context.out.show(Note(text)))
     if spec.task_template.is_container:
-        from swarmtui.commands.deploy.port_choice import with_chosen_ports
-
         spec = (await with_chosen_ports(context, {name: spec}))[name]
     with_secret_and_config_ids = await make_id_resolver(context, arguments)
     service = Service(id=new_id(), spec=with_secret_and_config_ids(spec))
@@ -93,8 +96,6 @@ def _service_inputs(context: Context) -> ServiceInputs:
 
 async def run_update(context: Context, arguments: Arguments) -> None:
     """Update a service. As in Docker, any update also resumes a paused rollout."""
-    from swarmtui.client.changes import resume_update
-
     if arguments.get_flag("rollback"):
         refuse_changes_with_rollback(arguments)
         await run_rollback(context, arguments)
@@ -116,9 +117,6 @@ async def run_update(context: Context, arguments: Arguments) -> None:
 
 async def _update_with_image(context: Context, word: str, change: Callable[[ServiceSpec], ServiceSpec]) -> Service:
     """Update a service for --force or --image, which both resolve the image name again."""
-    from swarmtui.commands.deploy.renew import change_and_renew
-    from swarmtui.commands.images.newer_images import newer_images
-
     found = find_service(word, (await fetch(context, "service", consistent=True)).services)
     newer = (await newer_images(context, [found])).get(found.id)
     is_forced = change(found.spec).task_template.force_update != found.spec.task_template.force_update
@@ -136,9 +134,6 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
 
 
 async def run_rollback(context: Context, arguments: Arguments) -> None:
-    from swarmtui.client.changes import roll_back
-    from swarmtui.commands.images.pins import refuse_rollback_without_image
-
     word = arguments.value(SERVICE)
     found = find_service(word, (await fetch(context, "service")).services)
     await refuse_rollback_without_image(context, found)

@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Iterable
 
 import trio
 
+from swarmtui.client.changes import change_service
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
@@ -156,6 +157,4 @@ async def _has_live_tasks(context: Context, service_id: str) -> bool:
 
 
 async def _change_service(context: Context, service: Service, change: Callable[[Service], Service]) -> Service:
-    from swarmtui.client.changes import change_service
-
     return await change_service(context.cluster, service, change)

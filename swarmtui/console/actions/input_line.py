@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from textual.message import Message
 
+from swarmtui.console.actions.completion import Completer, command_summaries
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import ON_TERMINAL
 from swarmtui.console.actions.text_keys import PATTERN_HINT
@@ -23,8 +24,6 @@ class InputLine:
         self._screen.command_line.open(prompt_char, "", hint)
 
     def open_for_command(self, text: str) -> None:
-        from swarmtui.console.actions.completion import Completer, command_summaries
-
         self._typed_from = self._screen.current_pane
         local = ("up", *ON_TERMINAL) if self._state.model.can.is_local else ()
         own = dict.fromkeys((*local, "save", "record", "help", "quit"), ())

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.keys.commands import Invocation, NotApplicable, Target, invocation_for
+from swarmtui.console.modals.partition import Partition
 from swarmtui.console.model.faults import slow_motion_factor
 from swarmtui.objects.slow_motion import step_pace
 
@@ -37,8 +38,6 @@ class OrderKeys:
             open_output(Target("service", task.service))
 
     def open_partition_dialog(self) -> None:
-        from swarmtui.console.modals.partition import Partition
-
         if self._dispatcher.refuse_if_read_only("partition"):
             return
         target = self._screen.target

@@ -3,7 +3,12 @@
 from __future__ import annotations
 
 from swarmtui.console.actions.context import KeyContext
+from swarmtui.console.details import detail_lines
+from swarmtui.console.explaining import explain_subject, list_subjects
+from swarmtui.console.modals.election import ElectionPage
 from swarmtui.console.modals.text import TextPage
+from swarmtui.console.modals.why import WhyPage
+from swarmtui.console.panes.election_rows import elections_in
 
 DETAIL_LINES = 10  # output lines on a task's detail page
 
@@ -13,8 +18,6 @@ class PageKeys:
         self._app, self._screen, self._state, self._view = context.app, context.screen, context.state, context.view
 
     def show_details(self) -> None:
-        from swarmtui.console.details import detail_lines
-
         target = self._screen.target or self._screen.selected_output
         if target is None:
             self._app.notify(self._screen.why_no_target)
@@ -38,18 +41,11 @@ class PageKeys:
             self._app.run_worker(add_last_lines())
 
     def show_explanation(self) -> None:
-        from swarmtui.console.explaining import explain_subject, list_subjects
-        from swarmtui.console.modals.why import WhyPage
-
         view = self._view()
         explanations = [explain_subject(subject, view) for subject in list_subjects(self._screen, view)]
         self._app.push_screen(WhyPage(explanations, self._app.size.width, ascii_only=self._state.ascii_only))
 
     def show_election(self) -> None:
-        from swarmtui.console.explaining import list_subjects
-        from swarmtui.console.modals.election import ElectionPage
-        from swarmtui.console.panes.election_rows import elections_in
-
         view = self._view()
         elections = elections_in(view.events)
         if not elections:

@@ -202,15 +202,14 @@ PROGRAM = """
 import sys
 from pathlib import Path
 from swarmtui.interpreter.grammar import parse
-from swarmtui.cli.run_command import run_in_shell
-from swarmtui.commands.machine import machine
+from swarmtui.cli import run_command
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
 
 there = FakeMachine(Path.cwd())
 there.cluster = FakeCluster(Path.cwd() / ".swarmtui", 1)
-machine.ThisMachine = lambda: there
-code = run_in_shell(parse(sys.argv[1:]))
+run_command.ThisMachine = lambda: there
+code = run_command.run_in_shell(parse(sys.argv[1:]))
 print("orders:", there.cluster.host.orders)
 sys.exit(code)
 """
