@@ -20,6 +20,7 @@ from swarmtui.host import log as log_module
 from swarmtui.host import node_run, supervisor
 from swarmtui.host.events import EventRing
 from swarmtui.host.forking import fork_server
+from swarmtui.host.forking.early_nodes import EarlyNodes
 from swarmtui.host.forking.spawning import ForkServer, NodeProcess, interpreter_spawner
 from swarmtui.host.log import HostLog, trim_node_log
 from swarmtui.host.retries import retry_with_backoff
@@ -116,7 +117,7 @@ async def test_a_node_that_ends_at_once_is_not_reaped_before_it_is_waited_for(
 async def test_the_end_of_a_node_is_noticed_without_pidfds(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(os, "pidfd_open", raising=False)
     program = "import sys; sys.stdin.read(); sys.exit(7)"
-    process = await interpreter_spawner(lambda directory: [sys.executable, "-c", program])(tmp_path, 2)
+    process = await interpreter_spawner(lambda directory: [sys.executable, "-c", program], EarlyNodes())(tmp_path, 2)
     await process.pipe.aclose()
     with trio.fail_after(10):
         assert await process.wait() == 7
@@ -157,7 +158,7 @@ async def test_a_node_with_an_unreadable_directory_is_refused(tmp_path: Path, nu
         raise PermissionError(errno.EACCES, "Permission denied", "/nodes/n1/raft")
 
     events = EventRing()
-    node = make_supervisor(tmp_path, events, interpreter_spawner(lambda directory: ["true"]), check)
+    node = make_supervisor(tmp_path, events, interpreter_spawner(lambda directory: ["true"], EarlyNodes()), check)
     await nursery.start(node.run)
     with pytest.raises(PowerRefused, match=r"n1 is refused: /nodes/n1/raft: Permission denied; fix that, then: "):
         await node.start()
@@ -169,7 +170,7 @@ async def test_a_spawn_is_retried_after_a_transient_error(
     tmp_path: Path, nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(node_run, "SPAWN_RETRY_DELAYS_S", (0.0, 0.0))
-    real, asked = interpreter_spawner(lambda directory: ["sleep", "600"]), []
+    real, asked = interpreter_spawner(lambda directory: ["sleep", "600"], EarlyNodes()), []
 
     async def spawn(directory: Path, log: int) -> NodeProcess:
         asked.append(log)
@@ -192,7 +193,9 @@ async def test_a_node_whose_disk_fails_is_started_again_a_few_times(
     monkeypatch.setattr(supervisor, "SWEEP_DELAY_S", 0.0)
     events = EventRing()
     lives: list[Path] = []
-    real = interpreter_spawner(lambda directory: ["sh", "-c", f"echo the disk is gone; exit {DISK_FAILED_STATUS}"])
+    real = interpreter_spawner(
+        lambda directory: ["sh", "-c", f"echo the disk is gone; exit {DISK_FAILED_STATUS}"], EarlyNodes()
+    )
 
     async def spawn(directory: Path, log: int) -> NodeProcess:
         lives.append(directory)
@@ -209,7 +212,9 @@ async def test_a_node_whose_disk_fails_is_started_again_a_few_times(
 
 
 async def test_an_unnamed_signal_is_reported_by_its_number(tmp_path: Path, nursery: trio.Nursery) -> None:
-    node = make_supervisor(tmp_path, EventRing(), interpreter_spawner(lambda directory: ["sh", "-c", "kill -40 $$"]))
+    node = make_supervisor(
+        tmp_path, EventRing(), interpreter_spawner(lambda directory: ["sh", "-c", "kill -40 $$"], EarlyNodes())
+    )
     await nursery.start(node.run)
     await node.start()
     await until(lambda: not node.has_process, timeout_s=10)
