@@ -198,5 +198,7 @@ def _node_name(node_id: str, store: Store | None) -> str:
 
 def _printable_line(line: str) -> str:
     """Replace unprintable characters with spaces, and cut the line at LINE_LENGTH_MAX."""
-    printable = "".join(letter if letter.isprintable() else " " for letter in line[: LINE_LENGTH_MAX + 1])
+    printable = line[: LINE_LENGTH_MAX + 1]
+    if not printable.isprintable():
+        printable = "".join(letter if letter.isprintable() else " " for letter in printable)
     return printable if len(printable) <= LINE_LENGTH_MAX else printable[: LINE_LENGTH_MAX - 1] + "…"

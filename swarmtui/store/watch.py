@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Collection, Sequence
+from itertools import takewhile
 
 import attrs
 
@@ -150,7 +151,8 @@ class History:
         """Return the changes after index `after`, or None if some are no longer retained."""
         if after < self.begins_after:
             return None
-        return [(index, changes) for index, changes, _ in self._entries if index > after]
+        newest_first = takewhile(lambda entry: entry[0] > after, reversed(self._entries))
+        return [(index, changes) for index, changes, _ in newest_first][::-1]
 
     def restart(self, index: int) -> None:
         self._entries.clear()

@@ -101,6 +101,31 @@ async def test_postponing_an_imminent_deadline_resets_the_timer(nursery, autojum
     assert core.fed == [Tick]
 
 
+async def test_ticks_go_on_while_inputs_keep_the_driver_busy(nursery, mock_clock):
+    core = TickingCore()
+    consensus = driver_for(core)
+    nursery.start_soon(consensus.run, UNWIRED)
+    for index in range(1000):
+        consensus.feed(Applied(index))
+        mock_clock.jump(0.001)
+        await trio.lowlevel.checkpoint()
+    assert core.fed.count(Tick) == 9
+    assert Gap not in core.fed
+
+
+async def test_an_input_does_not_make_the_driver_set_a_new_timer(nursery, mock_clock):
+    """Every single write wakes the driver, and would otherwise pay for a new cancel scope."""
+    core = TickingCore()
+    consensus = driver_for(core)
+    nursery.start_soon(consensus.run, UNWIRED)
+    await trio.testing.wait_all_tasks_blocked()
+    timer, drains = consensus._sleep, core.drains
+    consensus.feed(Applied(1))
+    await trio.testing.wait_all_tasks_blocked()
+    assert core.drains == drains + 1
+    assert consensus._sleep is timer
+
+
 class LongLogCore(TickingCore):
     """A fake core that commits a long log all at once."""
 

@@ -194,17 +194,15 @@ class Consensus:
         self._wakeup.set()
         try:
             while True:
+                # `_step` moves this scope's deadline, so a write does not pay for a new scope.
                 with trio.CancelScope(deadline=NODE_CLOCK.real(self._deadline())) as self._sleep:
-                    await self._wakeup.wait()
+                    while self._error is None:
+                        await self._wakeup.wait()
+                        self.step()
                 if self._error is not None:
                     raise self._error
-                if self._sleep.cancelled_caught:
-                    self._tick()
+                self._tick()
                 self.step()
-                while self._to_apply and self._error is None:
-                    await trio.lowlevel.checkpoint()
-                    self._tick()  # keep sending heartbeats while a long log is applied
-                    self.step()
         finally:
             self._wiring = None  # a late disk result must not start another step
             self.proposals.abandon("this manager is shutting down")
