@@ -242,10 +242,13 @@ def prepare(*only: type) -> None:
     """
     for cls in only or (*CALLS.values(), *ANSWERS.values(), *_BARE_MESSAGES.values()):
         _codec_for(cls)
-        for kind in (cls,) if attrs.has(cls) else (field.type for field in msgspec.structs.fields(cls)):
-            if _holds_attrs_class(kind):
-                converter.get_structure_hook(kind)
-                converter.get_unstructure_hook(kind)
+        kinds = [cls]
+        if not attrs.has(cls):
+            msgspec.msgpack.Decoder(cls)  # makes msgspec resolve the annotations, which it keeps on the class
+            kinds = [field.type for field in msgspec.structs.fields(cls)]
+        for kind in filter(_holds_attrs_class, kinds):
+            converter.get_structure_hook(kind)
+            converter.get_unstructure_hook(kind)
     objects_codec.build_deferred_hooks()
 
 
