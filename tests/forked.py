@@ -36,6 +36,7 @@ LAZY = (
     "host.provision.create",
 )
 EXIT_LIMIT_S = 30.0
+OUTPUT_BYTES_MAX = 4000  # of a command that timed out, in the error
 FORKS_HOSTS = sys.platform == "linux"  # a host is identified by its command line, which a fork must overwrite
 
 
@@ -86,7 +87,10 @@ class Forks:
             process = self._fork(["swarmtui", *words], directory, environment, out.fileno(), err.fileno())
             try:
                 if (code := process.poll(timeout_s)) is None:
-                    raise subprocess.TimeoutExpired(words, timeout_s)
+                    error = subprocess.TimeoutExpired(words, timeout_s)
+                    for file in (out, err):
+                        error.add_note(os.pread(file.fileno(), OUTPUT_BYTES_MAX, 0).decode(errors="replace"))
+                    raise error
             except BaseException:
                 os.kill(process.pid, signal.SIGKILL)
                 raise

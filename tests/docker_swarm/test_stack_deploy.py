@@ -100,6 +100,8 @@ def test_only_a_changed_secret_replaces_tasks_and_values_arrive_as_written(proje
         {"web": box(command, environment={"PRICE": "$PRICE"}, **files), "db": box(networks=["default"])},
         secrets={"token": {"environment": "TOKEN"}, "key": {"file": "key", "external": False}},
         configs={"motd": {"content": " $$HOME"}},
+        # Docker sometimes keeps listing an overlay network that it has removed (docker/for-linux#531).
+        networks={"host": {"external": True}, "default": {"driver": "bridge"}},
     )
     project.environment |= {"TOKEN": "pa$$word1", "PRICE": "$5 ${HOME} $$"}
     output = project.deploy()
