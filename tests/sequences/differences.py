@@ -13,7 +13,7 @@ from pathlib import PurePath
 from tests.sequences.model import Project
 from tests.sequences.steps import WITH_PRODUCTION
 
-COMMANDS, PROJECTS = "docs/reference/compose-commands.md", "docs/guides/compose-projects.md"
+COMMANDS = "docs/reference/compose-commands.md"
 
 
 @dataclass
@@ -112,7 +112,7 @@ DIFFERENCES = (
     Difference(COMMANDS, "apply to the whole cluster", _whole_cluster),
     Difference(COMMANDS, "exit with code 4", _need_cluster),
     Difference(COMMANDS, "`kill` simulates a crash, so the restart policy applies", _restart_after_kill),
-    Difference(PROJECTS, "Stops the cluster afterwards if it started it", _stop_dependencies),
+    Difference(COMMANDS, "Stops the cluster afterwards if it started it", _stop_dependencies),
 )
 
 
