@@ -2,7 +2,7 @@
 
 Each bug is planted in a temporary copy of the package and its tests. The tests first run without any bug and must pass,
 so that a later failure is due to the bug. The bugs are listed in the `MUTATIONS` tuple of each `*_mutations.py` module.
-The exit code is 1 if a bug goes unnoticed.
+The exit code is 0 only if a test has failed for each bug; `verdict.py` says what counts as that.
 """
 
 from __future__ import annotations
@@ -10,27 +10,27 @@ from __future__ import annotations
 import argparse
 import importlib
 import os
-import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
-from importlib.util import cache_from_source
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from swarmtui.sim.scenarios import ATTESTED_FROM
 from tests.mutations.mutation import Mutation
+from tests.mutations.verdict import Outcome, Verdict, judge, overall
 
 HERE = Path(__file__).parent
 ROOT = HERE.parent.parent
 COPIED = ("swarmtui", "tests", "docs", "pyproject.toml", "cluster.toml", "themes", "README.md", "LICENSE")
-TEST_TIMEOUT_S = 180
-BASELINE_TIMEOUT_S = 1800
-SIMULATION = {"SWARMTUI_SIM_SEED": str(ATTESTED_FROM), "SWARMTUI_SIM_SEEDS": "2000", "SWARMTUI_SIM_SECONDS": "150"}
-"""Fixed seeds for repeatable runs. Lower seeds do not simulate restored directories."""
+TEST_TIMEOUT_S = 1200
+BASELINE_TIMEOUT_S = 3600
+SIMULATION = {"SWARMTUI_SIM_SEED": str(ATTESTED_FROM), "SWARMTUI_SIM_SEEDS": "2000", "SWARMTUI_SIM_SECONDS": "900"}
+"""Fixed seeds, and time for all of them, for repeatable runs. Lower seeds do not simulate restored directories."""
 
 
 def load() -> list[Mutation]:
@@ -49,7 +49,8 @@ def plant(mutation: Mutation, root: Path) -> None:
     if text.count(mutation.old) != 1:
         raise SystemExit(f"{mutation.name}: its text occurs {text.count(mutation.old)} times in {mutation.file}")
     path.write_text(text.replace(mutation.old, mutation.new))
-    Path(cache_from_source(str(path))).unlink(missing_ok=True)  # the stale bytecode may match in size and timestamp
+    for bytecode in path.parent.glob(f"__pycache__/{path.stem}.*"):  # it may match in size and timestamp
+        bytecode.unlink()
 
 
 @contextmanager
@@ -66,39 +67,38 @@ def copied() -> Iterator[Path]:
         yield copy
 
 
-def red_test(mutation: Mutation, copy: Path) -> str | None:
-    """Return the first test that fails with this bug, and its reason, or None if all pass."""
+def verdict_with(mutation: Mutation, copy: Path) -> Verdict:
+    """Run the mutation's tests with its bug, until one fails."""
     plant(mutation, copy)
     try:
         # Run them in the listed order, because pytest would run the slow simulator first.
-        return next(filter(None, (first_failure(copy, (test,)) for test in mutation.tests)), None)
+        return overall(run_tests(copy, (test,)) for test in mutation.tests)
     finally:
         shutil.copy2(ROOT / mutation.file, copy / mutation.file)
 
 
-def red_without_a_bug(mutations: list[Mutation], copy: Path) -> str | None:
-    """Return the first of the mutations' tests that fails without any bug, or None."""
+def verdict_without_a_bug(mutations: list[Mutation], copy: Path) -> Verdict:
     tests = {test for mutation in mutations for test in mutation.tests}
     outermost = [test for test in sorted(tests) if not any(test.startswith((f"{one}/", f"{one}::")) for one in tests)]
-    return first_failure(copy, tuple(outermost), BASELINE_TIMEOUT_S)
+    return run_tests(copy, tuple(outermost), BASELINE_TIMEOUT_S)
 
 
-def first_failure(root: Path, tests: tuple[str, ...], timeout_s: float = TEST_TIMEOUT_S) -> str | None:
-    """Run the tests in `root` and return the first failure, if any."""
-    environment = os.environ | SIMULATION | {"PYTHONPATH": str(root), "COLUMNS": "400"}
-    command = [sys.executable, "-m", "pytest", "-x", "-q", "--tb=short", "-m", "", "-p", "no:cacheprovider", *tests]
-    try:
-        done = subprocess.run(
-            command, cwd=root, env=environment, capture_output=True, text=True, timeout=timeout_s, check=False
-        )
-    except subprocess.TimeoutExpired:
-        return f"(the tests ran for more than {timeout_s} s)"
-    if done.returncode == 0:
-        return None
-    failed = re.search(r"^(?:FAILED|ERROR) (\S+)(.*)$", done.stdout, re.MULTILINE)
-    if failed is None or done.returncode not in (1, 2):
-        raise SystemExit(f"pytest could not run {' '.join(tests)}:\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
-    return failed.group(1) + failed.group(2)[:200]
+def run_tests(root: Path, tests: tuple[str, ...], timeout_s: float = TEST_TIMEOUT_S) -> Verdict:
+    """Run the tests in `root` up to the first failure."""
+    environment = os.environ | SIMULATION | {"PYTHONPATH": str(root)}
+    report = root / "report.xml"
+    report.write_text("")
+    options = ["-x", "--tb=short", "-m", "", "-p", "no:cacheprovider", f"--junitxml={report}"]
+    command = [sys.executable, "-m", "pytest", *options, *tests]
+    with subprocess.Popen(command, cwd=root, env=environment, stdout=subprocess.DEVNULL, process_group=0) as process:
+        try:
+            exit_code = process.wait(timeout_s)
+        except subprocess.TimeoutExpired:
+            exit_code = None
+        finally:
+            with suppress(ProcessLookupError, PermissionError):  # macOS raises the latter if only zombies are left
+                os.killpg(process.pid, signal.SIGKILL)  # a bug can leave the simulator's workers in an endless loop
+    return judge(exit_code, report.read_text())
 
 
 def chosen(names: list[str]) -> Iterator[Mutation]:
@@ -124,21 +124,21 @@ def main() -> int:
 
 
 def run(mutations: list[Mutation], copy: Path) -> int:
-    red = red_without_a_bug(mutations, copy)
-    if red:
-        raise SystemExit(f"red without any bug, so nothing can be shown: {red}")
-    print(f"all tests of {len(mutations)} mutations are green without a bug", flush=True)
+    baseline = verdict_without_a_bug(mutations, copy)
+    if baseline.outcome is not Outcome.PASSED:
+        raise SystemExit(f"the tests do not pass without a bug, so nothing can be shown: {baseline.reason}")
+    print(f"all tests of {len(mutations)} mutations pass without a bug", flush=True)
     unnoticed = []
     for mutation in mutations:
         began = time.perf_counter()
-        red = red_test(mutation, copy)
+        verdict = verdict_with(mutation, copy)
         seconds = time.perf_counter() - began
-        print(f"{'NOTICED' if red else 'UNNOTICED'} {mutation.name} ({mutation.rule}) in {seconds:.1f} s", flush=True)
-        print(f"    {red or 'no test turned red: ' + ' '.join(mutation.tests)}", flush=True)
-        if red is None:
+        print(f"{verdict.outcome.value} {mutation.name} ({mutation.rule}) in {seconds:.1f} s")
+        print(f"    {verdict.reason}", flush=True)
+        if verdict.outcome is not Outcome.FAILED:
             unnoticed.append(mutation.name)
     if unnoticed:
-        print(f"unnoticed: {' '.join(unnoticed)}", file=sys.stderr)
+        print(f"no test failed for: {' '.join(unnoticed)}", file=sys.stderr)
     return 1 if unnoticed else 0
 
 

@@ -403,7 +403,7 @@ MUTATIONS = (
         file="swarmtui/storage/worker.py",
         old="        if not self._try_claim_handoff():\n            return False\n        self._delivered.release()\n",
         new="        self._token.clear()\n        self._delivered.release()\n",
-        tests=WORKER,
+        tests=(f"{WORKER[0]}::test_both_sides_of_a_rendezvous_agree_on_whether_it_timed_out",),
     ),
     Mutation(
         name="given-up-in-the-moment-in-which-it-comes",
@@ -411,7 +411,7 @@ MUTATIONS = (
         file="swarmtui/storage/worker.py",
         old="        if self._try_claim_handoff():\n            return None\n",
         new="        self._token.clear()\n        return None\n",
-        tests=WORKER,
+        tests=(f"{WORKER[0]}::test_a_timeout_during_delivery_still_returns_the_result",),
     ),
     Mutation(
         name="waits-behind-all-other-work",

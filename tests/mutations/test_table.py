@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import builtins
 import re
 from collections import Counter
 from functools import cache
@@ -11,12 +12,27 @@ from tests.mutations.__main__ import load
 from tests.mutations.mutation import Mutation
 
 ROOT = Path(__file__).parents[2]
+WORD = re.compile(r"\w+")
 
 
 @cache
 def text_of(file: str) -> str:
     path = ROOT / file
     return path.read_text() if path.exists() else ""
+
+
+@cache
+def known_words() -> frozenset[str]:
+    text = " ".join(path.read_text() for path in (ROOT / "swarmtui").rglob("*.py"))
+    return frozenset([*WORD.findall(text), *dir(builtins)])
+
+
+def exists(test: str) -> bool:
+    file, _, name = test.partition("::")
+    function, _, script = name.removesuffix("]").partition("[")
+    if script and not any((ROOT / file).with_name("scripts").glob(f"{script}.*")):
+        return False
+    return f"def {function}(" in text_of(file) if function else (ROOT / file).exists()
 
 
 def faults_of(mutation: Mutation) -> list[str]:
@@ -27,9 +43,15 @@ def faults_of(mutation: Mutation) -> list[str]:
         faults.append(f"its text occurs {found} times in {mutation.file}")
     if mutation.old == mutation.new:
         faults.append("it changes nothing")
+    if unknown := set(WORD.findall(mutation.new)) - known_words():
+        faults.append(f"it uses {sorted(unknown)}, which the package does not have")
+    try:
+        compile(text_of(mutation.file).replace(mutation.old, mutation.new), mutation.file, "exec")
+    except SyntaxError as error:
+        faults.append(f"the result does not compile: {error}")
     number = re.match(r"S\d\d(?=-)", mutation.name)
     for test in mutation.tests:
-        if not (ROOT / test.split("::")[0]).exists():
+        if not exists(test):
             faults.append(f"there is no {test}")
         if number and not re.search(rf"::test_{number[0]}_\w+$|::test_script\[{number[0]}_\w+\]$", test):
             faults.append(f"{test} is none of its scenario")
