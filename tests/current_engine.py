@@ -5,12 +5,15 @@
 That store is the default of Docker Desktop and of new installations, and Debian stable's engine does not have it. The
 first run installs the engine from Debian unstable, and the docker command with buildx from conda-forge, into DIRECTORY.
 Nothing outside it changes. The engines that the command's tests start are then this one.
+
+Other distributions, such as the Ubuntu of GitHub's runners, use the engine on the PATH if it is recent enough.
 """
 
 from __future__ import annotations
 
 import argparse
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -22,7 +25,8 @@ INSTALL_STEP_TIMEOUT_S = 180.0
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 # The system's runc is used, because unstable's needs a newer C library.
 DEBIAN_PROGRAMS = {"docker.io": ("dockerd", "docker-proxy"), "containerd": ("containerd", "containerd-shim-runc-v2")}
-CONDA_PACKAGES = ("docker-cli>=28", "docker-buildx")
+VERSION_MIN = 28
+CONDA_PACKAGES = (f"docker-cli>={VERSION_MIN}", "docker-buildx")
 
 
 class NotInstalled(Exception):
@@ -44,23 +48,33 @@ def install(directory: Path) -> str:
     """Install the engine unless that is done, and return its version. Raises NotInstalled."""
     version = directory / "version"  # written last, so that an interrupted installation is repeated
     if not version.exists():
+        mirrors = _run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Origin: Debian", "Label: Debian").split()
+        if not mirrors:
+            return _version_on_path()
         (directory / "bin").mkdir(parents=True, exist_ok=True)
-        _install_engine(directory)
+        _install_engine(directory, mirrors[0])
         _install_client(directory)
         _run(directory / "bin/containerd", "--version")
         version.write_text(_run(directory / "bin/dockerd", "--version"))
     return version.read_text().strip()
 
 
-def _install_engine(directory: Path) -> None:
+def _version_on_path() -> str:
+    """Return the version of the machine's own engine. Raises NotInstalled unless it is a current one."""
+    version = _run("dockerd", "--version").strip() if shutil.which("dockerd") else ""
+    major = re.match(r"Docker version (\d+)", version)
+    if major is None or int(major[1]) < VERSION_MIN:
+        problem = f"there is no dockerd {VERSION_MIN} or newer, and apt knows no Debian mirror"
+        raise NotInstalled(f"{problem}; on Debian, run apt-get update")
+    return version
+
+
+def _install_engine(directory: Path, mirror: str) -> None:
     """Unpack Debian unstable's packages, with package lists that the system's apt does not see."""
-    sources = _run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Origin: Debian", "Label: Debian").split()
-    if not sources:
-        raise NotInstalled("apt knows no Debian mirror; on Debian, run apt-get update")
     apt = directory / "apt"
     shutil.rmtree(apt, ignore_errors=True)
     (apt / "lists/partial").mkdir(parents=True)
-    (apt / "sources.list").write_text(f"deb [signed-by={KEYRING}] {sources[0]} unstable main\n")
+    (apt / "sources.list").write_text(f"deb [signed-by={KEYRING}] {mirror} unstable main\n")
     settings = {
         "Dir::Etc::SourceList": apt / "sources.list",
         "Dir::Etc::SourceParts": "-",

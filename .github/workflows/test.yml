@@ -5,18 +5,54 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 3 * * 1" # the soak tier, on Mondays
+    - cron: "17 3 * * 1" # adds the soak tier and the planted bugs, on Mondays
 
 permissions:
   contents: read
 
 jobs:
+  ci:
+    strategy:
+      fail-fast: false
+      matrix:
+        tier: ${{ fromJSON(github.event_name == 'schedule' && '["checks", "soak", "mutations"]' || '["checks"]') }}
+    # .ci/run installs only what is missing. This image has Docker and Chromium, and the rest has Debian's package names.
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ matrix.tier == 'checks' && 60 || 240 }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the upgrade tests run earlier releases from the history
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
+          init-shell: none
+      - name: Stop the runner's Docker, because the tests start their own engines
+        run: |
+          sudo systemctl stop docker.socket docker.service containerd.service
+          sudo rm -f /run/docker.sock /run/containerd/containerd.sock
+          # Docker leaves the policy at DROP, which can also drop packets between the containers of other engines.
+          sudo iptables --policy FORWARD ACCEPT
+      - name: Keep new packages from starting their servers
+        run: printf '#!/bin/sh\nexit 101\n' | sudo tee /usr/sbin/policy-rc.d && sudo chmod +x /usr/sbin/policy-rc.d
+      - name: Copy the checkout to where root owns it and every user can read it
+        run: sudo cp -r "$GITHUB_WORKSPACE" /srv/swarmtui
+      - name: Run .ci/run as root
+        # sudo resets PATH and CI. Without CI=true, a test whose server is missing would be skipped.
+        run: sudo env --ignore-environment HOME=/root LANG=C.UTF-8 PATH="$RUNNER_TEMP/bin:$PATH" CI=true /srv/swarmtui/.ci/run ${{ matrix.tier }}
+
   readme:
     strategy:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest]
         python: ["3.11", "3.14"]
+        exclude:
+          - { os: ubuntu-latest, python: "3.11" } # .ci/run runs the README's test command there
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     env:
@@ -38,40 +74,3 @@ jobs:
       - name: Run the demo with its console and faults
         if: ${{ !cancelled() && runner.os == 'macOS' }}
         run: .venv/bin/python -m pytest -q -m slow tests/platforms
-
-  checks:
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.14"]
-    runs-on: ubuntu-latest
-    timeout-minutes: 15
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
-        with:
-          python-version: ${{ matrix.python }}
-      - run: pip install -q -e '.[dev]'
-      - name: Lint
-        run: ruff check swarmtui tests && ruff format --check swarmtui tests
-      - name: Types
-        run: mypy --python-version ${{ matrix.python }} swarmtui && mypy --python-version ${{ matrix.python }} --platform darwin swarmtui
-      - name: Layers
-        run: lint-imports --no-cache
-
-  soak:
-    if: ${{ github.event_name == 'schedule' }}
-    runs-on: ubuntu-latest
-    timeout-minutes: 240
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0 # the upgrade tests run earlier releases from the history
-      - uses: actions/setup-python@v6
-        with:
-          python-version: "3.11"
-      - run: sudo apt-get update -q && sudo apt-get install -yq busybox-static nftables
-      - run: python3 -m venv .venv && .venv/bin/pip install -q -e '.[dev,examples]'
-      - name: Run the soak tier
-        # Root lets the tests start their own container engine. A test whose server is missing is skipped.
-        run: sudo env CI=false .venv/bin/python -m pytest -q -n 2 -m soak
