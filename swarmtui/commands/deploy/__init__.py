@@ -1,6 +1,11 @@
 """Reads a project's files and applies them to a cluster.
 
 `project` and `cluster_files` read and validate it, `apply_file` and `apply_secrets` write it to the cluster, and
-`stack_files` and `stack_removal` implement the `stack` commands. The other modules each handle one aspect, such as
-ports, volumes or restarts.
+`stack_files` and `stack_removal` implement the `stack` commands.
+
+    file_choice, timing, project_config            which files a cluster uses; `up --timing`; `config`
+    volume_check, declared_volumes, data_rules     check the declared volumes, and record the rules for their data
+    network_check, cluster_networks, port_choice   check the declared networks, and choose ports
+    orphans                                        stops or removes the services that have left the file
+    spec_change, restart, renew, current_files     change one service, or replace its tasks
 """

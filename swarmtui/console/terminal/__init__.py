@@ -1,1 +1,5 @@
-"""Low-level terminal code: minimal repaints, hangups, the clipboard, screenshots and Textual's private API."""
+"""Low-level terminal code: minimal repaints, hangups, the clipboard, screenshots and Textual's private API.
+
+`running` runs the application, `screen_diff` sends only the changed cells, and `hangup` handles signals. `clipboard`
+and `screen_files` copy and save. `textual_internals` holds every use of the private API.
+"""
