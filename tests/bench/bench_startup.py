@@ -33,13 +33,16 @@ REDIS = """services:
     ports: ["0:auto"]
     healthcheck: {tcp: true}
 """
-START = """import json, time
+REDIS_TICK_S = 0.1  # Redis acts on SIGTERM at its next tick, so the rounds spread the removal evenly over one tick
+START = """import json, sys, time
 from swarmtui import start
 
 began = time.monotonic()
 with start("compose.yaml"):
     healthy = time.monotonic()
-print(json.dumps([healthy - began, time.monotonic() - healthy]))
+    time.sleep(float(sys.argv[1]))
+    left = time.monotonic()
+print(json.dumps([healthy - began, time.monotonic() - left]))
 """
 
 
@@ -62,7 +65,7 @@ class Installation:
         return Installation(self.python, {**self.environment, "PYTHONPATH": str(directory)})
 
 
-def measure(one: Installation) -> dict[str, float]:
+def measure(one: Installation, stay_s: float) -> dict[str, float]:
     """Return the seconds that each step takes in a new project."""
     seconds = {}
     with tempfile.TemporaryDirectory() as name:
@@ -78,7 +81,8 @@ def measure(one: Installation) -> dict[str, float]:
         finally:
             one.run(directory, "-m", "swarmtui", "down", "--volumes")
         (directory / "compose.yaml").write_text(REDIS)
-        seconds["start, until Redis is healthy"], seconds["its removal"] = json.loads(one.run(directory, "-c", START))
+        printed = one.run(directory, "-c", START, str(stay_s))
+        seconds["start, until Redis is healthy"], seconds["its removal"] = json.loads(printed)
     return seconds
 
 
@@ -94,7 +98,8 @@ def main() -> None:
         pair = [Installation(python, environment) for python in (sys.executable, options.baseline)]
         if options.portable:
             pair = [one.as_portable(Path(name, str(number))) for number, one in enumerate(pair)]
-        rounds = [[measure(one) for one in pair] for _ in range(options.rounds + 1)][1:]
+        stays_s = [REDIS_TICK_S * number / options.rounds for number in range(options.rounds + 1)]
+        rounds = [[measure(one, stay_s) for one in pair] for stay_s in stays_s][1:]
     for step in rounds[0][0]:
         ours, theirs = (statistics.median(one[side][step] for one in rounds) for side in (0, 1))
         print(f"{step}: {ours:.2f} s, baseline {theirs:.2f} s, ratio {ours / theirs:.2f}")

@@ -29,7 +29,7 @@ from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.old_ports import survey_old_ports
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
-from swarmtui.commands.up.bring_up import prepare, up_detached
+from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms.ports import bind_error
@@ -99,7 +99,7 @@ async def start_project(
     try:
         deployment, plan = await prepare(context, options, loaded)
         with trio.CancelScope(shield=True):  # until the host has taken its lock, cleanup could not find it
-            await context.machine.ensure_host(loaded.directory, options.timeout_s)
+            await start_host(context, loaded.directory, options.timeout_s)
         await up_detached(context, deployment, plan)
     except (CommandFailed, ClientError) as error:
         raise CommandFailed(await _describe_failure(context, loaded, error, recorder)) from None

@@ -34,8 +34,6 @@ from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.specs import with_forced_update
 from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import ClusterFile
-from swarmtui.wire.codec import prepare
-from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 
 
 async def apply_and_wait(
@@ -60,7 +58,6 @@ async def apply_and_wait(
             timeout.deadline = max(timeout.deadline, progress_at + limit_s)
 
         await startup.retry_until_reachable(startup.start_stopped_nodes)
-        prepare(NodeReport, Records, Propose, Proposed)  # build the codecs while the nodes are still starting
         await startup.retry_until_reachable(startup.wait_for_leader)
         if not deployment.was_running:
             extend_deadline(trio.current_time())

@@ -26,6 +26,8 @@ from swarmtui.commands.up.facts import DataSurvey, read_up_facts
 from swarmtui.commands.up.file_options import with_up_options
 from swarmtui.commands.up.plan import UpPlan, plan_up, version_refusal
 from swarmtui.version import __version__, rank
+from swarmtui.wire import codec
+from swarmtui.wire.node_calls import NodeReport, Propose, Proposed, Records
 
 STILL_RUNNING = "the cluster is still running; check it with: swarmtui status"  # shown after Ctrl-C
 MAY_START = "the cluster may be starting; check it with: swarmtui status"
@@ -121,7 +123,7 @@ async def _start_or_upgrade_host(context: Context, deployment: Deployment, plan:
     directory, timeout_s = deployment.project.directory, deployment.options.timeout_s
     was_running = deployment.was_running
     context.interrupted = STILL_RUNNING if was_running else MAY_START
-    await gather(partial(context.machine.ensure_host, directory, timeout_s), _preload_apply_modules)
+    await start_host(context, directory, timeout_s)
     context.interrupted = STILL_RUNNING
     if plan.may_upgrade:
         await _upgrade_if_older(context, directory, deployment.manifest.name, timeout_s)
@@ -129,11 +131,17 @@ async def _start_or_upgrade_host(context: Context, deployment: Deployment, plan:
         context.out.show(Note(why_not))
 
 
-async def _preload_apply_modules() -> None:
-    """Import the modules of the next step while the host process and the nodes are starting."""
+async def start_host(context: Context, directory: Path, timeout_s: float) -> None:
+    """Start the host unless it is running, and wait until it listens."""
+    await gather(partial(context.machine.ensure_host, directory, timeout_s), _preload_next_step)
+
+
+async def _preload_next_step() -> None:
+    """Import the modules of the next step and build its codecs, while the host process is still importing."""
     await trio.lowlevel.checkpoint()  # let the task that starts the host run first
     for name in ("swarmtui.commands.up.apply", "swarmtui.client.cluster"):
         import_module(name)
+    codec.prepare(NodeReport, Records, Propose, Proposed)
 
 
 async def _upgrade_if_older(context: Context, directory: Path, name: str, timeout_s: float) -> None:
