@@ -1,15 +1,22 @@
 """Proposals on a single-member cluster: batching into entries, outcomes and timeouts."""
 
+import math
+
+import pytest
 import trio
 import trio.testing
 
+from swarmtui.node.replication import consensus as consensus_module
+from swarmtui.node.replication import proposals as proposals_module
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Verdict
 from swarmtui.objects.records import KeyValue
 from swarmtui.objects.transactions import Bundle
 from swarmtui.raft.entries import EntryKind
+from swarmtui.raft.inputs import Tick
+from swarmtui.stretched_clock import StretchedClock
 from swarmtui.wire.node_calls import Fate
-from tests.node.conftest import put
+from tests.node.conftest import put, start_sole_leader
 
 
 async def test_a_write_is_answered_once_it_is_applied(sole_leader):
@@ -152,6 +159,50 @@ async def test_what_does_not_become_durable_in_time_is_unknown_and_not_refused(s
     with trio.fail_after(60):
         (outcome,) = await consensus.proposals.submit([put("k", b"v")], consensus.status().term, 0.2)
     assert outcome.fate is Fate.UNKNOWN
+
+
+@pytest.mark.parametrize("factor", [1, 4])
+async def test_each_write_times_out_at_its_own_time_while_the_disk_hangs(nursery, autojump_clock, monkeypatch, factor):
+    clock = StretchedClock()
+    for module in (consensus_module, proposals_module):
+        monkeypatch.setattr(module, "NODE_CLOCK", clock)
+    consensus, disk = await start_sole_leader(nursery)
+    await consensus.proposals.submit([put("k", b"v")], consensus.core.term, 1 / 32)  # its timeout is left over
+    disk.held = True
+    waited_s = {}
+
+    async def write(timeout_s: float) -> None:
+        began = trio.current_time()
+        await consensus.proposals.submit([put("k", b"v")], consensus.core.term, timeout_s)
+        waited_s[timeout_s] = trio.current_time() - began
+
+    timeouts_s = (8, 1 / 128, 1 / 16, 1 / 256, 1 / 4)  # only the first is appended, and outlasts the leadership
+    async with trio.open_nursery() as writers:
+        for timeout_s in timeouts_s:
+            writers.start_soon(write, timeout_s)
+            await trio.testing.wait_all_tasks_blocked()
+        if factor != 1:
+            clock.set(factor)
+            consensus.feed(Tick())  # as the node does when slow motion changes
+    assert waited_s == {timeout_s: timeout_s * factor for timeout_s in timeouts_s}
+
+
+@pytest.mark.parametrize("timeout_s", [0, -1, math.nan])
+async def test_a_write_with_no_time_is_refused_and_not_appended(sole_leader, timeout_s):
+    consensus, _ = sole_leader
+    (outcome,) = await consensus.proposals.submit([put("a", b"v")], consensus.core.term, timeout_s)
+    assert (outcome.fate, outcome.rule) == (Fate.REFUSED, "timeout")
+    await consensus.proposals.submit([put("b", b"v")], consensus.core.term, 5)
+    assert [key.id for key in consensus.store.keys("")] == ["b"]
+
+
+async def test_a_write_after_the_driver_has_stopped_is_refused(autojump_clock):
+    async with trio.open_nursery() as nursery:
+        consensus, _ = await start_sole_leader(nursery)
+        nursery.cancel_scope.cancel()
+    with trio.fail_after(60):
+        (outcome,) = await consensus.proposals.submit([put("k", b"v")], consensus.core.term, 5)
+    assert outcome.fate is Fate.REFUSED
 
 
 async def test_malformed_transactions_never_reach_the_log(sole_leader):

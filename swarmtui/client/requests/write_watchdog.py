@@ -5,9 +5,6 @@ One task watches all attempts. It asks who leads only when a response is late.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
-
 import attrs
 import trio
 
@@ -39,20 +36,18 @@ class Watchdog:
         self._attempts: set[Attempt] = set()
         self._is_running = False
 
-    @contextmanager
-    def watch(self) -> Iterator[Attempt]:
-        """Run the block as one attempt, and cancel it if it is late and the leader has changed."""
+    def begin(self) -> Attempt:
+        """Watch a new attempt until `end`, and cancel its scope if it is late and the leader has changed."""
         now = trio.current_time()
         attempt = Attempt(self._connections.term_seen, now, now + LATE_AFTER_S)
         if not self._is_running:
             self._connections.nursery.start_soon(self._run)
             self._is_running = True
         self._attempts.add(attempt)
-        try:
-            with attempt.scope:
-                yield attempt
-        finally:
-            self._attempts.discard(attempt)
+        return attempt
+
+    def end(self, attempt: Attempt) -> None:
+        self._attempts.discard(attempt)
 
     async def _run(self) -> None:
         """Check the late attempts, until no attempt is left."""

@@ -214,8 +214,9 @@ class Writes:
         """Make one attempt, finish the writes that it decides, and return those that need another."""
         call = Propose(Bundle.of([write.encoded for write in writes]), timeout_s)
         outcomes = (LEADER_CHANGED,) * len(writes)  # the result if the watchdog cancels the call
+        attempt = self._watchdog.begin()
         try:
-            with self._watchdog.watch() as attempt:
+            with attempt.scope:
                 outcomes = await self._finder.propose(call, attempt.record_send)
         except ClientError as error:
             # Nothing was sent this time, but an earlier attempt with an unknown outcome may still be applied.
@@ -225,6 +226,8 @@ class Writes:
         else:
             for write, outcome in zip(writes, outcomes, strict=True):
                 self._record_outcome(write, outcome)
+        finally:
+            self._watchdog.end(attempt)
         return [write for write in writes if not write.finished.is_set()]
 
     def _record_outcome(self, write: _Write, outcome: Outcome) -> None:

@@ -109,6 +109,8 @@ class Consensus:
         """Schedule `_step`, which calls `Proposals.flush`, unless a disk result will trigger a step anyway."""
         if not self._is_writing:
             self._wakeup.set()
+        elif (deadline := NODE_CLOCK.real(self.proposals.deadline)) < self._sleep.deadline:
+            self._sleep.deadline = deadline  # the call must time out even if the disk hangs
 
     def _feed_read(self, request: ReadAsked) -> None:
         self._no_block_until = NODE_CLOCK.now() + NO_BLOCK_AFTER_READ_S
@@ -201,6 +203,7 @@ class Consensus:
                         self.step()
                 if self._error is not None:
                     raise self._error
+                self.proposals.expire_overdue(NODE_CLOCK.now())
                 self._tick()
                 self.step()
         finally:
@@ -209,11 +212,13 @@ class Consensus:
             self.reads.abandon("this manager is shutting down")
 
     def _deadline(self) -> float:
-        return math.inf if (deadline := self.core.deadline) is None else deadline
+        """When the core's next timer or a proposal's timeout is due."""
+        due = self.core.deadline
+        return self.proposals.deadline if due is None else min(due, self.proposals.deadline)
 
     def _tick(self) -> None:
-        now, due = NODE_CLOCK.now(), self._deadline()
-        if now < due:
+        now, due = NODE_CLOCK.now(), self.core.deadline
+        if due is None or now < due:
             return  # the deadline has moved since the timer was set
         if now - due > self._suspend_threshold_s:
             self.core.feed(Gap(), now)  # this machine slept, so the peers' silence means nothing

@@ -14,6 +14,7 @@ round. Transactions stay encoded: they are inspected once, for validity and for 
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Sequence
 
 import attrs
@@ -86,6 +87,9 @@ class Proposals:
 
     `on_queued` is called when there is something to `flush`. `wall` is the clock for the entries' timestamps. The
     simulator has no trio, and uses only the synchronous methods.
+
+    The driver calls `expire_overdue` at `deadline`, because a cancel scope for each call would take a tenth of the
+    leader's time when many clients write.
     """
 
     def __init__(
@@ -110,6 +114,9 @@ class Proposals:
         self._ticket = 0  # numbers each proposal, to match it with the core's Accepted or Refused
         self._count = 0
         self._all_decided = Wakeup()
+        self._timeouts: dict[PendingCall, tuple[float, float]] = {}  # each submitted call's deadline and timeout
+        self._is_abandoned = False
+        self.deadline = math.inf  # no call times out before this time on the node's clock
         self.refusal_reason = ""  # why new calls are refused, such as a full disk; "" normally
 
     @property
@@ -138,13 +145,17 @@ class Proposals:
     async def submit_encoded(self, bundle: Bundle, term: int, timeout_s: float) -> tuple[Outcome, ...]:
         """Propose encoded transactions in `term` and return their outcomes, which are unknown after the timeout."""
         promise: Promise[tuple[Outcome, ...]] = Promise()
+        deadline = NODE_CLOCK.now() + timeout_s
+        self.deadline = min(self.deadline, deadline)  # before `begin`, whose `on_queued` lets the driver read it
         call = self.begin(bundle, term, promise.set)
-        try:
-            with NODE_CLOCK.move_on_after(timeout_s):
-                return await promise.wait()
-        finally:
+        self._timeouts[call] = deadline, timeout_s
+        if self._is_abandoned or not timeout_s > 0:  # also if a client sent NaN
             self.expire(call, timeout_s)
-        return await promise.wait()
+        try:
+            return await promise.wait()
+        finally:
+            del self._timeouts[call]
+            self.expire(call, timeout_s)
 
     def begin(self, bundle: Bundle, term: int, on_decided: OutcomesCallback) -> PendingCall:
         """Queue transactions for `term`. `on_decided` gets their outcomes, possibly before this returns."""
@@ -266,8 +277,20 @@ class Proposals:
             reason = f"appended but not known to be committed after {timeout_s:g} s; {CHECK_BEFORE_RETRY}"
             self._fail_undecided(call, Outcome(Fate.UNKNOWN, rule="timeout", reason=reason))
 
+    def expire_overdue(self, now: float) -> None:
+        """Decide the submitted calls whose time is up, and move `deadline` to the earliest of the others."""
+        if now < self.deadline:
+            return
+        self.deadline = math.inf
+        for call, (deadline, timeout_s) in self._timeouts.items():
+            if deadline <= now:
+                self.expire(call, timeout_s)
+            else:
+                self.deadline = min(self.deadline, deadline)
+
     def abandon(self, why: str) -> None:
-        """Decide all calls now, because the driver is stopping."""
+        """Decide all calls now, and refuse those that are submitted later, because the driver is stopping."""
+        self._is_abandoned = True
         reason = f"appended but not known to be committed, and {why}; {CHECK_BEFORE_RETRY}"
         for call in list(self._calls):
             self._withdraw_unflushed(call)
