@@ -18,7 +18,7 @@ pytestmark = [
 ]
 
 OBSERVER = Path(__file__).with_name("observer.py")
-MANUAL = Path(__file__).parents[3] / "docs/guides/networking.md"
+MANUAL = Path(__file__).parents[3] / "docs/reference/network-faults.md"
 DIFFERENCES = {  # what the kernel does, what swarmtui does, and the manual's words
     "cut: connect": ("TimeoutError", None, "`connect` succeeds, and the first read waits"),
     "refuse: a new call": ("ConnectionRefusedError", "ConnectionResetError", "the connection is then reset at once"),
