@@ -286,7 +286,12 @@ class FakeCluster:
     ) -> Records:
         found: list[Any] = []
         for table in tables:
-            found += self.store.all(TABLES[table])
+            is_tasks = table == Task.TABLE
+            found += (
+                self.store.tasks(service_id=service_id or None, node_id=node_id or None)
+                if is_tasks
+                else self.store.all(TABLES[table])
+            )
         if self.stale and consistency is Consistency.LINEARIZABLE:
             raise NoQuorum(1, 2, 3)
         answering = self.manifest.node(self.leader or "n1")

@@ -75,7 +75,9 @@ async def wait_for_service(
         if service.is_job:
             await wait_for_job(context, service, quiet=quiet)
             return
-        only = "" if service.spec.depends_on else service_id
+        if only and service.spec.depends_on:  # the tasks of its dependencies are needed too
+            only = ""
+            tables = await fetch(context, "service", "task", "node")
         own = [task for task in tables.tasks if task.service_id == service_id]
         standing = compute_convergence(service, own, tables.nodes)
         outcome.observe(service, own, standing)

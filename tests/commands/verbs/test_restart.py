@@ -217,6 +217,17 @@ async def test_start_names_the_dependency_that_has_failed(run_command, cluster, 
         await run_command("start web")
 
 
+async def test_a_dependency_that_is_met_is_not_shown_as_awaited(run_command, cluster, autojump_clock):
+    await create_web_after_db(run_command, cluster, DependencyCondition.STARTED)
+    freeze_managers(cluster)
+    (web,) = cluster.store.tasks(service_id=cluster.service("web").id)
+    cluster.write(Remove(Task.TABLE, web.id))
+    cluster.add_task(attrs.evolve(web, status=TaskStatus(TaskState.READY), desired_state=TaskState.READY))
+    with pytest.raises(CommandFailed, match="0 of 1 tasks running"):
+        await run_command("service scale web=1")
+    assert not any("waits for db" in str(item) for item in run_command.out.items)
+
+
 async def test_a_migration_that_still_runs_is_not_called_converged(run_command, cluster, autojump_clock):
     await create_web_after_db(run_command, cluster, DependencyCondition.COMPLETED)
     shown = str(await run_command("restart db"))
