@@ -9,6 +9,7 @@ from collections.abc import Collection, Sequence
 import trio
 
 from swarmtui.commands.docker_swarm.deploy_health import ServiceHealth, TaskReport, has_ended
+from swarmtui.commands.docker_swarm.waiting import OUTAGE_MAX_S
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.output import Failure, Line, Note, Output
 from swarmtui.docker_swarm.client import DockerSwarm, filters
@@ -17,7 +18,6 @@ from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.stacks import STACK_LABEL
 
 POLL_S = 0.5
-OUTAGE_MAX_S = 120.0  # an election takes Docker up to a minute
 
 
 class StackWatch:

@@ -16,7 +16,7 @@ from swarmtui.objects.records import Service, Task
 from swarmtui.placement.node_usage import has_failed
 
 POLL_S = 0.5
-OUTAGE_MAX_S = 60.0  # Docker needs 10 to 30 s for an election
+OUTAGE_MAX_S = 120.0  # an election usually takes Docker 10 to 30 s, and sometimes a minute
 PULL_STALL_TIMEOUT_S = 600.0  # Docker reports no progress while it pulls an image
 
 
