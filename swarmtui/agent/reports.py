@@ -5,7 +5,7 @@ States only advance, so a newer status replaces one that has not been sent yet.
 
 from __future__ import annotations
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskState
@@ -15,8 +15,7 @@ REPORTS_IN_FLIGHT_MAX = 2  # a low limit, so that many simultaneous changes are 
 RESEND_S = 2.0
 
 
-@attrs.define
-class _SentReport:
+class _SentReport(Struct):
     sent_at: float
     statuses: dict[str, TaskStatus]
 

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-import attrs
 import trio
+from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -79,7 +79,7 @@ def _open_console(
     rest = console.rest_of_up
 
     def finish_command() -> int:
-        return DONE if rest is None else run(attrs.evolve(command, run=rest.finish), context, Arguments({}))
+        return DONE if rest is None else run(replace(command, run=rest.finish), context, Arguments({}))
 
     return open_console(console.directory, console.watch, rest, finish_command, share)
 

@@ -22,7 +22,7 @@ from contextlib import suppress
 from itertools import takewhile
 from pathlib import Path
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.client.errors import NoCluster
 from swarmtui.datadir import directory_identity, manifest_file
@@ -40,8 +40,7 @@ DIRECTORY_DELETED = "the current directory no longer exists; change to another o
 CLUSTERS_MAX = 1_000  # the most registration files that are read
 
 
-@attrs.frozen
-class FoundCluster:
+class FoundCluster(Struct, frozen=True):
     """One of the user's clusters on this machine. `directory` is its `.swarmtui/`."""
 
     name: str

@@ -15,7 +15,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Iterable
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.operations import Create, Put, Remove, Transaction
 from swarmtui.objects.records import KeyValue, Lease
@@ -32,8 +32,7 @@ class Standing(enum.Enum):
     OUTSIDE = "outside"  # the client has no key
 
 
-@attrs.frozen
-class LockKeys:
+class LockKeys(Struct, frozen=True):
     """The keys of one lock at one moment. `waiters` are in the order of their turns."""
 
     holder: KeyValue | None
@@ -44,8 +43,7 @@ class LockKeys:
         return self.holder is None and not self.waiters
 
 
-@attrs.frozen
-class Claim:
+class Claim(Struct, frozen=True):
     """One client's claim to the lock `name`."""
 
     name: str

@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from functools import partial
 
-import attrs
 import trio
+from msgspec import Struct, field
 
 from swarmtui.client.arguments import wrong_type
 from swarmtui.client.errors import ClientError
@@ -28,14 +28,13 @@ BATCH_MAX = 256  # keys per call; several smaller calls let the client and the m
 TIMEOUT_S = 2.0  # for one manager to confirm a batch
 
 
-@attrs.define(eq=False)
-class _Read:
+class _Read(Struct, eq=False):
     """One key in a batch. `row` is valid only if `has_row` is set."""
 
     key: str
     row: KeyValue | None = None
     has_row: bool = False
-    finished: trio.Event = attrs.field(factory=trio.Event)
+    finished: trio.Event = field(default_factory=trio.Event)
 
 
 class Lookups:

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable
 
-import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.objects.addresses import process_ports
 from swarmtui.objects.fixed_ports import is_bound_directly
@@ -23,8 +23,7 @@ HANG_UP_S = 0.05
 PROBED_TASKS_MAX = 100
 
 
-@attrs.frozen
-class SilentTask:
+class SilentTask(Struct, frozen=True):
     """A task that is listening on none of its ports. `port` is the first of them."""
 
     task: Task

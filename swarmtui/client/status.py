@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import attrs
 import trio
+from msgspec import Struct, field
 
 from swarmtui.client.errors import ClientError, NoQuorum, NotReached
 from swarmtui.health.assessment import Quorum as Quorum  # the public classes are re-exported
@@ -62,13 +63,12 @@ async def gather_status(cluster: Connections) -> tuple[ClusterStatus, Records | 
     return _build_status(responses, objects, assessment), objects, responses.host
 
 
-@attrs.define
-class _Responses:
+class _Responses(Struct):
     """The responses received so far. `reports` is keyed by node name."""
 
     manifest: Manifest
-    reports: dict[str, NodeReport] = attrs.field(factory=dict)
-    refused: set[str] = attrs.field(factory=set)  # the IDs of the nodes that refused the connection
+    reports: dict[str, NodeReport] = field(default_factory=dict)
+    refused: set[str] = field(default_factory=set)  # the IDs of the nodes that refused the connection
     host: HostReport | None = None
 
     @property

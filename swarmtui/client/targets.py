@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Protocol
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.client.errors import Refused
 from swarmtui.objects.counting import down_nodes
@@ -31,8 +32,7 @@ class Kind(enum.StrEnum):
     SERVICE = "service"
 
 
-@attrs.frozen
-class NodeTarget:
+class NodeTarget(Struct, frozen=True):
     id: str
     name: str
     kind = Kind.NODE
@@ -54,8 +54,7 @@ class TaskTarget:
         return self.task.name_on(self.node_name)
 
 
-@attrs.frozen
-class ServiceTarget:
+class ServiceTarget(Struct, frozen=True):
     service: Service
     kind = Kind.SERVICE
 

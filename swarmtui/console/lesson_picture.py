@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import attrs
+from msgspec.structs import replace
 from textual.geometry import Region
 
 from swarmtui.console.arrangement import (
@@ -67,4 +68,4 @@ def hide_health_warnings(picture: Picture) -> Picture:
     leadership = picture.leadership
     if not leadership.name and leadership.claims:
         leadership = Leadership(*max(leadership.claims, key=lambda claim: claim[1]))
-    return attrs.evolve(picture, nodes=nodes, leadership=leadership, quorum=attrs.evolve(picture.quorum, known=False))
+    return attrs.evolve(picture, nodes=nodes, leadership=leadership, quorum=replace(picture.quorum, known=False))

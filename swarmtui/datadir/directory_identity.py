@@ -17,7 +17,7 @@ from contextlib import suppress
 from itertools import islice
 from pathlib import Path
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.datadir.directory_id import directory_id
 from swarmtui.datadir.host_info import is_same_directory, read_info, served_directory
@@ -39,8 +39,7 @@ class Origin(enum.Enum):
     UNCERTAIN = enum.auto()
 
 
-@attrs.frozen(kw_only=True)
-class OriginFacts:
+class OriginFacts(Struct, frozen=True, kw_only=True):
     rival: Path | None = None  # a directory that holds the same cluster, with a better claim to it
     is_recorded: bool = False  # this is the very directory in which the cluster last started
     declared: Origin | None = None  # what the user said, by creating a file

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.manifest import NodeEntry, raft_directory
 
@@ -14,8 +14,7 @@ NEW_DIRECTORY_NAME = ".swarmtui.new"  # `.swarmtui/` while it is being created; 
 OLD_DIRECTORY_NAME = ".swarmtui.old"  # the previous `.swarmtui/`, while it is being replaced
 
 
-@attrs.frozen
-class Layout:
+class Layout(Struct, frozen=True):
     """The paths inside a `.swarmtui/` directory."""
 
     directory: Path
@@ -75,8 +74,7 @@ def locate(directory: Path) -> Layout:
     return Layout(directory.resolve())
 
 
-@attrs.frozen
-class NodeLayout:
+class NodeLayout(Struct, frozen=True):
     """Paths inside `.swarmtui/nodes/NAME/`."""
 
     directory: Path

@@ -6,7 +6,7 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.datadir.host_info import is_same_directory, running_host
 from swarmtui.datadir.layout import DIRECTORY_NAME
@@ -15,8 +15,7 @@ from swarmtui.datadir.user_state import state_directory
 from swarmtui.objects.manifest import Manifest
 
 
-@attrs.frozen
-class TemporaryCluster:
+class TemporaryCluster(Struct, frozen=True):
     id: str
     name: str
     directory: Path  # its `.swarmtui/`

@@ -15,7 +15,7 @@ accepts it.
 
 from __future__ import annotations
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import (
@@ -32,8 +32,7 @@ from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
 
 
-@attrs.frozen
-class NamedVolume:
+class NamedVolume(Struct, frozen=True):
     """A volume's name in the engine, and its owner, which is None if the volume does not exist yet."""
 
     name: str

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.health.partitions import Cuts, largest_side_size
 from swarmtui.objects.membership import majority
@@ -33,8 +34,7 @@ class Quorum:
     known: bool = True
 
 
-@attrs.frozen
-class QuorumAssessment:
+class QuorumAssessment(Struct, frozen=True):
     """The quorum and its leader.
 
     `leader` is a node ID, or "" if none is known. `term` is the leader's, or else the highest reported. `heard` has the

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.causes import was_lost_in_restart
@@ -23,8 +24,7 @@ from swarmtui.objects.updates import is_plain_restart
 from swarmtui.util.natural_order import natural_sort_key
 
 
-@attrs.frozen
-class Convergence:
+class Convergence(Struct, frozen=True):
     """A service's progress towards its desired state, counted in slots.
 
     `unplaceable` slots fit on no node, for the reasons in `stuck`. In `ended` slots the task has finished and will not

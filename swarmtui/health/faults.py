@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Node, Task
@@ -20,8 +20,7 @@ PAUSE = "pause"
 NODE_STATES = {"kill": "killed", PAUSE: "paused", "stop": "stopped"}  # by the kind of fault
 
 
-@attrs.frozen
-class ActiveFault:
+class ActiveFault(Struct, frozen=True):
     """An injected fault. `command` would cause it, as in `kill n1`. `id` is the host's, or 0 for a paused task."""
 
     id: int

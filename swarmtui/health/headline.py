@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Collection, Iterable, Sequence
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.health.faults import NODE_STATES, ActiveFault
 from swarmtui.health.quorum import Quorum, QuorumHealth
@@ -14,8 +14,7 @@ from swarmtui.health.troubles import Kind, Trouble
 _FAULT_WORDS = {"partition": "PARTITIONED", "cut": "LINK CUT", "link": "BAD LINK", "pace": "SLOW MOTION"}
 
 
-@attrs.frozen
-class Replicas:
+class Replicas(Struct, frozen=True):
     """A service's task counts. `completed` tasks have finished successfully and will not run again."""
 
     service: str
@@ -37,8 +36,7 @@ class Cause(enum.Enum):
     FAULT = enum.auto()  # a fault is active although nothing else is wrong
 
 
-@attrs.frozen
-class Headline:
+class Headline(Struct, frozen=True):
     """A summary such as `HEALTHY`, `web CRASHING` or `2 SERVICES INCOMPLETE`."""
 
     cause: Cause

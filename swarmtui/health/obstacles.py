@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Protocol
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.health.troubles import Trouble, diagnose_service
@@ -23,8 +23,7 @@ class Records(Protocol):
     def tasks(self) -> Sequence[Task]: ...
 
 
-@attrs.frozen
-class Obstacle:
+class Obstacle(Struct, frozen=True):
     """The dependencies that a service waits for, and the trouble that keeps one from being met."""
 
     unmet: tuple[Dependency, ...]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import enum
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.membership import majority
 
@@ -33,8 +33,7 @@ class QuorumHealth(enum.Enum):
         return not self.takes_writes and self is not QuorumHealth.UNKNOWN
 
 
-@attrs.frozen
-class Quorum:
+class Quorum(Struct, frozen=True):
     """The state of the managers' quorum.
 
     `up` counts the voters that the leader reaches or, without a leader, the largest connected group. `held` is true if

@@ -2,7 +2,7 @@
 
 import enum
 
-import attrs
+from msgspec import Struct
 
 
 class SlotMark(enum.StrEnum):
@@ -12,8 +12,7 @@ class SlotMark(enum.StrEnum):
     FAILED = "failed"
 
 
-@attrs.frozen
-class SlotProgress:
+class SlotProgress(Struct, frozen=True):
     name: str  # the slot number, or the node name for a global service
     mark: SlotMark
     text: str  # such as `running` or `pending: no suitable node (…)`

@@ -20,7 +20,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.health.convergence import Convergence, compute_convergence, paused_update_advice
 from swarmtui.objects.crashing import (
@@ -60,8 +60,7 @@ class Kind(enum.Enum):
     ROLLED_BACK = "rolled back"
 
 
-@attrs.frozen
-class Trouble:
+class Trouble(Struct, frozen=True):
     """A problem with a service. `text` names the service, the problem and its cause; `see` suggests the next step."""
 
     service: str

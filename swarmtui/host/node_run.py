@@ -6,9 +6,9 @@ import errno
 import os
 import signal
 
-import attrs
 import psutil
 import trio
+from msgspec import Struct, field
 
 from swarmtui.datadir.files import last_line
 from swarmtui.datadir.layout import NodeLayout
@@ -23,15 +23,14 @@ SPAWN_RETRY_DELAYS_S = (0.1, 0.4, 1.5)  # the delays between attempts to start a
 TRANSIENT_ERRNOS = (errno.EAGAIN, errno.ENOMEM, errno.EMFILE, errno.ENFILE)  # shortages that may end at any moment
 
 
-@attrs.define
-class NodeRun:
+class NodeRun(Struct):
     """A started node process. Its supervisor sets `ended` when it has exited."""
 
     process: NodeProcess
     name: ProcessName
     root: psutil.Process
-    began: float = attrs.field(factory=trio.current_time)
-    ended: trio.Event = attrs.field(factory=trio.Event)
+    began: float = field(default_factory=trio.current_time)
+    ended: trio.Event = field(default_factory=trio.Event)
 
 
 async def start_run(spawn: Spawn, layout: NodeLayout) -> NodeRun:

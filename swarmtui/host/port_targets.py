@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.fixed_ports import is_bound_directly
@@ -15,8 +15,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import Power
 
 
-@attrs.frozen
-class Target:
+class Target(Struct, frozen=True):
     """A task, and the local port at which it can be reached."""
 
     task: Task

@@ -21,8 +21,8 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Iterator
 
-import attrs
 import trio
+from msgspec import Struct, field
 
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
@@ -53,8 +53,7 @@ ACCEPT_RETRY_S = 0.1  # the retry delay when the system is out of file descripto
 _TaskKey = tuple[str, str]  # node ID and task ID
 
 
-@attrs.define
-class _Published:
+class _Published(Struct):
     """The state of one published port.
 
     `problem` is why the host cannot listen on it, `full` is why new connections have to wait, and `unresponsive_task`
@@ -74,7 +73,7 @@ class _Published:
     killed: Task | None = None
     full_reported_at: float = float("-inf")  # on trio's clock
     connections: int = 0
-    turn: Iterator[int] = attrs.field(factory=itertools.count)
+    turn: Iterator[int] = field(default_factory=itertools.count)
 
 
 class PublishedPorts:

@@ -14,6 +14,7 @@ from collections.abc import Mapping
 from typing import IO, Any
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import DUMB_TERMINALS
 from swarmtui.commands.framework.errors import CommandFailed
@@ -90,9 +91,7 @@ class Terminal:
         match item:
             case Listing():
                 if self.form.style is Style.TEMPLATE:
-                    item = attrs.evolve(
-                        item, rows=[attrs.evolve(row, values=self._sanitise(row.values)) for row in item.rows]
-                    )
+                    item = replace(item, rows=[replace(row, values=self._sanitise(row.values)) for row in item.rows])
                 if item.live and self.width is not None:
                     self.out.write(_FRESH_SCREEN)
                 for line in listing_lines(item, self.form, quiet=self.quiet, width=self.width):

@@ -11,7 +11,7 @@ import ipaddress
 import re
 from functools import lru_cache
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import Placement
@@ -21,8 +21,7 @@ NODE_LABELS = "node.labels."
 ENGINE_LABELS = "engine.labels."
 
 
-@attrs.frozen
-class Constraint:
+class Constraint(Struct, frozen=True):
     key: str
     wanted: str
     equal: bool

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.causes import cause_of, last_words, was_lost_in_restart
 from swarmtui.objects.counting import without_removed_slots
@@ -23,8 +23,7 @@ QUIET_S = 60.0  # a crash loop ends after this long without an exit; must exceed
 EXITS_MIN = 3
 
 
-@attrs.frozen
-class TaskExit:
+class TaskExit(Struct, frozen=True):
     """An exit that nobody requested. `at` is its time in epoch seconds, and `why` is the task's `last_words`.
 
     `restarted` is whether the task gets replaced, and `ran` whether its program was started at all.
@@ -40,8 +39,7 @@ class TaskExit:
     by_user: bool = False  # the user killed or stopped the task, so it does not count towards a loop
 
 
-@attrs.frozen
-class CrashLoop:
+class CrashLoop(Struct, frozen=True):
     """A crash loop: its number of restarts, its start time and its latest error."""
 
     restarts: int

@@ -13,7 +13,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Collection, Iterable, Mapping
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
@@ -32,8 +32,7 @@ CONDITION_TEXTS: Mapping[Condition, str] = {
 }
 
 
-@attrs.frozen
-class RecordLookup:
+class RecordLookup(Struct, frozen=True):
     """Lookups of services by name, tasks by service ID and nodes by ID, and the current wall-clock time."""
 
     service: Callable[[str], Service | None]

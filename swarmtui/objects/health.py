@@ -6,6 +6,7 @@ import enum
 from collections.abc import Sequence
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.objects.causes import cause_of
 from swarmtui.objects.quantities import SECOND_NS
@@ -33,8 +34,7 @@ class Kind(enum.StrEnum):
     OUTPUT = "OUTPUT"
 
 
-@attrs.frozen
-class HealthTiming:
+class HealthTiming(Struct, frozen=True):
     """A health check's timing. The defaults are Docker's, except for a shorter `start_interval_s`."""
 
     interval_s: float = 30.0

@@ -10,13 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.records import Service
 
 
-@attrs.frozen
-class Renewal:
+class Renewal(Struct, frozen=True):
     """One command's request to renew the named services. By default it renews nothing."""
 
     names: frozenset[str] = frozenset()

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, TypeVar
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.records import Config, Secret, Service
@@ -102,8 +103,7 @@ def target_path(kind: str, reference: FileReference) -> str:
     return posixpath.normpath("/" + path.lstrip("/"))
 
 
-@attrs.frozen
-class TaskFile:
+class TaskFile(Struct, frozen=True):
     """A secret or config as a task's file. `name` is its path relative to the task's secrets directory."""
 
     kind: str

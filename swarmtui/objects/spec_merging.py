@@ -8,6 +8,7 @@ from operator import attrgetter
 from typing import Any
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.objects.image_label import with_image_label, without_image_label
 from swarmtui.objects.spec_changes import KEYED_FIELDS, entries_by_key
@@ -32,8 +33,7 @@ def _without_label(spec: ServiceSpec) -> ServiceSpec:
     return attrs.evolve(spec, task_template=without_image_label(spec.task_template))
 
 
-@attrs.frozen
-class _Sides:
+class _Sides(Struct, frozen=True):
     """The three values of one key: in the previous file, in the current file, and in the running service."""
 
     base: Any

@@ -12,6 +12,8 @@ from collections.abc import Iterable
 from typing import Self
 
 import attrs
+from msgspec import Struct
+from msgspec.structs import replace
 
 from swarmtui.objects.records import Task
 
@@ -39,8 +41,7 @@ class End:
         return other == self or attrs.evolve(other, slot="") == self
 
 
-@attrs.frozen
-class Place:
+class Place(Struct, frozen=True):
     """The names of a task's node, service and slot, by which faults select it."""
 
     node: str
@@ -129,8 +130,7 @@ class TrafficRule:
         return not self.one_way or self.side_index(receiver) == 1
 
 
-@attrs.frozen
-class Conditions:
+class Conditions(Struct, frozen=True):
     """The combined effect of all faults on a connection. `outbound` is the direction from caller to target."""
 
     is_cut: bool = False
@@ -150,11 +150,11 @@ def conditions_between(rules: Iterable[TrafficRule], caller: Place | None, targe
             continue
         is_outbound = rule.covers_direction_to(target)
         if rule.is_cut:
-            found = attrs.evolve(found, is_cut=True)
+            found = replace(found, is_cut=True)
         if rule.refuses and is_outbound:
-            found = attrs.evolve(found, is_refused=True)
+            found = replace(found, is_refused=True)
         if rule.delay is not None and is_outbound:
-            found = attrs.evolve(found, outbound=rule.delay)
+            found = replace(found, outbound=rule.delay)
         if rule.delay is not None and not (rule.one_way and is_outbound):
-            found = attrs.evolve(found, inbound=rule.delay)
+            found = replace(found, inbound=rule.delay)
     return found

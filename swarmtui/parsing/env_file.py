@@ -16,7 +16,7 @@ import re
 from collections import ChainMap
 from collections.abc import Mapping
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.parsing.interpolation import interpolate
 
@@ -33,8 +33,7 @@ _ESCAPE = re.compile(r"\\([abfnrtv$\"\\]|0[0-7]{3})")
 _ESCAPED = {"a": "\a", "b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v": "\v", "$": "$$"}
 
 
-@attrs.frozen
-class EnvFile:
+class EnvFile(Struct, frozen=True):
     """The variables of an env file, with its errors and warnings. Messages never show values, which may be secret."""
 
     variables: dict[str, str]

@@ -12,13 +12,12 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-import attrs
+from msgspec import Struct
 
 _INDEX = re.compile(r"\[(\d+)\]")
 
 
-@attrs.frozen(eq=False)
-class Source:
+class Source(Struct, frozen=True, eq=False):
     """A source file: its name in errors, and the variables available in it.
 
     Relative paths in the file start from `directory`, which is itself relative to the project's directory.
@@ -43,8 +42,7 @@ class Merge(enum.Enum):
     REMOVE = "remove"  # `!reset`
 
 
-@attrs.frozen(eq=False)
-class Located:
+class Located(Struct, frozen=True, eq=False):
     """A value with its location. The items of a dict or list are `Located` too."""
 
     value: Any

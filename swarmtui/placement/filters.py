@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.records import Node, Task
@@ -13,8 +13,7 @@ from swarmtui.objects.states import Availability, NodeState
 from swarmtui.placement.node_usage import NodeUsage
 
 
-@attrs.frozen(eq=False)
-class Filter:
+class Filter(Struct, frozen=True, eq=False):
     """A condition that a node must meet. `one` and `many` are the singular and plural failure messages."""
 
     name: str

@@ -11,14 +11,13 @@ import heapq
 from collections.abc import Callable, Iterable, Sequence
 from typing import Generic, TypeVar
 
-import attrs
+from msgspec import Struct
 
 N = TypeVar("N")
 Rank = tuple[int, ...]
 
 
-@attrs.define(eq=False)
-class _Leaf(Generic[N]):
+class _Leaf(Struct, Generic[N], eq=False):
     """A heap of the nodes that share one combination of labels, best first.
 
     Placing a task can only worsen a node's rank, so it is enough to refresh the rank of the node at the top.
@@ -47,8 +46,7 @@ class _Leaf(Generic[N]):
         return self.heap[0][2]
 
 
-@attrs.define(eq=False)
-class _Branch(Generic[N]):
+class _Branch(Struct, Generic[N], eq=False):
     children: dict[str, _Branch[N] | _Leaf[N]]
     total: int
 

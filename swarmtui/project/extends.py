@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import SERVICE, merged, without_overridden
@@ -17,8 +17,7 @@ class ChainTooLong(InvalidClusterFile):
     """More than EXTENDS_MAX services extend each other."""
 
 
-@attrs.frozen
-class Scope:
+class Scope(Struct, frozen=True):
     """The services that a file can extend. `tagged` holds the file's own services, with their merge tags."""
 
     services: Mapping[str, Located]

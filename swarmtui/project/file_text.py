@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import attrs
+from msgspec import Struct
 
 
-@attrs.frozen
-class FileText:
+class FileText(Struct, frozen=True):
     """A project file. `name` is its path relative to the project's directory."""
 
     name: str

@@ -15,6 +15,7 @@ from functools import reduce
 from typing import Any
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
@@ -270,7 +271,7 @@ def _is_same_definition(first: Located, second: Located) -> bool:
 def _mark_profiles_as_override(root: Located) -> Located:
     """Make a TOML file's `profiles` replace the inherited ones, since TOML has no `!override`."""
     services = {
-        name: service.with_entries(profiles=attrs.evolve(profiles, merge=Merge.REPLACE))
+        name: service.with_entries(profiles=replace(profiles, merge=Merge.REPLACE))
         for name, service in _section(root, "services").items()
         if (profiles := service.get("profiles"))
     }

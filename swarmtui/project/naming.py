@@ -6,7 +6,7 @@ import re
 import unicodedata
 from collections.abc import Mapping, Sequence
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.notations import check_name
@@ -15,8 +15,7 @@ from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.stated_name import NAME_VARIABLE, compose_name, read_stated_name
 
 
-@attrs.frozen
-class Naming:
+class Naming(Struct, frozen=True):
     override: str = ""  # a cluster name that overrides the one in the files
     compose_project: str = ""  # the Compose project name; "" without a Compose file
 

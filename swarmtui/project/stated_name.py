@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.manifest import Manifest
 from swarmtui.parsing.interpolation import InvalidInterpolation, interpolate
@@ -22,8 +22,7 @@ NAME_OPTION, NAME_VARIABLE = "--project-name", "COMPOSE_PROJECT_NAME"
 _MAY_HAVE_NAME = re.compile(r"\bname\W*[:=]")
 
 
-@attrs.frozen
-class StatedName:
+class StatedName(Struct, frozen=True):
     name: str  # empty if a file's `name` is an unset variable
     source: str  # for messages
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import get_args
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.dispatch import AgentMessage, Register, Relay
 from swarmtui.objects.membership import node_of
@@ -33,8 +33,7 @@ class WrongChannel(Exception):
     """The peer's role may not use this channel."""
 
 
-@attrs.frozen
-class Refusal:
+class Refusal(Struct, frozen=True):
     """A report of refused input. `peer` is None if the sender has no valid certificate."""
 
     peer: Identity | None

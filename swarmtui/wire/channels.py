@@ -8,7 +8,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Mapping
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.wire.calls import PeerRole
 
@@ -26,8 +26,7 @@ class Channel(enum.IntEnum):
     OUTPUT = 5  # task output and backups
 
 
-@attrs.frozen
-class QueueLimits:
+class QueueLimits(Struct, frozen=True):
     """The size limits of one channel's send queue on one connection."""
 
     frames_max: int

@@ -14,8 +14,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 
-import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.util import descriptors
 from swarmtui.wire.calls import PeerRole
@@ -39,8 +39,7 @@ class NoSlot(Exception):
     """No slot is free. The message gives the number of connections and who holds the most."""
 
 
-@attrs.frozen(eq=False)
-class ConnectionSlot:
+class ConnectionSlot(Struct, frozen=True, eq=False):
     """The slot of one admitted connection. Cancelling `scope` closes the connection."""
 
     connection: Connection

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import deque
 
-import attrs
+from msgspec.structs import replace
 
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.certificates import Identity
@@ -111,4 +111,4 @@ class Outgoing:
     def statistics(self) -> Statistics:
         frames = sum(queue.frames_waiting for queue in self.queues)
         size = sum(queue.bytes_waiting for queue in self.queues)
-        return attrs.evolve(self.counters, frames_waiting=frames, bytes_waiting=size)
+        return replace(self.counters, frames_waiting=frames, bytes_waiting=size)

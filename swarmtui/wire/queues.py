@@ -9,14 +9,13 @@ from __future__ import annotations
 import math
 from collections import deque
 
-import attrs
 import trio
+from msgspec import Struct, field
 
 from swarmtui.wire.channels import QUEUES, Channel
 
 
-@attrs.define
-class Statistics:
+class Statistics(Struct):
     """How often a connection has written to its socket, and how much is still queued."""
 
     sends: int = 0
@@ -24,26 +23,24 @@ class Statistics:
     bytes_waiting: int = 0
 
 
-@attrs.define(eq=False)
-class Budget:
+class Budget(Struct, eq=False):
     """A limit in bytes that several queues share."""
 
     bytes_max: float = math.inf
     bytes_waiting: int = 0
 
 
-@attrs.define(eq=False)
-class Queue:
+class Queue(Struct, eq=False):
     """The unsent frames of one channel. The counters include frames that a link fault is delaying."""
 
     channel: Channel
     frames_max: int
     bytes_max: int
     budget: Budget
-    frames: deque[bytes] = attrs.field(factory=deque)
+    frames: deque[bytes] = field(default_factory=deque)
     frames_waiting: int = 0
     bytes_waiting: int = 0
-    room: trio.lowlevel.ParkingLot = attrs.field(factory=trio.lowlevel.ParkingLot)
+    room: trio.lowlevel.ParkingLot = field(default_factory=trio.lowlevel.ParkingLot)
 
     def has_room(self, size: int) -> bool:
         """Whether a frame of this size fits. An empty queue accepts any frame, so that a large one cannot starve."""

@@ -13,8 +13,8 @@ from __future__ import annotations
 from collections import deque
 from types import TracebackType
 
-import attrs
 import trio
+from msgspec import Struct, field
 
 from swarmtui.wire.answers import RECORDS_MAX, join_records
 from swarmtui.wire.calls import Answer, Call
@@ -155,17 +155,16 @@ class Caller:
             self.connection.send_soon(self._channel, Cancel(id))
 
 
-@attrs.define(eq=False)
-class _PendingCall:
+class _PendingCall(Struct, eq=False):
     """A call that waits for its single answer, which may arrive in parts."""
 
     timeout: trio.CancelScope
     timeout_s: float
-    done: trio.Event = attrs.field(factory=trio.Event)
+    done: trio.Event = field(default_factory=trio.Event)
     sent: bool = False
     answer: Answer | None = None
     failure: CallFailed | None = None
-    parts: list[Records] = attrs.field(factory=list)
+    parts: list[Records] = field(default_factory=list)
     count: int = 0  # records in `parts`
 
     def handle(self, reply: Reply) -> None:

@@ -12,6 +12,7 @@ from typing import Any
 import attrs
 import pytest
 import trio
+from msgspec.structs import replace
 
 from swarmtui.agent.health import HealthState, TaskHealth
 from swarmtui.agent.processes.listeners import TaskListeners
@@ -49,7 +50,7 @@ def test_probes_of_a_starting_task_back_off_to_the_start_interval() -> None:
 
 
 def test_a_task_has_the_start_period_plus_its_retries_to_become_healthy() -> None:
-    health = TaskHealth(attrs.evolve(PACE, start_period_s=60), 0.0)
+    health = TaskHealth(replace(PACE, start_period_s=60), 0.0)
     assert feed(health, 89.0, FAILURE) is HealthState.STARTING  # 60 s plus three intervals
     assert feed(health, 90.0, FAILURE) is HealthState.UNHEALTHY
     assert health.failure == FAILURE
@@ -68,7 +69,7 @@ def test_only_consecutive_failures_make_a_task_unhealthy() -> None:
 
 def test_a_probe_that_spans_a_suspend_is_ignored() -> None:
     """The machine was suspended, or the node was paused."""
-    health = TaskHealth(attrs.evolve(PACE, retries=1), 0.0)
+    health = TaskHealth(replace(PACE, retries=1), 0.0)
     assert feed(health, 3600.0, FAILURE, took_s=3600.0) is HealthState.STARTING
     assert feed(health, 3601.0, "") is HealthState.HEALTHY
     assert feed(health, 7200.0, FAILURE, took_s=3500.0) is HealthState.HEALTHY

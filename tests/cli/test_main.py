@@ -15,6 +15,7 @@ from typing import Any
 import attrs
 import pytest
 import trio
+from msgspec.structs import replace
 
 from swarmtui.cli import run_command
 from swarmtui.client.errors import NoQuorum, Refused, Unknown
@@ -201,7 +202,7 @@ def test_progress_is_redrawn_on_a_terminal_and_printed_once_to_a_pipe():
     progress = Progress("web", slots, 1, 2)
     drawn = terminal(redraws=True, colours=True)
     drawn.show(progress)
-    drawn.show(attrs.evolve(progress, running=2, done=True))
+    drawn.show(replace(progress, running=2, done=True))
     text = drawn.error.getvalue()
     assert "overall progress: 1 out of 2 tasks\n" in text
     assert "\x1b[31m2:        no suitable node\x1b[0m\n" in text
@@ -212,12 +213,12 @@ def test_progress_is_redrawn_on_a_terminal_and_printed_once_to_a_pipe():
     for _ in range(3):
         piped.show(progress)
     assert piped.error.getvalue() == "web: 1 of 2 ready\n"
-    piped.show(attrs.evolve(progress, slots=(*slots, SlotProgress("3", SlotMark.MOVING, "failed: no", trouble=True))))
+    piped.show(replace(progress, slots=(*slots, SlotProgress("3", SlotMark.MOVING, "failed: no", trouble=True))))
     assert piped.error.getvalue().endswith("web: 1 of 2 ready (3: failed: no)\n")
     nodes = terminal(redraws=True)
     nodes.show(Progress("demo", (), 5, 7, unit="nodes"))
     assert nodes.error.getvalue() == "overall progress: 5 out of 7 nodes\n"
-    many = attrs.evolve(progress, slots=slots * 20)
+    many = replace(progress, slots=slots * 20)
     few = terminal(redraws=True)
     few.show(many)
     assert few.error.getvalue().count("\n") == 1

@@ -14,6 +14,7 @@ from typing import Any
 
 import attrs
 import pytest
+from msgspec.structs import replace
 
 from swarmtui.datadir.directory_id import directory_id
 from swarmtui.datadir.directory_identity import CREATION_S_MAX, Origin, OriginFacts, judge_origin, read_origin_facts
@@ -268,7 +269,7 @@ def test_a_directory_that_long_existed_beside_the_deleted_original_may_be_a_copy
     places.copy("a", "b")
     shutil.rmtree(places["a"].parent)
     assert places.origin("b") is Origin.PROBABLY_MOVED
-    assert judge_origin(attrs.evolve(places.facts("b"), coexisted_s=3600)) is Origin.UNCERTAIN
+    assert judge_origin(replace(places.facts("b"), coexisted_s=3600)) is Origin.UNCERTAIN
 
 
 def test_a_directory_that_was_put_back_readable_is_private_again_at_its_start(places: Directories) -> None:

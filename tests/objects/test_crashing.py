@@ -8,6 +8,7 @@ import attrs
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from swarmtui.objects.causes import last_words
 from swarmtui.objects.crashing import CrashLoop, TaskExit, crash_loop, list_exits, unrequested_exit
@@ -51,11 +52,11 @@ def test_a_crash_loop_lasts_from_the_third_exit_until_a_quiet_minute(times, now,
 
 
 def test_restart_delays_do_not_hide_a_crash_loop() -> None:
-    slow = [attrs.evolve(end, healthy_s=0.0) for end in ends(0, 30, 62, 95)]
+    slow = [replace(end, healthy_s=0.0) for end in ends(0, 30, 62, 95)]
     loop = crash_loop(slow, 120)
     assert loop is not None
     assert (loop.restarts, loop.since) == (4, 0)
-    assert crash_loop([attrs.evolve(end, healthy_s=16.0) for end in slow], 120) is None
+    assert crash_loop([replace(end, healthy_s=16.0) for end in slow], 120) is None
 
 
 def test_a_crash_loops_text_has_the_count_and_the_error() -> None:
@@ -64,7 +65,7 @@ def test_a_crash_loops_text_has_the_count_and_the_error() -> None:
     assert loop.text(40) == "crashing: 9 restarts in 40 s: KeyError: 'database'"
     assert CrashLoop(3, 0, "").text(5) == "crashing: 3 restarts in 5 s"
     assert CrashLoop(3, 0, "", failed=False).text(300) == "exiting repeatedly: 3 restarts in 5 min"
-    silent = crash_loop([attrs.evolve(end, why=why_of("task: non-zero exit (3)")) for end in ends(1, 2, 3)], 4)
+    silent = crash_loop([replace(end, why=why_of("task: non-zero exit (3)")) for end in ends(1, 2, 3)], 4)
     assert silent is not None
     assert silent.why == "exit 3"
 

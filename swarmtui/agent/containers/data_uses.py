@@ -12,6 +12,7 @@ from itertools import islice
 from pathlib import Path
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.stored_paths import resolve_path
@@ -52,8 +53,7 @@ _SETTINGS_SUFFIXES = (".conf", ".cnf", ".cfg", ".ini")
 _PLACEHOLDER = re.compile(r"\..*|(readme|keep|placeholder|empty)(\..*)?", re.IGNORECASE)
 
 
-@attrs.frozen
-class _Place:
+class _Place(Struct, frozen=True):
     """A volume, a directory, or a volume that is bound to a directory."""
 
     volume: str = ""
@@ -65,8 +65,7 @@ class _Place:
         return bool(self.volume) and self.volume == other.volume
 
 
-@attrs.frozen
-class _Wanted:
+class _Wanted(Struct, frozen=True):
     mount: Mount
     place: _Place
     is_composes_volume: bool = False

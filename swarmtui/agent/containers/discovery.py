@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
-import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.agent.containers.cluster_lock import AddressUse, address_lock
 from swarmtui.agent.containers.request import ContainerPlan
@@ -29,8 +29,7 @@ RECONNECT_LIMIT_S = 20.0
 CALLERS_WAIT_S = 2.0  # as in Docker; enough for a caller to repeat a packet that the reconnection lost
 
 
-@attrs.frozen
-class NamedEndpoint:
+class NamedEndpoint(Struct, frozen=True):
     """A container's settings on one network, and the names of its service that it has there only while healthy."""
 
     settings: Json

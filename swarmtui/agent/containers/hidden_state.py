@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from pathlib import Path, PurePosixPath
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.engine.api import Engine
 from swarmtui.engine.responses import Json
@@ -29,8 +29,7 @@ SEARCH_ENTRIES_MAX = 5000
 MAPPED_ID_MAX = 65535  # the highest user or group ID that a rootless engine maps
 
 
-@attrs.frozen
-class _Bind:
+class _Bind(Struct, frozen=True):
     source: Path
     target: PurePosixPath
     is_recursive: bool

@@ -18,6 +18,7 @@ from typing import Any, TypeVar
 
 import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.agent.containers.cleanup import record_engine, register_removal
 from swarmtui.agent.containers.discovery import Discovery
@@ -74,8 +75,7 @@ async def retry_while_engine_down(engine: Engine, on_progress: OnProgress, work:
             return result
 
 
-@attrs.frozen
-class _Restarted:
+class _Restarted(Struct, frozen=True):
     """The container was restarted from outside swarmtui."""
 
     finished_at: str  # when its previous run ended

@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.agent.containers.discovery import NamedEndpoint, starts_with_names
@@ -36,8 +36,7 @@ PEER_LIMIT_S = 10.0  # how long to wait for the container whose network this tas
 PEER_POLL_S = 1.0
 
 
-@attrs.frozen
-class Peer:
+class Peer(Struct, frozen=True):
     """A container whose network namespace this task joins. It gets a new namespace each time it starts."""
 
     service: str
@@ -54,8 +53,7 @@ class Peer:
                     return
 
 
-@attrs.frozen
-class Networking:
+class Networking(Struct, frozen=True):
     """A container's network settings. `mode` is the engine's NetworkMode; `endpoints` is keyed by network name.
 
     `named` has those of the endpoints on which the service's names follow the task's health.

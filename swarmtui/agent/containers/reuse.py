@@ -12,6 +12,7 @@ import shutil
 from pathlib import Path
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.agent.containers.hidden_state import hidden_directories_exist
 from swarmtui.agent.containers.naming import rename_container
@@ -30,14 +31,12 @@ LINKS_NAME = "containers"  # in the node's directory
 _SHARED_NAMESPACES = ("NetworkMode", "PidMode", "IpcMode")
 
 
-@attrs.frozen
-class ReusedContainer:
+class ReusedContainer(Struct, frozen=True):
     id: str
     started_at: str  # the container's last start; until it restarts, its exit code is the previous task's
 
 
-@attrs.define
-class _StartedTask:
+class _StartedTask(Struct):
     plan: ContainerPlan
     settings: object
     stopped: str = ""  # the container's ID, set once it has stopped

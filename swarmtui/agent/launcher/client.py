@@ -15,8 +15,8 @@ import subprocess
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-import attrs
 import trio
+from msgspec import Struct, field
 
 from swarmtui.agent.launcher.bundle import launcher_program
 from swarmtui.agent.launcher.cgroups import Limits
@@ -50,8 +50,7 @@ class LauncherRefused(Exception):
         self.step, self.number = step, number
 
 
-@attrs.frozen
-class ProcessExit:
+class ProcessExit(Struct, frozen=True):
     """How a task ended. `status` is the exit code of its main process, or minus the signal that killed it.
 
     `reason` says why the launcher killed the task, or which processes it could not kill. `lost` means that the launcher
@@ -65,8 +64,7 @@ class ProcessExit:
     exceeded_limit: str = ""
 
 
-@attrs.frozen
-class ProcessContext:
+class ProcessContext(Struct, frozen=True):
     """A running task's environment (as NAME=value) and working directory, as raw bytes."""
 
     environment: tuple[bytes, ...]
@@ -382,7 +380,6 @@ class LauncherLink:
         return pending.frame
 
 
-@attrs.define(eq=False)
-class _PendingRequest:
-    event: trio.Event = attrs.field(factory=trio.Event)
+class _PendingRequest(Struct, eq=False):
+    event: trio.Event = field(default_factory=trio.Event)
     frame: Frame | None = None

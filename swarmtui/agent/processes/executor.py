@@ -8,8 +8,8 @@ import signal as signals
 from collections.abc import Mapping
 from pathlib import Path
 
-import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.agent.launcher.cgroups import CPU, MEMORY, PIDS, Limits
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
@@ -96,8 +96,7 @@ def _task_limits(task: Task) -> Limits:
     return {resource: amount for resource, amount in amounts.items() if amount > 0}
 
 
-@attrs.frozen
-class StopSettings:
+class StopSettings(Struct, frozen=True):
     signal: int
     grace_s: float
 

@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.other_user import account_variables, can_switch_user, chown_volumes, find_account, run_as
@@ -43,8 +44,7 @@ CREDENTIALS_NAME = "cluster"  # subdirectory of a task's private directory; see 
 SHELL = "/bin/sh"
 
 
-@attrs.frozen
-class TaskEnvironment:
+class TaskEnvironment(Struct, frozen=True):
     """What all tasks of a node share: the cluster, the node, their directories, and the environment of `up`."""
 
     manifest: Manifest

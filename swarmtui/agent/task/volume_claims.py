@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import IO
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.agent.task.sweep import find_marked, kill_marked_blocking
 from swarmtui.datadir.files import PRIVATE_DIRECTORY
@@ -38,8 +39,7 @@ CLAIMS_NAME = "claims"  # in the node's directory
 _PATH_WITH_SLOT = r"/\S*(?:\{\{[^}]*\.Task\.Slot|SWARMTUI_SLOT\b)"
 
 
-@attrs.frozen
-class WritableVolume:
+class WritableVolume(Struct, frozen=True):
     """A volume that a task can write to. `key` identifies it, and `name` is for messages.
 
     `per_slot` means that each slot has its own volume, or its own path in the volume.
@@ -73,8 +73,7 @@ class Claim:
     volumes: tuple[str, ...]
 
 
-@attrs.frozen
-class Conflict:
+class Conflict(Struct, frozen=True):
     holder: Claim
     volume: WritableVolume
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-import attrs
 import trio
+from msgspec import Struct, field
 from msgspec.structs import replace
 
 from swarmtui.client.errors import NotReached, Refused
@@ -34,12 +34,11 @@ HANDLER_FAILED_RULE = "fault"  # the handler crashed or its response was too lar
 NOT_ACCEPTED = Outcome(Fate.REFUSED, rule=NO_LEADER, reason="timed out before the leader accepted the write; try again")
 
 
-@attrs.define(eq=False)
-class _Search:
+class _Search(Struct, eq=False):
     """One search for the leader, shared by all concurrent writers."""
 
-    done: trio.Event = attrs.field(factory=trio.Event)
-    reachable_counts: dict[str, int] = attrs.field(factory=dict)
+    done: trio.Event = field(default_factory=trio.Event)
+    reachable_counts: dict[str, int] = field(default_factory=dict)
 
 
 class LeaderFinder:

@@ -13,8 +13,8 @@ from __future__ import annotations
 import math
 from contextlib import suppress
 
-import attrs
 import trio
+from msgspec import Struct, field
 
 from swarmtui.client.errors import ClientError
 from swarmtui.client.routing.connections import Connections
@@ -30,8 +30,7 @@ ATTESTATION_TIMEOUT_S = 0.03  # counted from the arrival of the values; an attes
 SKIP_S = 1.0  # how long to avoid a manager that lagged or failed
 
 
-@attrs.define(eq=False)
-class _Manager:
+class _Manager(Struct, eq=False):
     id: str
     link: Link
     overdue: trio.Event | None = None  # is set when the manager finally responds to a request that timed out
@@ -47,10 +46,9 @@ class _Manager:
         self.skip_until = trio.current_time() + SKIP_S
 
 
-@attrs.define(eq=False)
-class _AttestationRequest:
+class _AttestationRequest(Struct, eq=False):
     manager: _Manager
-    finished: trio.Event = attrs.field(factory=trio.Event)
+    finished: trio.Event = field(default_factory=trio.Event)
     attestation: Attestation | None = None
 
     async def run(self, call: Attest) -> None:

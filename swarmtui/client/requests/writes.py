@@ -16,6 +16,7 @@ from collections.abc import Iterator, Sequence
 
 import attrs
 import trio
+from msgspec import Struct, field
 
 from swarmtui.client.errors import ClientError, Conflict, NoLeader, NoQuorum, Refused, Unknown
 from swarmtui.client.requests.coalescing import Coalescer
@@ -74,8 +75,7 @@ class Session:
             self.lowest += 1
 
 
-@attrs.define(eq=False)
-class _Write:
+class _Write(Struct, eq=False):
     """One transaction and the state of its delivery."""
 
     transaction: Transaction | OnePut
@@ -83,7 +83,7 @@ class _Write:
     session: Session
     serial: int = 0
     encoded: bytes = b""
-    finished: trio.Event = attrs.field(factory=trio.Event)
+    finished: trio.Event = field(default_factory=trio.Event)
     is_abandoned: bool = False  # the caller was cancelled
     outcome: Outcome | ClientError | None = None  # an error if the write could not be sent at all
     last_unknown: Outcome | None = None  # the outcome of the last attempt that may have been applied

@@ -9,8 +9,8 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 
-import attrs
 import trio
+from msgspec import Struct, field
 
 from swarmtui.client.errors import ClientError, NotReached, Refused, Unknown
 from swarmtui.wire.calls import Answer, Call
@@ -29,11 +29,10 @@ READS: tuple[type, ...] = (GetStatus, ListRecords, GetKey, GetKeys, Attest, LogR
 """The calls that change nothing and are therefore safe to retry."""
 
 
-@attrs.define(eq=False)
-class _PendingDial:
+class _PendingDial(Struct, eq=False):
     """A dial in progress. `error` is set if it failed."""
 
-    done: trio.Event = attrs.field(factory=trio.Event)
+    done: trio.Event = field(default_factory=trio.Event)
     error: ClientError | None = None
 
 

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import partial
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.client.changes import change_service
 from swarmtui.commands.deploy.apply_secrets import store_values
@@ -103,8 +104,7 @@ class Change:
         return f"{'started' if only_starts else 'updated'} {self.wanted.name}"
 
 
-@attrs.frozen
-class Changes:
+class Changes(Struct, frozen=True):
     """The differences between a file and the cluster. `orphans` are the services that were deleted from the file."""
 
     write: tuple[Change, ...] = ()

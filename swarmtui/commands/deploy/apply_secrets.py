@@ -11,7 +11,7 @@ from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -28,8 +28,7 @@ if TYPE_CHECKING:
     from swarmtui.objects.records import Config, Secret
 
 
-@attrs.define
-class BoundServices:
+class BoundServices(Struct):
     """The services whose secrets and configs are all available, and the errors for the rest."""
 
     services: dict[str, ServiceSpec]

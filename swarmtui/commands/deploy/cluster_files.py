@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.selection.variables import EnvFiles, read_dot_env
@@ -45,8 +46,7 @@ class Choice:
     piped: Mapping[Path, str] = {}  # the text from stdin, keyed by its placeholder path
 
 
-@attrs.frozen
-class ProjectTexts:
+class ProjectTexts(Struct, frozen=True):
     """The texts and variables that a project is parsed from.
 
     `notes` are warnings about `.env`. `read` collects the other files as they are read: env files, and the targets of

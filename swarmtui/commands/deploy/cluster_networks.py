@@ -12,6 +12,7 @@ from contextlib import suppress
 
 import attrs
 import msgspec
+from msgspec import Struct
 
 from swarmtui.client.elections import read_consistent
 from swarmtui.commands.framework.command import Context
@@ -26,8 +27,7 @@ from swarmtui.objects.stacks import prefix_of, stack_of
 KEY_PREFIX = "swarmtui/networks/"
 
 
-@attrs.frozen
-class Network:
+class Network(Struct, frozen=True):
     """A network, whose name is also its ID. `spec` has the name that `stack` uses for it.
 
     `is_stored` marks one that `network create` made.

@@ -11,6 +11,7 @@ import shlex
 from contextlib import suppress
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.commands.deploy.project import LoadedProject, describe_files, load_project, short_path
 from swarmtui.commands.framework.command import Context
@@ -32,7 +33,7 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
         return project
     kept, defaults = describe_files(selection.files, start), describe_files(selection.defaults, start)
     difference = f"this cluster keeps the files of an earlier up, {kept}, instead of the default, {defaults}"
-    cluster, usual = context.machine.manifest(project.directory), attrs.evolve(selection, files=selection.defaults)
+    cluster, usual = context.machine.manifest(project.directory), replace(selection, files=selection.defaults)
     if defaults_are_another_project(context, selection, cluster) and stated_name(context, usual):
         delete = f"swarmtui -p {cluster.name} down --volumes"
         way_back = f"that has another project name; to switch, first delete this cluster's data: {delete}"

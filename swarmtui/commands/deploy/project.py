@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.client.discovery import DEFAULT_NAME, check_trusted, describe_copy
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, to_command_error
@@ -124,7 +125,7 @@ def _project_options(context: Context, options: UpOptions) -> ProjectOptions:
     """Return the project options. Options after the command name override options before it."""
     before = context.place.project
     files, name = options.file or before.files, options.project_name or before.name
-    return attrs.evolve(before, files=files, name=name, env_files=options.env_file or before.env_files)
+    return replace(before, files=files, name=name, env_files=options.env_file or before.env_files)
 
 
 def _require_utf8_path(base: Path) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.commands.docker_swarm.dispatch import add_docker_flags
 from swarmtui.commands.docker_swarm.reader import read_view, swarm_status
@@ -31,6 +32,6 @@ async def show(context: Context, arguments: Arguments) -> None:
         services = tuple(service_status(service, own, down) for service, own, _ in standings)
         status = attrs.evolve(view.status, services=services, tasks=task_counts(view.tasks, down))
         diagnosed = diagnose_services(standings, None, context.wall())
-        troubles = [attrs.evolve(one, see=add_docker_flags(one.see, status.name)) for one in diagnosed]
+        troubles = [replace(one, see=add_docker_flags(one.see, status.name)) for one in diagnosed]
         values, text = status_json(status, troubles), format_status(status, troubles=troubles, is_local=False)
     context.out.show(Document({**values, "term": None}, text))

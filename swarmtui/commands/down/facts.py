@@ -6,6 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, holds_cluster, uncertain_origin_message
 from swarmtui.client.errors import NoCluster
@@ -26,8 +27,7 @@ from swarmtui.project.file_text import is_yaml
 from swarmtui.project.stated_name import compose_name
 
 
-@attrs.frozen
-class Found:
+class Found(Struct, frozen=True):
     """What `down` acts on. `directory` is its `.swarmtui/`, which exists only for a cluster, a copy or a remainder."""
 
     target: Target

@@ -10,6 +10,7 @@ from __future__ import annotations
 import enum
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.commands.framework.refusal import Reason, Refusal
 from swarmtui.commands.selection.identity import Identity, Intent, identity_refusal
@@ -24,8 +25,7 @@ class Target(enum.Enum):
     ABANDONED = enum.auto()  # what a cluster left whose project directory is gone
 
 
-@attrs.frozen(kw_only=True)
-class Volume:
+class Volume(Struct, frozen=True, kw_only=True):
     """A volume that exists, in an engine or as a directory in `.swarmtui/volumes/`."""
 
     name: str
@@ -71,8 +71,7 @@ def why_kept(volume: Volume, rules: Rules) -> Kept | None:
     return None if is_used or rules.is_full_reset else Kept.UNUSED
 
 
-@attrs.frozen(kw_only=True)
-class DownOptions:
+class DownOptions(Struct, frozen=True, kw_only=True):
     volumes: bool = False
     remove_orphans: bool = False
     timeout_s: float | None = None

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Output
@@ -62,8 +63,7 @@ class Completes(enum.StrEnum):
     FILE = "file"
 
 
-@attrs.frozen(kw_only=True)
-class Parameter(Generic[T]):
+class Parameter(Struct, Generic[T], frozen=True, kw_only=True):
     """An option, or a positional parameter if it has no `flags`. A `rest` parameter takes all arguments after `--`.
 
     `reader` parses an argument, or raises ValueError with a message that describes the valid values.
@@ -153,8 +153,7 @@ class UndeclaredArgument(LookupError):
     """A command read a parameter that it does not declare. This is a bug, such as a misspelt name."""
 
 
-@attrs.frozen
-class Arguments:
+class Arguments(Struct, frozen=True):
     """The parsed values of a command's parameters, by name.
 
     An omitted option is None or its default, so that `update` changes only the fields that the user specified.
@@ -214,16 +213,14 @@ class Arguments:
 DUMB_TERMINALS = ("dumb", "unknown")  # values of TERM for terminals without cursor movement
 
 
-@attrs.frozen
-class DockerTarget:
+class DockerTarget(Struct, frozen=True):
     """The options `--docker CONTEXT` and `--write`."""
 
     context: str
     may_write: bool = False
 
 
-@attrs.frozen
-class ProjectOptions:
+class ProjectOptions(Struct, frozen=True):
     """The options that select a project: -f, -p, --project-directory, --env-file and --profile."""
 
     files: tuple[str, ...] = ()
@@ -311,8 +308,7 @@ Run = Callable[[Context, Arguments], Awaitable[None]]
 QuorumEffect = Callable[["View", Arguments], "Effect"]
 
 
-@attrs.frozen(kw_only=True)
-class Command:
+class Command(Struct, frozen=True, kw_only=True):
     """The definition of a command, with a `name` such as ("service", "ls").
 
     `undo` tells the user how to revert the command. `interrupted` is printed after Ctrl-C if the work continues in the

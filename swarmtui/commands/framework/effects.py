@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.client.targets import LIVE_MANAGER_STATES, Names
 from swarmtui.health.partitions import complete_sides, largest_side_size, voters_on_side
@@ -38,8 +39,7 @@ class View(Names):
     cuts: frozenset[frozenset[str]] = frozenset()  # pairs of node names whose link is cut
 
 
-@attrs.frozen
-class Voters:
+class Voters(Struct, frozen=True):
     """Manager counts: reachable `before` and `after` a command, in total (`voters`), and `needed` for a write."""
 
     before: int

@@ -9,20 +9,19 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 
 import attrs
+from msgspec import Struct, field
 
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.util.errors import ErrorWithAdvice
 
 
-@attrs.frozen
-class Column:
+class Column(Struct, frozen=True):
     heading: str
     field: str
     shrinks: bool = False  # may be truncated on a narrow screen
 
 
-@attrs.frozen
-class Row:
+class Row(Struct, frozen=True):
     """One row of a listing. `cells` overrides, by field, the text that a table shows for a value."""
 
     values: Mapping[str, Any]
@@ -37,8 +36,7 @@ class Row:
         return "" if value is None else str(value)
 
 
-@attrs.frozen
-class Listing:
+class Listing(Struct, frozen=True):
     """A table, which JSON prints as one object per row. `quiet` names the only field that `-q` prints."""
 
     columns: tuple[Column, ...]
@@ -47,8 +45,7 @@ class Listing:
     live: bool = False  # replaces the previous listing on a terminal
 
 
-@attrs.frozen
-class Document:
+class Document(Struct, frozen=True):
     """A single object with a representation for each output format.
 
     `text` is the human-readable form. A pipe gets the raw `data` instead, if there is any. JSON and templates use
@@ -65,16 +62,14 @@ class Document:
     escapable: bool = False  # TOML or YAML whose non-ASCII characters can safely be escaped
 
 
-@attrs.frozen
-class Inspection:
+class Inspection(Struct, frozen=True):
     """Objects in the Engine API's format, printed as a JSON array, through a template, or as the text `pretty`."""
 
     objects: Sequence[Mapping[str, Any]]
     pretty: str = ""
 
 
-@attrs.frozen
-class Line:
+class Line(Struct, frozen=True):
     """One line of a command's result, such as the name of a created object. JSON shows `{field: text}`."""
 
     text: str
@@ -100,8 +95,7 @@ class Failure:
         return cls(str(error), error.problem)
 
 
-@attrs.frozen
-class Progress:
+class Progress(Struct, frozen=True):
     """The progress of a waiting command. Each item replaces the previous one, and the last has `done` set."""
 
     title: str
@@ -114,8 +108,7 @@ class Progress:
     word: str = "ready"  # as in "2 of 3 ready"
 
 
-@attrs.frozen
-class ProgressLine:
+class ProgressLine(Struct, frozen=True):
     """The progress of one service or of the cluster. A `mark` of RUNNING means that this line is done."""
 
     name: str
@@ -124,8 +117,7 @@ class ProgressLine:
     detail: str = ""
 
 
-@attrs.frozen
-class ProjectProgress:
+class ProjectProgress(Struct, frozen=True):
     """The progress of `up` or `down`. Each item replaces the previous one, and the last has `done` set."""
 
     title: str
@@ -142,9 +134,8 @@ class Output(Protocol):
     def show(self, item: Item) -> None: ...
 
 
-@attrs.define
-class Recorder:
-    items: list[Item] = attrs.field(factory=list)
+class Recorder(Struct):
+    items: list[Item] = field(default_factory=list)
 
     def show(self, item: Item) -> None:
         self.items.append(item)

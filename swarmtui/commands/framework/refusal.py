@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import enum
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 
@@ -23,8 +23,7 @@ class Reason(enum.Enum):
     STOPPING = enum.auto()  # this cluster, or the directory's earlier one, has not ended yet
 
 
-@attrs.frozen
-class Refusal:
+class Refusal(Struct, frozen=True):
     reason: Reason
     text: str
 

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.client.errors import NoLeader, NoQuorum, NotReached, Refused
 
@@ -29,8 +30,7 @@ class RequestState(enum.StrEnum):
     UNKNOWN = "unknown"  # may have taken effect, or still may
 
 
-@attrs.define
-class Request:
+class Request(Struct):
     text: str
     key: str
     state: RequestState = RequestState.PENDING

@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 
 import attrs
 import trio
+from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Arguments, Context, option
 from swarmtui.commands.framework.output import Document
@@ -84,7 +85,7 @@ class LinePrinter:
             self._previewed.pop(key, None)
         shade = self._shades.setdefault(source.task.service_id, len(self._shades))
         shown = _make_document(source, line, whole, self._request, is_partial=is_partial)
-        self._context.out.show(attrs.evolve(shown, shade=shade))
+        self._context.out.show(replace(shown, shade=shade))
 
     async def preview_unfinished_lines(self) -> None:
         """Periodically show unfinished lines, such as prompts. Each is printed again in full when it ends."""
@@ -95,13 +96,13 @@ class LinePrinter:
                 if self._unfinished.get(key) is before[key] and (new := line.text[self._previewed.get(key, 0) :]):
                     self._previewed[key] = len(line.text)
                     shown = _make_document(source, line, attrs.evolve(line, text=f"{new}…", raw=b""), self._request)
-                    self._context.out.show(attrs.evolve(shown, value={}, shade=self._shades[source.task.service_id]))
+                    self._context.out.show(replace(shown, value={}, shade=self._shades[source.task.service_id]))
 
     def finish(self) -> None:
         """Print the lines that were never finished."""
         for source, line in self._unfinished.values():
             known = _make_document(source, line, line, self._request)
-            self._context.out.show(attrs.evolve(known, value={}))  # JSON and templates already got its parts
+            self._context.out.show(replace(known, value={}))  # JSON and templates already got its parts
         self._unfinished.clear()
 
 

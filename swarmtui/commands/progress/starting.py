@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-import attrs
+from msgspec.structs import replace
 
 from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProgress
 from swarmtui.health.convergence import Convergence
@@ -26,11 +26,11 @@ class UpProgress:
         self._services: tuple[ProgressLine, ...] = ()
 
     def show_cluster_starting(self, why: str) -> None:
-        self._cluster = attrs.evolve(self._cluster, mark=SlotMark.MOVING, state="starting", detail=why)
+        self._cluster = replace(self._cluster, mark=SlotMark.MOVING, state="starting", detail=why)
         self._show()
 
     def update(self, nodes: ProgressLine, services: Iterable[ProgressLine]) -> None:
-        self._cluster = attrs.evolve(nodes, name=self._cluster.name)
+        self._cluster = replace(nodes, name=self._cluster.name)
         self._services = tuple(sorted(services, key=lambda line: line.name))
         self._show()
 

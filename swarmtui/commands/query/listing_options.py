@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import TypeVar
 
-import attrs
+from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Arguments, Context, flag, option
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
@@ -64,7 +64,7 @@ def _crash_loops_by_slot(service: Service, tasks: Sequence[Task], now: float) ->
         return {}
     slots = {task.id: task.name for task in tasks}
     exits = sorted((end for end in list_exits(service, tasks) if end.at >= loop.since), key=lambda end: end.at)
-    return {slots[end.task_id]: attrs.evolve(loop, why=end.why).text(now) for end in exits}
+    return {slots[end.task_id]: replace(loop, why=end.why).text(now) for end in exits}
 
 
 def look_up_all(words: Iterable[str], find: Callable[[str], T]) -> tuple[list[T], list[str]]:

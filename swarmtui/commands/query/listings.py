@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.client.targets import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.docker_text import format_ports, short_id, time_ago
@@ -56,8 +56,7 @@ TASK_COLUMNS = (
 )
 
 
-@attrs.frozen
-class RowFormat:
+class RowFormat(Struct, frozen=True):
     """The settings for formatting rows: the current time, whether to truncate IDs, and whether the state is stale."""
 
     now: float

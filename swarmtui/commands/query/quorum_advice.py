@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import SomeFailed, TryLater
@@ -63,8 +63,7 @@ async def recovery_advice(cluster: Cluster) -> str:
     return states.recovery_text if states is not None else ""
 
 
-@attrs.frozen
-class _VoterStates:
+class _VoterStates(Struct, frozen=True):
     """The state of the voters while there is no quorum. The `lost` ones can never rejoin as the same member."""
 
     needed: int

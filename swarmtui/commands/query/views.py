@@ -8,8 +8,8 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.client.elections import read_consistent
 from swarmtui.commands.framework.command import Arguments, Context
@@ -30,8 +30,7 @@ if TYPE_CHECKING:
 HOST_TIMEOUT_S = 0.3
 
 
-@attrs.frozen
-class Tables:
+class Tables(Struct, frozen=True):
     """The records of some store tables, all read at the same log index."""
 
     index: int

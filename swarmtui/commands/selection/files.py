@@ -13,7 +13,7 @@ import stat
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.selection.links import entered_path
@@ -35,8 +35,7 @@ COMPOSE_FILE, SEPARATOR = "COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR"
 NO_PROJECT = f"no {CLUSTER_FILE_NAME}, Compose file or Procfile in this directory or its parents"
 
 
-@attrs.frozen
-class FoundFiles:
+class FoundFiles(Struct, frozen=True):
     """The files found by a search, before their owners are checked. `is_listed` is true if COMPOSE_FILE named them."""
 
     paths: tuple[Path, ...]

@@ -14,6 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.client.discovery import cluster_option
 from swarmtui.commands.framework.command import Arguments, Command, Context
@@ -114,7 +115,7 @@ def defaults_are_another_project(context: Context, selection: Selection, cluster
     """Whether the cluster keeps other files than the default ones, which Compose would read under another name."""
     if selection.defaults in ((), selection.files):
         return False
-    stated = stated_name(context, attrs.evolve(selection, files=selection.defaults), cluster)
+    stated = stated_name(context, replace(selection, files=selection.defaults), cluster)
     if stated is None and stated_name(context, selection, cluster) is not None:
         stated = StatedName(selection.base.name, "the directory")
     return stated is not None and not stated.is_name_of(cluster, selection.base.name)
@@ -126,9 +127,9 @@ def files_in_compose(context: Context, selection: Selection, cluster: Manifest) 
         return selection
     if is_yaml(cluster.cluster_file) and context.place.environment.get(COMPOSE_FILE):
         with suppress(CommandFailed):  # a stale variable must not make the cluster unusable
-            return attrs.evolve(select(context, Scope.FILES), is_named=True)
+            return replace(select(context, Scope.FILES), is_named=True)
     has_new_override = selection.files and selection.defaults[: len(selection.files)] == selection.files
-    return attrs.evolve(selection, files=selection.defaults) if has_new_override else selection
+    return replace(selection, files=selection.defaults) if has_new_override else selection
 
 
 def stated_name(context: Context, selection: Selection, cluster: Manifest | None = None) -> StatedName | None:

@@ -18,7 +18,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.client import discovery
 from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, no_cluster_yet_message
@@ -41,8 +41,7 @@ class ProjectNotStarted(NoCluster):
     """The selected project has no cluster: it was never started, or its data was deleted."""
 
 
-@attrs.frozen
-class Selection:
+class Selection(Struct, frozen=True):
     """The cluster and files that a command acts on. Only the scopes FILES and PROJECT select files."""
 
     directory: Path  # the cluster's `.swarmtui/`; may not exist yet in the scopes FILES and PROJECT

@@ -9,7 +9,7 @@ import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.parsing.env_file import read_env_file
@@ -21,8 +21,7 @@ ENV_FILES, DISABLE_ENV_FILE = "COMPOSE_ENV_FILES", "COMPOSE_DISABLE_ENV_FILE"
 _TRUE, _FALSE = ("1", "t", "true"), ("", "0", "f", "false")
 
 
-@attrs.frozen
-class EnvFiles:
+class EnvFiles(Struct, frozen=True):
     """The env files of a command. `names` are the arguments of --env-file, relative to `start`."""
 
     names: Sequence[str]

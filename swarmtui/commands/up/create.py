@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.agent.task.programs import find_changed_programs
 from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
@@ -28,8 +29,7 @@ from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.manifest import Manifest
 
 
-@attrs.frozen
-class Deployment:
+class Deployment(Struct, frozen=True):
     """Everything that the remaining steps of `up` need."""
 
     options: UpOptions

@@ -11,6 +11,7 @@ from __future__ import annotations
 import enum
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.commands.framework.refusal import Reason, Refusal
 from swarmtui.commands.options.up import UpOptions
@@ -56,8 +57,7 @@ class DataFacts:
     missing: tuple[str, ...] = ()  # an error for each declared volume or network that cannot be used
 
 
-@attrs.frozen(kw_only=True)
-class UpFacts:
+class UpFacts(Struct, frozen=True, kw_only=True):
     data: DataFacts
     source: Source
     has_containers: bool = False
@@ -89,8 +89,7 @@ class Apply(enum.Enum):
     REPORT_STOPPED_SERVICES = enum.auto()
 
 
-@attrs.frozen
-class UpPlan:
+class UpPlan(Struct, frozen=True):
     """The steps, in order."""
 
     provides_images: bool  # builds and pulls come first, so that a failed one creates nothing

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import attrs
+from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Command
 from swarmtui.commands.verbs import power, service
@@ -10,7 +10,7 @@ from swarmtui.commands.verbs import power, service
 ALIASES = {"service scale": "scale", "resume": "unpause"}
 
 COMMANDS: tuple[Command, ...] = tuple(
-    attrs.evolve(one, name=(ALIASES[one.words],), summary=f"Alias for {one.words}", examples=(), in_console=False)
+    replace(one, name=(ALIASES[one.words],), summary=f"Alias for {one.words}", examples=(), in_console=False)
     for one in (*service.COMMANDS, *power.COMMANDS)
     if one.words in ALIASES
 )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.commands.deploy.project import read_project
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Parameter, Risk, Run, flag, option
@@ -95,7 +96,7 @@ COMMANDS: tuple[Command, ...] = (
         flag("--pull", "Pull newer base images", name="pull_base"),
         flag("--push", "Push the images afterwards"),
         option("--ssh", "SSH agent or key for the build", metavar="ID[=PATH]", repeated=True),
-        attrs.evolve(INCLUDE_DEPS, flags=("--with-dependencies",)),
+        replace(INCLUDE_DEPS, flags=("--with-dependencies",)),
         QUIET,
     ),
     _image_command(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.client.changes import change_spec
 from swarmtui.commands.framework.command import YES, Arguments, Command, Completes, Context, Risk, flag, positional
@@ -218,7 +219,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("node", "ps"),
         summary="List the tasks on one or more nodes (default: all)",
-        parameters=(FILTER, QUIET, NO_TRUNC, NO_RESOLVE, CONSISTENT, attrs.evolve(NODES, required=False)),
+        parameters=(FILTER, QUIET, NO_TRUNC, NO_RESOLVE, CONSISTENT, replace(NODES, required=False)),
         run=run_ps,
         on_docker=run_ps,
         brief=True,

@@ -11,8 +11,8 @@ from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import partial
 
-import attrs
 import trio
+from msgspec.structs import replace
 
 from swarmtui.client.power import carry_out
 from swarmtui.client.power_plan import RestartTask, Revive, Start, Stop, plan_power, why_no_task_runs
@@ -64,7 +64,7 @@ VIEW_TIMEOUT_S = 1.0  # timeout for checking whether a node name is also a servi
 _START_ACTIONS = ("start", "restart")
 
 TARGETS = positional("targets", repeated=True, completes=Completes.TARGET, metavar="TARGET")
-_ANY_TARGETS = attrs.evolve(TARGETS, required=False)
+_ANY_TARGETS = replace(TARGETS, required=False)
 _PARAMETERS_WITH_OPTIONAL_TARGETS: Mapping[str, tuple[Parameter, ...]] = {
     "stop": (TIMEOUT, _ANY_TARGETS),
     "start": (flag("--wait", "Ignored; start always waits"), _ANY_TARGETS),

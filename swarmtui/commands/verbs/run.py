@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.commands.deploy.apply_secrets import read_task_files
 from swarmtui.commands.framework.command import (
@@ -169,7 +170,7 @@ COMMANDS: tuple[Command, ...] = (
         ),
         parameters=(
             # Drop -p (project name), because in Compose's `run` it means --publish.
-            *(attrs.evolve(one, flags=tuple(word for word in one.flags if word != "-p")) for one in FILE_OPTIONS),
+            *(replace(one, flags=tuple(word for word in one.flags if word != "-p")) for one in FILE_OPTIONS),
             VARIABLES,
             *COMMAND_OPTIONS,
             *OVERRIDES,

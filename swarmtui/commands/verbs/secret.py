@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 
-import attrs
+from msgspec.structs import replace
 
 from swarmtui.client.errors import Refused
 from swarmtui.client.secrets import find_value
@@ -161,7 +161,7 @@ def _make_commands(kind: str) -> tuple[Command, ...]:
             name=(kind, "create"),
             summary=f"Create a {kind} from a file or standard input",
             parameters=(
-                attrs.evolve(LABEL, help=f"Set a {kind} label"),
+                replace(LABEL, help=f"Set a {kind} label"),
                 positional("name", reader=check_secret_or_config_name),
                 FILE,
             ),

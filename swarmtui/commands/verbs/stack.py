@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-import attrs
+from msgspec.structs import replace
 
 from swarmtui.commands.deploy.stack_removal import empty_stack_error, remove_stacks, stack_services
 from swarmtui.commands.framework.command import (
@@ -136,9 +136,7 @@ COMMANDS: tuple[Command, ...] = (
             FILES,
             PROFILE,
             flag("--prune", "Remove services that are no longer in the file"),
-            attrs.evolve(
-                flag("-d --detach", "Return immediately; --detach=false waits for the services"), default=True
-            ),
+            replace(flag("-d --detach", "Return immediately; --detach=false waits for the services"), default=True),
             flag("-q --quiet", "Suppress progress output"),
             flag("--dry-run", "With --docker: show what would change, and change nothing"),
             flag("--with-registry-auth", "Ignored; nodes always use your registry logins"),
@@ -150,7 +148,7 @@ COMMANDS: tuple[Command, ...] = (
             ),
             DEPLOY_TIMEOUT,
             YES,
-            attrs.evolve(STACK, required=False),
+            replace(STACK, required=False),
         ),
         run=run_deploy,
         on_docker=run_docker_deploy,
@@ -196,7 +194,7 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(
             flag("-d --detach", "Do not wait for the tasks to stop"),
             YES,
-            attrs.evolve(STACK, name="stacks", repeated=True),
+            replace(STACK, name="stacks", repeated=True),
         ),
         run=run_rm,
         on_docker=run_docker_rm,

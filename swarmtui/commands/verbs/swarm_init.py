@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 
 import attrs
 import trio
+from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Needs, Risk, flag, option
 from swarmtui.commands.framework.docker_text import counted
@@ -188,7 +189,7 @@ async def _survey_running_manager(cluster: Cluster, survey: Survey, members: Map
         lines: LogLines = await cluster.ask(survey.name, LogRange(report.last, report.last))
     except ExpectedError:
         return survey
-    return attrs.evolve(
+    return replace(
         survey,
         last_index=report.last,
         last_term=lines.lines[-1].term if lines.lines else report.term,

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S, silent_tasks
 from swarmtui.client.status import ClusterStatus, NodeStatus
@@ -65,8 +66,7 @@ PROGRAM_FINDS_PORT_TAKEN = "already in use"  # how the system, and so a program'
 _Exits = Mapping[str, Mapping[str, float]]  # service name -> task ID -> time of the exit
 
 
-@attrs.frozen
-class HealthOutcome:
+class HealthOutcome(Struct, frozen=True):
     """The nodes and services that cannot become healthy, each with a suggested fix."""
 
     lost_nodes: tuple[str, ...] = ()
@@ -77,8 +77,7 @@ class HealthOutcome:
         return (*map(Failure, self.lost_nodes), *(Failure(str(one), one.text) for one in self.troubles))
 
 
-@attrs.frozen
-class _ServiceState:
+class _ServiceState(Struct, frozen=True):
     service: Service
     tasks: Sequence[Task]
     convergence: Convergence

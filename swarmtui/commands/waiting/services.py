@@ -9,8 +9,8 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-import attrs
 import trio
+from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -87,7 +87,7 @@ async def wait_for_service(
         waits = next(filter(None, (why_not_running(task, known) for task in own)), "")
         progress = _build_progress(service, standing, done, wait.has_converged, tables.stale, waits)
         if done and standing.running and not quiet and await _must_complete(context, service):
-            progress = attrs.evolve(progress, text=f"{service.name} is running, and has not completed yet")
+            progress = replace(progress, text=f"{service.name} is running, and has not completed yet")
         if not quiet:
             context.out.show(progress)
         if done:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import attrs
+from msgspec.structs import replace
 
 from swarmtui.console.drawing.ink import Span, shorten
 from swarmtui.console.model.faults import fault_glyph
@@ -42,4 +42,4 @@ def health_badge(picture: Picture, *, any_node_responds: bool = True) -> Span:
     glyph, ink = (
         (fault_glyph(picture.faults[0]), "warn-fill") if headline.cause is Cause.FAULT else CAUSE_LOOKS[headline.cause]
     )
-    return f" {glyph} {attrs.evolve(headline, subject=shorten(headline.subject, SERVICE_NAME_MAX))} ", ink
+    return f" {glyph} {replace(headline, subject=shorten(headline.subject, SERVICE_NAME_MAX))} ", ink

@@ -16,8 +16,8 @@ from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import Any, Protocol
 
-import attrs
 import trio
+from msgspec import Struct, field
 
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.forking.early_nodes import EarlyNodes, start_interpreter
@@ -74,8 +74,7 @@ class ProcessHandle:
 # -------------------------------------------------------------------------------------------------- fresh interpreters
 
 
-@attrs.frozen
-class FreshProcess:
+class FreshProcess(Struct, frozen=True):
     """A node process that runs in a new interpreter."""
 
     process: subprocess.Popen[bytes]
@@ -110,13 +109,12 @@ class ForkServerGone(OSError):
     """The fork server has exited or does not respond."""
 
 
-@attrs.define(eq=False)
-class ForkedProcess:
+class ForkedProcess(Struct, eq=False):
     pid: int
     pipe: trio.abc.SendStream
     handle: ProcessHandle  # detects the exit even if the fork server is gone
     allow_reap: Callable[[int], Awaitable[None]]
-    exit_reported: trio.Event = attrs.field(factory=trio.Event)
+    exit_reported: trio.Event = field(default_factory=trio.Event)
     status: int | None = None
 
     async def wait(self) -> int | None:

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from ipaddress import ip_address
 
 import attrs
+from msgspec import Struct
 
 from swarmtui.host.network.containers import Container
 from swarmtui.host.network.task_index import TaskIndex
@@ -22,15 +23,13 @@ from swarmtui.platforms.processes import pids
 from swarmtui.wire.host_calls import Bypass
 
 
-@attrs.frozen
-class DirectConnection:
+class DirectConnection(Struct, frozen=True):
     caller: Place
     target: Place
     bypass: Bypass
 
 
-@attrs.frozen
-class Survey:
+class Survey(Struct, frozen=True):
     """The result of one socket scan: direct connections, tasks that listen, and tasks that this user cannot inspect."""
 
     direct: tuple[DirectConnection, ...] = ()

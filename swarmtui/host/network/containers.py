@@ -9,6 +9,7 @@ from typing import Any
 
 import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, NODE, SLOT, TASK, slot_key
@@ -22,8 +23,7 @@ class ContainersUnknown(Exception):
     """An engine failed to list its containers."""
 
 
-@attrs.frozen
-class Address:
+class Address(Struct, frozen=True):
     """An IPv4 or IPv6 address on the network with this ID."""
 
     network: str

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import permutations
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.host.network.references import refers_to
 from swarmtui.host.port_targets import is_forwarded
@@ -30,8 +30,7 @@ NAMES_MAX = 6  # the most names that one message lists
 _OUTSIDE_SERVICE = Service(id=OUTSIDE, spec=ServiceSpec(OUTSIDE))  # they connect like a process that has no ports
 
 
-@attrs.frozen
-class Coverage:
+class Coverage(Struct, frozen=True):
     """Tells which traffic a fault can affect, given the services and the stacks that use `host.bridge`."""
 
     services: Mapping[str, Service]

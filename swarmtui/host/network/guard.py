@@ -16,6 +16,7 @@ from pathlib import Path
 
 import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.agent.launcher.task_labels import label_belongs_to, read_label
 from swarmtui.agent.launcher.trees import read_mark
@@ -53,8 +54,7 @@ class Process:
     container_id: str = ""
 
 
-@attrs.frozen
-class BridgePeer:
+class BridgePeer(Struct, frozen=True):
     """A container that connects through a bridge."""
 
     address: str

@@ -14,8 +14,8 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 
-import attrs
 import trio
+from msgspec import Struct, field
 
 from swarmtui.objects.traffic import Conditions, Delay
 from swarmtui.platforms.silence import may_have_ignored_data, set_packets_ignored
@@ -28,8 +28,7 @@ BROKEN = (trio.BrokenResourceError, trio.ClosedResourceError, OSError)
 UNAFFECTED = Conditions()
 
 
-@attrs.frozen
-class _Chunk:
+class _Chunk(Struct, frozen=True):
     data: bytes  # empty for the end-of-file
     read_at: float
     jitter: float  # a random factor from -1 to 1, which scales the configured jitter
@@ -38,13 +37,12 @@ class _Chunk:
         return self.read_at + (delay.delay_ms + self.jitter * delay.jitter_ms) / 1000
 
 
-@attrs.define
-class _Direction:
+class _Direction(Struct):
     """One direction of a relay. A chunk stays in `queue` until it is completely sent."""
 
     source: trio.SocketStream
     target: trio.SocketStream
-    queue: deque[_Chunk] = attrs.field(factory=deque)
+    queue: deque[_Chunk] = field(default_factory=deque)
     queued_bytes: int = 0
 
 

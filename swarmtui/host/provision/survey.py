@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import enum
 
-import attrs
+from msgspec import Struct
 
 
 class Condition(enum.StrEnum):
@@ -21,8 +21,7 @@ class Condition(enum.StrEnum):
     OUT = "out"  # removed from the cluster
 
 
-@attrs.frozen(kw_only=True)
-class Survey:
+class Survey(Struct, frozen=True, kw_only=True):
     """A summary of one manager's data; numbers are 0 if it is unreadable. `voters` and `outgoing` are member IDs."""
 
     name: str

@@ -6,7 +6,7 @@ import posixpath
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-import attrs
+from msgspec import Struct, field
 
 from swarmtui.parsing.located import Located
 from swarmtui.parsing.merging import as_table
@@ -56,8 +56,7 @@ BUILD_FLAGS: Mapping[str, tuple[Callable[[Any], list[str]], str]] = {
 BUILDX_EXTRAS = {"--allow", "--cache-to", "--no-cache-filter", "--provenance", "--sbom"}
 
 
-@attrs.frozen
-class BuildFlag:
+class BuildFlag(Struct, frozen=True):
     """A flag of `docker build`. `path` is relative to the project and is appended to `value`."""
 
     name: str
@@ -69,14 +68,13 @@ class BuildFlag:
         return f"{self.name}={self.value}{path}"
 
 
-@attrs.define
-class References:
+class References(Struct):
     """Resolves the secrets and services that a build refers to, and collects what the build depends on."""
 
     root: Located
     default_image: Callable[[str], str]
-    variables: dict[str, str] = attrs.field(factory=dict)
-    services: list[str] = attrs.field(factory=list)
+    variables: dict[str, str] = field(default_factory=dict)
+    services: list[str] = field(default_factory=list)
 
     def find(self, kind: str, name: str) -> Located:
         if (declared := self.root.get(f"{kind}s")) and (found := declared.get(name)):

@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import Any
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.objects.compose_containers import COMPOSE_LABEL, NAME_LABEL
 from swarmtui.objects.states import Runtime
@@ -36,8 +36,7 @@ _CONTAINER_KEYS = ("image", "build", "runtime")
 _COMMANDS = ("command", "entrypoint")
 
 
-@attrs.frozen
-class ProjectServices:
+class ProjectServices(Struct, frozen=True):
     """The active services (`table`), the names of the `inactive` ones, and the images to build first."""
 
     table: Located | None = None

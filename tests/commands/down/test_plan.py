@@ -5,8 +5,8 @@ from __future__ import annotations
 import itertools
 from pathlib import Path
 
-import attrs
 import pytest
+from msgspec.structs import replace
 
 from swarmtui.commands.down.plan import DownFacts, DownOptions, Rules, Step, Target, Volume, plan_down, why_kept
 from swarmtui.commands.framework.refusal import Reason, Refusal
@@ -36,7 +36,7 @@ def identities() -> list[Identity]:
 def test_a_volume_is_deleted_only_if_it_is_ours_unprotected_and_used(kind: str) -> None:
     protections = ("none", "by its key", "by its name", "earlier", "unreadable files")
     for owner, protection, used_as, is_reset in itertools.product(Owner, protections, (*USED.values(), None), BOTH):
-        volume = attrs.evolve(KINDS[kind], owner=owner, is_recorded_as_protected=protection == "earlier")
+        volume = replace(KINDS[kind], owner=owner, is_recorded_as_protected=protection == "earlier")
         protected = {"by its key": {"data"}, "by its name": {volume.name}}.get(protection, {"other"})
         rules = Rules(
             is_full_reset=is_reset,
@@ -52,7 +52,7 @@ def test_a_volume_is_deleted_only_if_it_is_ours_unprotected_and_used(kind: str) 
 
 def test_down_refuses_exactly_if_a_rule_forbids_it_and_deletes_only_with_volumes() -> None:
     rules = Rules(container_volumes=frozenset({"data"}))
-    in_use = [attrs.evolve(KINDS["named"], key=key, outside_user="backup") for key in ("data", "unused")]
+    in_use = [replace(KINDS["named"], key=key, outside_user="backup") for key in ("data", "unused")]
     options = [
         DownOptions(volumes=a, remove_orphans=b, rmi=c) for a, b, c in itertools.product(BOTH, BOTH, ("", "all"))
     ]

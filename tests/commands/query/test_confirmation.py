@@ -10,8 +10,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
-import attrs
 import pytest
+from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import YES, Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
@@ -56,7 +56,7 @@ async def run_confirmed(line: str, cluster: FakeCluster, user: User, **changes: 
     assert parsed.command is not None
     out = Recorder()
     context = Context(out=out, place=Place(None, cluster.directory, {}), machine=None, found=cluster, confirm=user)  # type: ignore[arg-type] # no command here needs the machine
-    await confirm_and_run(context, attrs.evolve(parsed.command, **changes), parsed.arguments)
+    await confirm_and_run(context, replace(parsed.command, **changes), parsed.arguments)
     return out
 
 

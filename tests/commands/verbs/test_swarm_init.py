@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 
 import attrs
 import pytest
+from msgspec.structs import replace
 
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Note, Recorder
@@ -90,7 +91,7 @@ def test_an_impossible_recovery_is_refused_with_the_reason(surveys: list[Survey]
 
 
 def older(number: int, last: int = 10) -> Survey:
-    return attrs.evolve(one(number, last=last), condition=Condition.OLDER, text="a copy was put back")
+    return replace(one(number, last=last), condition=Condition.OLDER, text="a copy was put back")
 
 
 def test_a_manager_restored_from_a_copy_does_not_count_towards_a_quorum() -> None:
@@ -183,7 +184,7 @@ async def test_managers_that_were_promoted_again_can_come_back_too(
 ) -> None:
     """A manager that was promoted again has a new member ID, while a running manager reports node IDs."""
     n1, *lost = machine.surveys
-    back = [attrs.evolve(one, id=f"{one.id}.1", condition=Condition.INTACT, text="") for one in lost]
+    back = [replace(one, id=f"{one.id}.1", condition=Condition.INTACT, text="") for one in lost]
     machine.surveys = (n1, *back)
     with pytest.raises(
         CommandFailed, match=r"3 of 3 managers are recoverable \(n1 is running, n2 can be started, n3 can be"

@@ -9,8 +9,8 @@ import math
 from collections.abc import Iterable
 from contextlib import aclosing, suppress
 
-import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.host.network.between_containers.peers import Sender
@@ -24,8 +24,7 @@ from swarmtui.util.threads import run_in_thread
 POLL_INTERVAL_S = 0.02
 
 
-@attrs.define
-class _Watched:
+class _Watched(Struct):
     """A container that is cut off from another. `pid` is 0 if this machine cannot see its process."""
 
     sender: Sender

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from contextlib import aclosing
 
-import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.engine.api import Engine
 from swarmtui.engine.delayed_peers import DELAY_IMAGE, DelayHelper, open_delay_helper
@@ -15,8 +15,7 @@ from swarmtui.host.network.between_containers.seen import SeenConnections
 from swarmtui.objects.traffic import TrafficRule
 
 
-@attrs.define
-class _Running:
+class _Running(Struct):
     sender: Sender
     helper: DelayHelper
     scope: trio.CancelScope

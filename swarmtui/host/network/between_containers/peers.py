@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-import attrs
+from msgspec import Struct
 
 from swarmtui.host.network.containers import Container
 from swarmtui.objects.traffic import Delay, Place, TrafficRule
 
 
-@attrs.frozen
-class Sender:
+class Sender(Struct, frozen=True):
     """A running container. `place` is None if it belongs to no task. `peers` has the tasks on its networks, by IP."""
 
     container: Container

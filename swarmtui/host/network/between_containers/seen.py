@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import math
 
-import attrs
 import trio
+from msgspec import Struct
 
 from swarmtui.host.network.between_containers.peers import Sender
 from swarmtui.objects.traffic import Place, TrafficRule
@@ -13,14 +13,12 @@ from swarmtui.objects.traffic import Place, TrafficRule
 CONNECTIONS_MAX = 100_000  # counting stops here
 
 
-@attrs.frozen
-class Count:
+class Count(Struct, frozen=True):
     connections: int = 0
     idle: int = 0  # those among them that had nothing to send
 
 
-@attrs.frozen
-class _Seen:
+class _Seen(Struct, frozen=True):
     one: Place
     other: Place
     at: float  # on trio's clock
