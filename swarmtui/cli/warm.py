@@ -11,10 +11,11 @@ import os
 import select
 import signal
 import socket
-from importlib import import_module
 from pathlib import Path
 from typing import NamedTuple
 
+import swarmtui.cli.run_command  # a command imports these two only when it runs
+import swarmtui.client.cluster  # noqa: F401
 from swarmtui.cli.handover import GO
 from swarmtui.cli.warm_fork import run_command_and_exit
 from swarmtui.commands.registry import REGISTRY
@@ -27,21 +28,8 @@ from swarmtui.util.local_sockets import is_peer_same_user
 from swarmtui.wire import codec
 from swarmtui.wire.certificates import NotCertified, preload_credentials
 
-LAZY_IMPORTS = (
-    "encodings.idna",
-    "swarmtui.cli.run_command",
-    "swarmtui.client.cluster",
-    "swarmtui.commands.query.quorum_advice",
-    "swarmtui.commands.selection.identity",
-    "swarmtui.parsing.toml",
-    "swarmtui.parsing.yaml",
-)
-"""Modules that commands import only when they run."""
-
 
 def preload_for_forks(directory: Path) -> None:
-    for name in LAZY_IMPORTS:
-        import_module(name)
     for _ in REGISTRY.values():
         pass  # the registry imports each command's module on first access
     converter.get_structure_hook(Manifest)

@@ -48,6 +48,7 @@ from swarmtui.console.terminal.textual_internals import rebind, wait_until_mount
 from swarmtui.console.theme_switcher import ThemeSwitcher
 from swarmtui.console.theming import VARIABLE_DEFAULTS
 from swarmtui.console.view import View
+from swarmtui.interpreter.grammar import UsageProblem, split_line
 from swarmtui.objects.manifest import Manifest
 
 PAINT_INTERVAL_S = 0.1
@@ -371,8 +372,6 @@ class ConsoleApp(ShareableApp):
         self._input_line.handle_message(message)
 
     def on_command_line_entered(self, message: CommandLine.Entered) -> None:
-        from swarmtui.interpreter.grammar import UsageProblem, split_line
-
         if message.sign == SEARCH:
             self._text_keys.handle_input(message.text)
             return

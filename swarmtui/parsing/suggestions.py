@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 from collections.abc import Callable, Iterable
 from functools import partial
 
@@ -11,8 +12,6 @@ LOOSELY_SIMILAR = 0.5  # for very short names, such as n9 and n1
 
 def did_you_mean(word: str, names: Iterable[str], show: Callable[[str], str] = str, cutoff: float = SIMILAR) -> str:
     """Return a hint such as `did you mean replicas?`, or "" if no name is close. `show` formats the name."""
-    import difflib  # only needed for errors
-
     names = list(names)
     # Try anagrams first, because difflib ranks two swapped letters below a missing letter.
     swapped = [name for name in names if sorted(name) == sorted(word)]

@@ -8,6 +8,7 @@ from __future__ import annotations
 import _socket
 import errno
 import os
+import resource
 import sys
 
 
@@ -36,8 +37,6 @@ def open_process(pid: int) -> int:
 def get_process_limit(pid: int, limit: int) -> tuple[int, int]:
     """Like `resource.getrlimit`, for another process."""
     if sys.platform == "linux":
-        import resource
-
         return resource.prlimit(pid, limit)
     raise _unsupported_error()
 

@@ -18,7 +18,6 @@ import os
 import ssl
 from collections.abc import Mapping
 from contextlib import suppress
-from datetime import datetime
 from pathlib import Path
 from typing import Any
 
@@ -30,7 +29,6 @@ from swarmtui.wire.roles import PeerRole
 NO_CHECK_TIME = 0x200000  # OpenSSL's X509_V_FLAG_NO_CHECK_TIME, which the ssl module does not export
 KEY_EXCHANGE = "prime256v1"  # the certificates' curve; the system's default curve can be ten times slower
 READ_ATTEMPTS_MAX = 5  # attempts to read a certificate file that is being replaced
-MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 
 HOST_ID = "host"
 """The node ID in the host's certificate, although the host is not a node."""
@@ -219,12 +217,6 @@ def read_identity(certificate: Path) -> Identity:
     return parse_identity(reader.getpeercert())
 
 
-def _parse_date(date: str) -> float:
-    """Parse a date like `Jan  5 09:34:43 2018 GMT`. `ssl.cert_time_to_seconds` takes 8 ms on its first call."""
-    month, day, time, year, _ = date.split()
-    return datetime.fromisoformat(f"{year}-{MONTHS.index(month) + 1:02}-{day:0>2}T{time}Z").timestamp()
-
-
 def parse_identity(peer_certificate: Mapping[str, Any] | None) -> Identity:
     """Return the identity in a certificate as returned by `getpeercert`. Raises NotCertified."""
     if not peer_certificate:
@@ -240,7 +232,7 @@ def parse_identity(peer_certificate: Mapping[str, Any] | None) -> Identity:
         values.append(fields[key][0])
     cluster, role, node_id = values
     ends = peer_certificate.get("notAfter")
-    until = math.inf if ends is None else _parse_date(ends)
+    until = math.inf if ends is None else ssl.cert_time_to_seconds(ends)
     return _identity(cluster, role, node_id, fields.get("pseudonym", [""])[0], until)
 
 

@@ -13,10 +13,12 @@ output instead.
 from __future__ import annotations
 
 import contextlib
+import fcntl
 import os
 import select
 import socket
 import struct
+import termios
 import time
 
 from swarmtui.agent.launcher import frames
@@ -220,8 +222,5 @@ class Attachments:
 
 def set_terminal_size(terminal: int, rows: int, columns: int) -> None:
     """Set a terminal's window size. Does nothing if the descriptor is not a terminal."""
-    import fcntl
-    import termios
-
     with contextlib.suppress(OSError, struct.error):
         fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
