@@ -27,7 +27,19 @@ from tests.container_engine import OwnEngine, own_engine, why_unavailable
 
 pytest_plugins = ["tests.required", "tests.docker_swarm.fake_engine", "tests.docker_swarm.real_swarm"]
 
-WAITING = ("sequences", "machines", "promises", "host", "console", "agent", "commands", "cli", "cluster", "client")
+WAITING = (
+    "compose",
+    "sequences",
+    "machines",
+    "promises",
+    "host",
+    "console",
+    "agent",
+    "commands",
+    "cli",
+    "cluster",
+    "client",
+)
 COMPUTING = ("sim", "manager", "fuzz", "store", "objects")
 YOUNG_OBJECTS_MAX = 50_000  # with Python's default of 700, garbage collection takes a tenth of the time
 

@@ -75,7 +75,7 @@ def adviser(cluster: RealCluster) -> Adviser:
     return Adviser(cluster)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_the_advice_for_a_lost_manager_and_a_lost_majority_works(adviser: Adviser) -> None:
     adviser.lose("n2")
     adviser.follow(
@@ -102,7 +102,7 @@ def test_the_advice_for_a_lost_manager_and_a_lost_majority_works(adviser: Advise
     adviser.assert_up_succeeds()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_the_advice_for_managers_replaced_by_older_copies_works(adviser: Adviser) -> None:
     """Restores an old copy of one manager's directory, and then of a majority."""
     cluster = adviser.cluster
@@ -144,7 +144,7 @@ def test_the_advice_for_killed_paused_or_partitioned_managers_works(adviser: Adv
         adviser.assert_up_succeeds()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_refused_commands_suggest_one_that_works(adviser: Adviser) -> None:
     output_of, follow, run = adviser.output_of, adviser.follow, adviser.cluster.run
     follow(output_of("node", "rm", "n3"), "swarmtui node demote n3")
@@ -171,7 +171,7 @@ def test_the_advice_for_a_taken_port_works(adviser: Adviser) -> None:
         adviser.assert_up_succeeds()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_the_advice_for_a_damaged_log_or_node_json_works(adviser: Adviser) -> None:
     def flip(path: Path) -> None:
         data = bytearray(path.read_bytes())

@@ -74,7 +74,7 @@ services:
     assert engine.docker("network", "ls", "--quiet", "--filter", "label=swarmtui.cluster").stdout == b""
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_an_unreachable_engine_is_reported_and_tasks_start_when_it_returns(
     project: RealCluster, engine: OwnEngine
 ) -> None:
@@ -89,7 +89,7 @@ def test_an_unreachable_engine_is_reported_and_tasks_start_when_it_returns(
     assert "1 task" in project.run("up", "-d").stdout
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_an_image_is_built_when_missing_and_rebuilt_with_build(project: RealCluster, engine: OwnEngine) -> None:
     (project.directory / "Dockerfile").write_text(f'FROM {IMAGE}\nCOPY word /word\nCMD ["cat", "/word"]\n')
     (project.directory / ".dockerignore").write_text("*\n!word\n")
@@ -150,7 +150,7 @@ def test_containers_reach_processes_by_name_and_their_volumes_go_with_the_cluste
     assert (project.directory / "word").exists()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_running_container_resolves_a_process_service_added_later(project: RealCluster, engine: OwnEngine) -> None:
     port = free_port()
     compose(project, {"old": box(user="12")})
@@ -168,7 +168,7 @@ def test_a_running_container_resolves_a_process_service_added_later(project: Rea
     assert not row["NetIO"].startswith(("0B", "--"))
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_run_needs_no_cluster_and_leaves_no_container_even_when_killed(project: RealCluster, engine: OwnEngine) -> None:
     (project.directory / "Dockerfile").write_text(f"FROM {IMAGE}\n")
     compose(project, {"tool": {"build": ".", "environment": {"A": "1", "B": "1"}}, "lost": {"image": "nosuch:1"}})
@@ -183,7 +183,7 @@ def test_run_needs_no_cluster_and_leaves_no_container_even_when_killed(project: 
     assert not project.data.exists()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 @pytest.mark.parametrize("key", ["tty", "stdin_open"])
 def test_attach_sends_input_to_a_container_and_returns_its_exit_code(project: RealCluster, key: str) -> None:
     compose(project, {"asks": box("read word; test -t 0; echo got $$word $$?; exit 5", **{key: True})})
@@ -195,7 +195,7 @@ def test_attach_sends_input_to_a_container_and_returns_its_exit_code(project: Re
     wait_for("its log", lambda: said in project.run("logs", "asks").stdout)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_volumes_outlive_a_killed_host_and_an_unreachable_engine(project: RealCluster, engine: OwnEngine) -> None:
     compose(project, {"db": box("echo run >> /data/runs; exec sleep 300", volumes=["data:/data"])})
     project.run("up", "-d")
@@ -212,7 +212,7 @@ def test_volumes_outlive_a_killed_host_and_an_unreachable_engine(project: RealCl
     assert "_data (8 B)" in project.run("down", "--volumes").stderr
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_an_engine_with_a_full_disk_says_so_and_the_next_up_succeeds(project: RealCluster, engine: OwnEngine) -> None:
     """A small tmpfs replaces the engine's container directory."""
     compose(project, {"db": box()})
@@ -228,7 +228,7 @@ def test_an_engine_with_a_full_disk_says_so_and_the_next_up_succeeds(project: Re
     assert len(engine.names()) == 1
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_container_name_resolves_and_a_changed_path_restarts_no_container(project: RealCluster) -> None:
     compose(project, {"db": box("httpd -f -h /etc", container_name="pg", hostname="one")})
     project.run("up", "-d")
@@ -238,7 +238,7 @@ def test_container_name_resolves_and_a_changed_path_restarts_no_container(projec
     assert "restarted" not in project.run("up", "-d").stdout
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_watch_copies_files_into_a_container_and_rebuilds_it(project: RealCluster, engine: OwnEngine) -> None:
     source, dockerfile = project.directory / "src", project.directory / "Dockerfile"
     rules = [
@@ -274,7 +274,7 @@ def test_watch_copies_files_into_a_container_and_rebuilds_it(project: RealCluste
             watch.terminate()
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_containers_are_drained_and_rebalanced_and_up_restarts_drained_tasks(project: RealCluster) -> None:
     port, both = free_port(), free_port()
     (project.directory / "Dockerfile").write_text(
@@ -296,7 +296,7 @@ def test_containers_are_drained_and_rebalanced_and_up_restarts_drained_tasks(pro
     project.wait_running("web", 2)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_bad_version_of_containers_is_rolled_back(project: RealCluster, engine: OwnEngine) -> None:
     deploy = {"replicas": 2, "update_config": {"order": "start-first", "failure_action": "rollback"}}
     compose(project, {"web": box('test -z "$$BAD" && exec sleep 1000', restart="always", deploy=deploy)})

@@ -96,7 +96,7 @@ def lock_keys(cluster: RealCluster) -> list[str]:
     return [row["key"] for row in cluster.run("kv", "ls", "locks/deploy", "--format", "json").json]
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_holder_that_cannot_renew_its_lease_stops_its_command(cluster: RealCluster):
     cluster.up(managers=3)
     holder = Holder(cluster, "holder")

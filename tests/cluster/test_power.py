@@ -29,7 +29,7 @@ def test_after_a_power_cut_the_same_cluster_is_back_with_every_acknowledged_writ
     cluster.wait_running("web", 4)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_a_manager_whose_directory_is_gone_is_refused_and_the_others_start(cluster: RealCluster):
     cluster.up(managers=3)
     cluster.run("kv", "put", "kept", "yes")

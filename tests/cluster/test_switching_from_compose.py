@@ -131,7 +131,7 @@ def test_own_volumes_win_and_are_named_after_the_project_is_cloned_again(
     assert own in volumes(engine)
 
 
-@pytest.mark.soak
+@pytest.mark.slow
 def test_composes_volume_is_found_if_the_engine_starts_after_up(project: RealCluster, engine: OwnEngine) -> None:
     (project.directory / ".env").write_text("COMPOSE_PROJECT_NAME=late\n")
     docker_compose(project, "run --rm -T db touch /data/row")

@@ -24,6 +24,7 @@ HISTORIES = (
     *("same", "renamed", "moved to another disk", "copied", "copied, original renamed", "copied, original moved"),
     *("linked directory", "linked file", "nested", "included", "cleaned", "cloned again", "second checkout"),
 )
+SLOW_SEEDS = 4 * len(HISTORIES)  # the other seeds are in the soak tier
 NAMINGS = ("directory", "option", "variable", "file")
 EDITS = ("none", "none", "external", "external in an override", "service removed")
 MOUNTS = {"db": ("data", "fixed", "bind"), "search": ("index",)}
@@ -201,7 +202,7 @@ def test_in_the_ordinary_case_both_delete_the_projects_volume(tmp_path: Path, en
 
 @pytest.mark.parametrize(
     "seed",
-    [pytest.param(seed, marks=pytest.mark.slow if seed < len(HISTORIES) else pytest.mark.soak) for seed in range(130)],
+    [pytest.param(seed, marks=pytest.mark.slow if seed < SLOW_SEEDS else pytest.mark.soak) for seed in range(130)],
 )
 def test_swarmtui_keeps_what_compose_keeps_and_separates_what_it_separates(
     tmp_path: Path, engine: OwnEngine, seed: int
