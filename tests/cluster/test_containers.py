@@ -23,6 +23,7 @@ def page(port: int) -> str:
         return text.strip()
 
 
+@pytest.mark.slow
 def test_containers_and_processes_come_up_together_and_leave_nothing(project: RealCluster, engine: OwnEngine) -> None:
     port = free_port()
     (project.directory / "word").write_text("hello")

@@ -38,6 +38,7 @@ def inputs(target: Target) -> st.SearchStrategy[bytes]:
     return noise if not good else st.one_of(changed(good), changed(good), noise)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("target", TARGETS.values(), ids=lambda target: target.name)
 @pytest.mark.parametrize("examples", [EXAMPLES // 4, pytest.param(EXAMPLES, marks=pytest.mark.soak)])
 def test_a_target_handles_random_and_mutated_input(target, examples):

@@ -28,6 +28,7 @@ st.register_type_strategy(bytes, st.binary(max_size=8))
 UNIONS = {AnyRecord, Operation, ServiceMode, DispatchMessage}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "cls", [AnyRecord, Operation, ServiceMode, DispatchMessage, Transaction, Result, NodeBirth], ids=codec._type_name
 )
@@ -212,6 +213,7 @@ def test_random_bytes_decode_or_raise_malformed_object(noise: bytes) -> None:
             continue
 
 
+@pytest.mark.slow
 @given(stored(Transaction), st.data())
 def test_corrupted_data_decodes_or_raises_malformed_object(transaction: Transaction, data: st.DataObject) -> None:
     damaged = bytearray(codec.encode(transaction))

@@ -137,7 +137,7 @@ def test_failure_action_continue_replaces_every_task(cluster: MiniCluster) -> No
 
 
 @pytest.mark.parametrize(("ratio", "taken"), [(0.0, 1), (0.2, 1), (0.25, 2), (0.5, 3)])
-@pytest.mark.parametrize("leaders", [1, 9])
+@pytest.mark.parametrize("leaders", [1, pytest.param(9, marks=pytest.mark.slow)])
 def test_an_update_pauses_above_the_failure_ratio_across_leader_changes(ratio: float, taken: int, leaders: int) -> None:
     """Each slot counts once, even though the history limit is below the number of attempts."""
     cluster = MiniCluster(3, task_history_limit=1)
