@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
-
 import pytest
 import trio
 import trio.testing
@@ -13,6 +11,7 @@ from swarmtui.client.key_changes import ChangeReader, KeyChange
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
 from tests.client.conftest import FakeSwarm, until
+from tests.deleting import delete_while_in_use
 
 Changes = list[KeyChange]
 
@@ -126,7 +125,7 @@ async def test_all_streams_raise_no_cluster_when_the_cluster_is_deleted(world, c
             for changes in (cluster.kv.watch(), cluster.watch_records("node"), cluster.events()):
                 nursery.start_soon(follow, changes)
             await until(lambda: watched(world))
-            shutil.rmtree(world.directory)  # first, or a stream could find the cluster merely stopped
+            delete_while_in_use(world.directory)  # first, or a stream could find the cluster merely stopped
             for node in world.nodes.values():
                 await node.die()
 

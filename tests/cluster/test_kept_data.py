@@ -15,6 +15,7 @@ from tests.cluster.conftest import RealCluster, ended
 from tests.cluster.test_containers import box, compose, start_command
 from tests.cluster.test_volumes import volumes
 from tests.container_engine import IMAGE, OwnEngine
+from tests.deleting import delete_while_in_use
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -134,7 +135,7 @@ def test_a_project_takes_its_volumes_back_after_git_clean(project: RealCluster, 
         project.run("down")
     elif state == "killed":
         project.kill_everything()
-    shutil.rmtree(project.data)
+    delete_while_in_use(project.data)
 
     assert f"this directory's earlier cluster: {state}_data" in project.run("up", "-d").stderr
     saved = [] if state == "killed" else ["saved"]

@@ -16,6 +16,7 @@ import psutil
 import pytest
 
 from tests.cluster.conftest import RealCluster
+from tests.deleting import delete_while_in_use
 from tests.host.helpers import alive
 from tests.tiers import slow
 from tests.waiting import wait_for
@@ -72,7 +73,7 @@ def test_the_warm_process_runs_commands_and_exits_with_the_cluster(
     elif end == "host killed":
         os.kill(cluster.host_pid(), signal.SIGKILL)
     else:
-        shutil.rmtree(cluster.data)
+        delete_while_in_use(cluster.data)
     wait_for("the end of the warm process", lambda: not alive(warm.pid) and not socket.exists())
     if end == "down":
         assert list(socket.parent.iterdir()) == []

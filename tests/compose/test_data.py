@@ -7,7 +7,6 @@ swarmtui must keep all data that Compose keeps, and must not reach data that Com
 from __future__ import annotations
 
 import random
-import shutil
 import subprocess
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,6 +16,7 @@ import pytest
 from tests.cluster.conftest import RealCluster, ended
 from tests.compose.runner import COMMAND_LIMIT_S, Project, why_no_compose
 from tests.container_engine import IMAGE, OwnEngine
+from tests.deleting import delete_while_in_use
 
 pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_no_compose()), reason=why_no_compose())]
 
@@ -132,7 +132,7 @@ class World:
                 subprocess.run(["cp", "-a", home, other], check=True)
                 (archive := self.root / "archive").mkdir()
                 if self.case.history == "moved to another disk":
-                    shutil.rmtree(home)
+                    delete_while_in_use(home)
                 elif self.case.history != "copied":
                     home.rename((archive if "moved" in self.case.history else self.root) / f"{self.prefix}old")
                 return other
@@ -146,12 +146,12 @@ class World:
             case "included":
                 return home / f"{self.prefix}mail"
             case "cleaned":
-                shutil.rmtree(home / ".swarmtui", ignore_errors=True)
+                delete_while_in_use(home / ".swarmtui")
             case "nested" | "second checkout" | "cloned again":
                 places = {"nested": home / other.name, "second checkout": self.root / "b" / home.name}
                 if self.case.history == "cloned again":
                     (home / "bind").rename(self.root / "saved")
-                    shutil.rmtree(home)
+                    delete_while_in_use(home)
                 self.write_file(directory := places.get(self.case.history, home))
                 return directory
         return home

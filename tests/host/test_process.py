@@ -18,6 +18,7 @@ from swarmtui.datadir.host_info import HostInfo, running_host, write_info
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.host.leftovers import read_processes
 from swarmtui.wire.host_calls import CutLinks, PowerNode, SetLink, ShutDown
+from tests.deleting import delete_while_in_use
 from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, fresh_host_command, marked
 from tests.tiers import linux_only
 from tests.waiting import until
@@ -127,7 +128,7 @@ async def test_host_and_nodes_killed_together_leave_tasks_that_the_next_up_sweep
 async def test_the_host_exits_when_its_directory_is_deleted(machine: Machine) -> None:
     info = await machine.up()
     pids = [node.pid for node in (await machine.report()).nodes]
-    shutil.rmtree(machine.layout.directory)
+    delete_while_in_use(machine.layout.directory)
     await until(lambda: not alive(info.pid), "the host has ended")
     await until(lambda: not any(alive(pid) for pid in pids), "so have its nodes")
 
