@@ -337,6 +337,7 @@ def test_lower_limits_of_the_cluster_matter_only_where_a_command_could_reach_the
         assert run("ask", "ps")[0] == code
 
 
+@pytest.mark.slow
 def test_the_warm_process_exits_with_its_cluster(
     run, warm: subprocess.Popen[bytes], environment: dict[str, str]
 ) -> None:

@@ -65,6 +65,7 @@ RUBBISH = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("what", sorted(RUBBISH))
 def test_invalid_data_at_any_port_is_refused_and_the_nodes_keep_running(guarded: RealCluster, what: str):
     pids = {node["name"]: node["pid"] for node in guarded.status()["nodes"]}

@@ -8,6 +8,7 @@ from tests.waiting import wait_for
 pytestmark = pytest.mark.cluster
 
 
+@pytest.mark.slow
 def test_a_manager_with_a_flipped_bit_is_refused_and_can_be_replaced(cluster: RealCluster):
     cluster.up(managers=3)
     cluster.run("kv", "put", "kept", "yes")

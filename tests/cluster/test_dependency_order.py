@@ -33,6 +33,7 @@ def lines(cluster: RealCluster, name: str) -> list[str]:
     return path.read_text().split() if path.exists() else []
 
 
+@pytest.mark.slow
 def test_services_start_after_what_they_depend_on_and_end_before_it(cluster: RealCluster) -> None:
     (cluster.directory / "cluster.toml").write_text(f"[cluster]\nmanagers = 1\n{FILE}")
     up = subprocess.Popen([*cluster.command, "up", "-d"], cwd=cluster.directory, env=cluster.environment)

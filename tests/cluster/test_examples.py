@@ -111,6 +111,7 @@ def greeting(cluster: RealCluster, port: int, files: dict[str, str]) -> str:
         return text
 
 
+@pytest.mark.slow
 def test_a_node_app_serves_after_the_first_up(cluster: RealCluster) -> None:
     need(("node",))
     web = free_port()

@@ -28,6 +28,7 @@ def explained(real: RealCluster, *words: str) -> str:
     return " ".join(real.run("explain", *words).stdout.split())
 
 
+@pytest.mark.slow
 def test_explain_shows_the_votes_the_replicas_and_the_schedulers_counts(cluster: RealCluster):
     cluster.up(FILE)
     cluster.ask(lambda client: client.services.create("web", command=["sleep", "3600"]))

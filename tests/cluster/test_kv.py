@@ -43,6 +43,7 @@ def test_large_values_are_listed_whole_or_left_out(cluster: RealCluster):
     assert cluster.run("kv", "ls", "-q", "big/").stdout.split() == list(values)
 
 
+@pytest.mark.slow
 def test_a_restarted_manager_catches_up_by_snapshot(cluster: RealCluster):
     cluster.up(
         '[cluster]\nname = "short"\nmanagers = 3\n[raft]\nsnapshot_every = 50\nkeep_entries = 10\n',

@@ -11,6 +11,7 @@ from tests.waiting import wait_for
 pytestmark = pytest.mark.cluster
 
 
+@pytest.mark.slow
 def test_a_task_over_its_memory_fails_as_in_docker(cluster: RealCluster):
     cluster.up(managers=1)
     limits = ("--limit-memory", "64m", "--limit-cpu", "1", "--limit-pids", "9", "--restart-condition", "none")

@@ -28,6 +28,7 @@ ports = ["{port}:auto"]
 """
 
 
+@pytest.mark.slow
 def test_a_stopped_service_frees_its_port_and_starts_again_after_down(cluster: RealCluster) -> None:
     """A developer stops a service to run it in a debugger on the same port."""
     port = free_port()
@@ -63,6 +64,7 @@ def test_attach_can_drive_a_debugger_at_a_breakpoint(cluster: RealCluster) -> No
     os.close(ours)
 
 
+@pytest.mark.slow
 def test_attach_shows_the_last_lines_and_detaches_from_a_program_without_a_terminal(cluster: RealCluster) -> None:
     (cluster.directory / "Procfile").write_text("ask: echo ready; printf 'name? '; read x; echo hello $x; cat\n")
     cluster.run("up", "-d")

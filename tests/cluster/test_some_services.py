@@ -38,6 +38,7 @@ def begun(cluster: RealCluster) -> list[str]:
     return names
 
 
+@pytest.mark.slow
 def test_run_starts_its_dependencies_and_stops_them_afterwards(cluster: RealCluster) -> None:
     write_project(cluster)
     assert cluster.run("run", "web", "sh", "-c", "cat begun; exit 3", expect=3).stdout == "db\nmigrate\n"

@@ -82,6 +82,7 @@ def test_a_failed_task_shows_its_exit_code_and_last_output(healed: RealCluster):
     healed.run("service", "rm", "sand")
 
 
+@pytest.mark.slow
 def test_a_service_that_fits_nowhere_says_why(healed: RealCluster):
     healed.run("service", "create", "-d", "--name", "picky", "--constraint", "node.labels.zone==moon", "--", "true")
     wait_for(

@@ -18,7 +18,6 @@ import pytest
 from tests.cluster.conftest import RealCluster
 from tests.deleting import delete_while_in_use
 from tests.host.helpers import alive
-from tests.tiers import slow
 from tests.waiting import wait_for
 
 pytestmark = [
@@ -59,7 +58,8 @@ def warm_after_command(cluster: RealCluster, fork_server: psutil.Process) -> psu
     )
 
 
-@pytest.mark.parametrize("end", ["down", *slow("host killed", "directory deleted")])
+@pytest.mark.slow
+@pytest.mark.parametrize("end", ["down", "host killed", "directory deleted"])
 def test_the_warm_process_runs_commands_and_exits_with_the_cluster(
     runtime: Path, cluster: RealCluster, end: str
 ) -> None:

@@ -31,6 +31,7 @@ acts = st.one_of(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(st.lists(st.tuples(acts, st.floats(0.01, 5.0), st.booleans()), max_size=12))
 def test_quorum_figures_are_consistent_after_any_faults(script) -> None:

@@ -257,6 +257,7 @@ def test_ctrl_z_gives_the_terminal_back_until_the_console_is_continued(live: Rea
     assert terminal.ends() == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
 def test_a_signal_leaves_the_terminal_clean(live: RealCluster, number: signal.Signals) -> None:
     terminal = Terminal(live)

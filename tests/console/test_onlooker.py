@@ -15,7 +15,6 @@ from swarmtui.raft.options import RaftOptions
 from swarmtui.sim.cluster import SimulatedCluster
 from swarmtui.sim.parameters import Parameters
 from tests.console.onlooker import Onlooker
-from tests.tiers import slow
 
 CALM_S = 60.0  # by then every service of a healed cluster has all its tasks
 FIRST = int(os.environ.get("SWARMTUI_ONLOOKER_SEED", "1"))
@@ -52,9 +51,8 @@ def parameters(seed: int) -> Parameters:
     )
 
 
-@pytest.mark.parametrize(
-    "seed", [FIRST, FIRST + 1, *slow(*range(FIRST + 2, FIRST + SEEDS)), BROKEN_CONNECTION, *slow(VOTER_REMOVED)]
-)
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [*range(FIRST, FIRST + SEEDS), BROKEN_CONNECTION, VOTER_REMOVED])
 def test_the_console_makes_no_false_claim_under_random_faults(seed: int) -> None:
     cluster = SimulatedCluster(seed, parameters(seed))
     onlooker = Onlooker(cluster, has_host=seed % 2 == 0, late_s=[0.005, 0.15][seed // 2 % 2])

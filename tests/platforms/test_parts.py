@@ -81,6 +81,7 @@ def test_macos_finds_a_listener_without_binding(server: socket.socket, monkeypat
     ports.check_before_bind(*address)
 
 
+@pytest.mark.slow
 def test_a_ports_holder_is_named_without_root(server: socket.socket, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(psutil, "net_connections", Mock(side_effect=psutil.AccessDenied))
     assert f"process {os.getpid()}," in port_holders.describe_port_holder(server.getsockname()[1])

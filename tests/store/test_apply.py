@@ -90,6 +90,7 @@ def replay(log: list[bytes]) -> Store:
     return store
 
 
+@pytest.mark.slow
 @given(logs)
 @settings(max_examples=200, deadline=None)
 def test_every_index_agrees_with_the_rows(log: list[bytes]) -> None:
@@ -113,6 +114,7 @@ def test_every_index_agrees_with_the_rows(log: list[bytes]) -> None:
     assert len(set(published)) == len(published)
 
 
+@pytest.mark.slow
 @given(logs)
 @settings(max_examples=200, deadline=None)
 def test_no_key_outlives_its_lease_and_the_index_of_leases_agrees(log: list[bytes]) -> None:

@@ -76,6 +76,7 @@ def test_long_transactions_and_entries_are_summed_up() -> None:
     assert describe(Transaction(())) == "nothing"
 
 
+@pytest.mark.slow
 @given(stored(Transaction))
 def test_any_transaction_has_one_printable_line(transaction: Transaction) -> None:
     line = describe(transaction)

@@ -262,6 +262,7 @@ async def test_a_container_is_restarted_after_its_engine_restarts(
     assert engine.names() == []
 
 
+@pytest.mark.slow
 async def test_a_task_waits_for_an_unreachable_engine(tmp_path: Path, engine: OwnEngine) -> None:
     progress = ProgressLog()
     await trio.to_thread.run_sync(engine.stop)
@@ -306,6 +307,7 @@ async def test_a_missing_executable_fails_the_task_and_removes_the_container(tmp
     assert engine.names() == []
 
 
+@pytest.mark.slow
 async def test_a_container_is_killed_when_its_launcher_dies(tmp_path: Path, engine: OwnEngine) -> None:
     async with executor(tmp_path, engine) as runner:
         workload = await runner.prepare(container("exec sleep 100"), {}, ignore_progress)
@@ -362,6 +364,7 @@ async def test_a_dying_node_removes_only_its_own_containers(tmp_path: Path, engi
     engine.docker("rm", "--force", "stranger")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("image", ["box:", "box:1 ", "böx"])
 async def test_an_invalid_image_name_rejects_the_task(tmp_path: Path, engine: OwnEngine, image: str) -> None:
     task = attrs.evolve(container(""), spec=TaskSpec(ContainerSpec(image=image), runtime=Runtime.CONTAINER))

@@ -30,7 +30,6 @@ from swarmtui.agent.launcher.shortage import RETRY_INTERVAL_S, SUSPECT_THREADS_M
 from swarmtui.util.descriptors import WANTED
 from tests.agent.helpers import ROOT, running_launcher
 from tests.agent.launcher.test_launcher import spawn
-from tests.tiers import slow
 
 pytestmark = pytest.mark.cluster
 
@@ -104,8 +103,9 @@ only_root = pytest.mark.skipif(
 )
 
 
+@pytest.mark.slow
 @only_root
-@pytest.mark.parametrize("what", ["processes", *slow("threads")])
+@pytest.mark.parametrize("what", ["processes", "threads"])
 def test_a_fork_bomb_is_killed_and_other_tasks_survive(what: str, own_directory: Path) -> None:
     process = subprocess.run(
         [*as_own_user(own_directory), sys.executable, "-c", NODE, str(ROOT), what],

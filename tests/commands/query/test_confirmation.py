@@ -168,6 +168,7 @@ def test_every_command_that_may_prompt_accepts_yes() -> None:
         assert (command.effect is not None) <= (YES in command.parameters), command.words
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "answer"),
     [
@@ -215,6 +216,7 @@ sys.exit(code)
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("answer", "code", "orders"), [(b"n\n", 1, b"[]"), (b"\x04", 1, b"[]"), (b"y\n", 0, b"['kill n1']")]
 )

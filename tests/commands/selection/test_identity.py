@@ -68,6 +68,7 @@ def contents(base: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in base.rglob("*") if path.is_file()}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("release", RELEASES)
 def test_a_command_changes_a_cluster_only_under_its_name(shell, shop, release, way):

@@ -266,6 +266,7 @@ def ended(service: Service) -> bool:
     return service.update_status is not None and service.update_status.state in OVER
 
 
+@pytest.mark.slow
 @bounded
 @given(
     seed=st.integers(0, 2**16),
