@@ -70,7 +70,7 @@ def without_duplicates(located: Located, path: KeyPath = ()) -> Located:
     """Keep only the last of equivalent list entries, as a merge does."""
     if isinstance(located.value, dict):
         return located.with_value({key: without_duplicates(item, (*path, key)) for key, item in located.value.items()})
-    if isinstance(located.value, list) and (identity := _find_by_path(_IDENTITIES, path)):
+    if isinstance(located.value, list) and (identity := find_by_path(_IDENTITIES, path)):
         return located.with_value(list({identity(item): item for item in located.value}.values()))
     return located
 
@@ -90,13 +90,13 @@ def as_table(located: Located, key: str) -> Located:
 
 
 def _merge(base: Located, later: Located, path: KeyPath) -> Located:
-    rule = _find_by_path(_RULES, path) or _merge_by_type
+    rule = find_by_path(_RULES, path) or _merge_by_type
     if base.value is None or rule is _replace:
         return later
     return base if later.value is None else rule(base, later, path)
 
 
-def _find_by_path(table: Mapping[str, T], path: KeyPath) -> T | None:
+def find_by_path(table: Mapping[str, T], path: KeyPath) -> T | None:
     """Return the table's entry whose pattern matches `path`. A `*` matches any one key."""
     for pattern, found in table.items():
         if pattern.count(".") + 1 == len(path) and all(map(_matches, pattern.split("."), path)):

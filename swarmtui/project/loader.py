@@ -27,6 +27,7 @@ from swarmtui.parsing.toml import read_located_toml
 from swarmtui.parsing.yaml import read_yaml
 from swarmtui.project.extends import ChainTooLong, Scope, resolve_extends
 from swarmtui.project.file_text import FileText, is_yaml
+from swarmtui.project.key_case import with_lowercase_keys
 from swarmtui.project.procfile import is_procfile, read_procfile
 
 FILES_MAX = 5000  # per project; a file counts each time it is included
@@ -104,8 +105,9 @@ class ProjectReader:
         if is_procfile(file.name):
             return [read_procfile(file.text, source)]
         if not is_yaml(file.name):
-            return [_mark_profiles_as_override(self._interpolate_tree(read_located_toml(file.text, source), ()))]
-        roots = read_yaml(file.text, source, self._unquoted)
+            root = with_lowercase_keys(read_located_toml(file.text, source), at_top=True)
+            return [_mark_profiles_as_override(self._interpolate_tree(root, ()))]
+        roots = [with_lowercase_keys(root) for root in read_yaml(file.text, source, self._unquoted)]
         if only_services:
             roots = [root.with_value({}).with_entries(services=root.get("services")) for root in roots]
         return [without_duplicates(self._to_cluster_file_layout(self._interpolate_tree(root, ()))) for root in roots]

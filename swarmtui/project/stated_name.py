@@ -19,7 +19,7 @@ from swarmtui.parsing.yaml import read_yaml
 from swarmtui.project.file_text import FileText, is_yaml
 
 NAME_OPTION, NAME_VARIABLE = "--project-name", "COMPOSE_PROJECT_NAME"
-_MAY_HAVE_NAME = re.compile(r"\bname\W*[:=]")
+_MAY_HAVE_NAME = re.compile(r"\bname\W*[:=]", re.IGNORECASE)
 
 
 class StatedName(Struct, frozen=True):
@@ -64,8 +64,7 @@ def _written_names(file: FileText) -> Iterator[str]:
         if is_yaml(file.name):
             names = [name.value for one in read_yaml(file.text, Source(file.name)) if (name := one.get("name"))]
         else:
-            from swarmtui.parsing.toml import read_toml
+            from swarmtui.parsing.toml import read_located_toml
 
-            cluster = read_toml(file.text).get("cluster")
-            names = [cluster.get("name")] if isinstance(cluster, dict) else []
+            names = [read_located_toml(file.text, Source(file.name)).lookup("cluster.name").value]
     yield from (name for name in reversed(names) if isinstance(name, str))
