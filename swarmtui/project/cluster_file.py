@@ -36,7 +36,7 @@ from swarmtui.project.compose.networks import with_networks
 from swarmtui.project.compose.ports import shared_port_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
 from swarmtui.project.compose.service import ReadFile, ServiceInputs, read_service
-from swarmtui.project.compose.volumes import protected_volumes
+from swarmtui.project.compose.volumes import check_declared_volumes, protected_volumes
 from swarmtui.project.file_text import FileText
 from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_relative_source_paths
@@ -152,17 +152,17 @@ def parse_project(
             root = root.with_entries(
                 cluster=(root.get("cluster") or root.with_value({})).with_entries(name=name_override)
             )
+        check_declared_volumes(root, problems)
         protected = protected_volumes(root)
         own_name = root.lookup("cluster.name").value
         services = normalize_services(
             root, own_name if isinstance(own_name, str) else image_prefix or name, profiles, named, reader, is_stack
         )
-        root = with_relative_source_paths(root).without("volumes").with_entries(services=services.table)
+        root = with_relative_source_paths(root).with_entries(services=services.table)
         if not services.names and not may_be_empty and not is_cluster_file(root.source.name):
             raise InvalidClusterFile("", _no_services_message(services.inactive))
-        read = _read_cluster(
-            root.plain(), name, managers, workers, surroundings, problems, _default_manager_count(root)
-        )
+        tables = root.without("volumes").plain()  # their settings are now in the mounts
+        read = _read_cluster(tables, name, managers, workers, surroundings, problems, _default_manager_count(root))
     if read is None or problems.found:
         raise combine_errors(problems.first_per_key(), root, len(reader.names) > 1)
     notes = [*reader.notes, *surroundings.notes, *shared_port_notes(read.services), *start_first_notes(read.services)]
@@ -175,7 +175,7 @@ def parse_project(
         builds=services.builds,
         service_profiles=services.profiles,
         notes=tuple(notes),
-        tables=root.plain(),
+        tables=tables,
     )
 
 

@@ -41,6 +41,14 @@ def read_mounts(table: Table) -> tuple[Mount, ...]:
     return tuple(mounts)
 
 
+def check_declared_volumes(root: Located, problems: Problems) -> None:
+    """Record each unknown key of a top-level volume. A misspelt `external` would give the service an empty volume."""
+    for name, volume in (root.get("volumes") or root.with_value({})).table().items():
+        if volume.value is not None:
+            with problems.collecting():
+                Table(volume.plain(), f"volumes.{name}", (*VOLUME_KEYS, "labels"), problems)
+
+
 def protected_volumes(root: Located) -> frozenset[str]:
     """Return the key and the name of every volume that is `external` or has a `name`, in any profile or unused."""
     found = list((root.get("volumes") or root.with_value({})).table().items())

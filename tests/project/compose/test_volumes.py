@@ -32,6 +32,15 @@ def test_a_declared_volume_reaches_the_mount_and_the_output_of_config(declared, 
     assert parse_cluster_file(as_toml(file), environment={}, name="shop").services == file.services
 
 
+@pytest.mark.parametrize(
+    ("declared", "problem"), [("{externel: true}", "did you mean external"), ("external", "must be a table")]
+)
+def test_a_misspelt_volume_is_refused_with_its_line(declared: str, problem: str) -> None:
+    with pytest.raises(InvalidClusterFile, match=problem) as refusal:
+        project(SERVICE + declared)
+    assert refusal.value.line == 3
+
+
 @pytest.mark.parametrize("declared", ["{driver_opts: 3}", "{external: true, driver_opts: {o: bind}}", "{driver: [x]}"])
 def test_invalid_driver_options_are_refused_with_their_line(declared: str) -> None:
     with pytest.raises(InvalidClusterFile, match="driver") as refusal:
