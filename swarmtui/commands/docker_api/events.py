@@ -12,8 +12,8 @@ import attrs
 import msgspec
 import trio
 
+from swarmtui.commands.query.filters import apply_filters
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Send, Stream
-from swarmtui.commands.docker_api.reads import filter_objects
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches
 from swarmtui.objects.quantities import SECOND_NS
@@ -55,14 +55,14 @@ async def stream_events(context: Context, request: Request) -> Stream:
     last = math.inf if until is None else until
     if first > last:
         raise ApiError("since cannot be after until")
-    filter_objects([], filters, FILTERS)  # rejects an invalid filter before the stream begins
+    apply_filters([], filters, FILTERS)  # rejects an invalid filter before the stream begins
 
     async def write(send: Send) -> None:
         tracker = Tracker()
         with trio.CancelScope() as watching:
             async for step in context.cluster.watch_records(*TABLES):
                 watching.deadline = math.inf  # do not time out in the middle of sending
-                for change in filter_objects(tracker.changes(step, context.wall()), filters, FILTERS):
+                for change in apply_filters(tracker.changes(step, context.wall()), filters, FILTERS):
                     if first <= change.time <= last:
                         await send(msgspec.json.encode(_event_json(change)) + b"\n")
                 if not step.more:

@@ -21,11 +21,12 @@ from swarmtui.commands.deploy.cluster_networks import (
     service_using,
 )
 from swarmtui.commands.deploy.declared_volumes import ask_engine
+from swarmtui.commands.query.filters import apply_filters
 from swarmtui.commands.docker_api.bridges import remove_bridge
 from swarmtui.commands.docker_api.fields import NETWORK, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
 from swarmtui.commands.docker_api.network_json import INGRESS, members_json, network_json
-from swarmtui.commands.docker_api.reads import filter_objects, find_object, read_tables
+from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.filters import Match, label_matches
@@ -71,7 +72,7 @@ async def _listed_networks(context: Context, services: Sequence[Service]) -> lis
 
 async def list_all(context: Context, request: Request) -> Response:
     networks = await _listed_networks(context, (await read_tables(context, "service")).services)
-    return Response([network_json(network) for network in filter_objects(networks, request.filters(), FILTERS)])
+    return Response([network_json(network) for network in apply_filters(networks, request.filters(), FILTERS)])
 
 
 async def inspect(context: Context, request: Request) -> Response:

@@ -7,9 +7,10 @@ from http import HTTPStatus
 import attrs
 
 from swarmtui.client.status import ClusterStatus
+from swarmtui.commands.query.filters import apply_filters
 from swarmtui.commands.docker_api.fields import NODE, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
-from swarmtui.commands.docker_api.reads import check_version, filter_objects, find_object, read_tables, versioned_json
+from swarmtui.commands.docker_api.reads import check_version, find_object, read_tables, versioned_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import NODE_FILTERS
 from swarmtui.commands.query.inspect_json import manager_fields
@@ -22,7 +23,7 @@ from swarmtui.objects.states import NodeRole
 
 
 async def list_all(context: Context, request: Request) -> Response:
-    nodes = filter_objects((await read_tables(context, "node")).nodes, request.filters(), NODE_FILTERS)
+    nodes = apply_filters((await read_tables(context, "node")).nodes, request.filters(), NODE_FILTERS)
     status = await context.cluster.status()
     return Response([_node_json(node, status) for node in nodes])
 

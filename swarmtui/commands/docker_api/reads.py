@@ -45,16 +45,6 @@ def find_object(kind: str, name_or_id: str, objects: Sequence[N]) -> N:
     return found[0]
 
 
-def filter_objects(
-    objects: Iterable[N], filters: Sequence[tuple[str, str]], matches: Mapping[str, Match[N]]
-) -> list[N]:
-    """Return the objects that match the filters. Values of one filter are alternatives, but labels must all match."""
-    for key, value in filters:
-        if key.endswith("label"):
-            objects = apply_filters(objects, [(key, value)], matches)
-    return apply_filters(objects, filters, matches)
-
-
 def versioned_json(record: Record) -> Json:
     """Return the record as JSON, versioned by its spec so that status changes cause no update conflicts."""
     return {**to_api_json(record), "Version": {"Index": record.spec_version}}

@@ -9,9 +9,10 @@ from http import HTTPStatus
 import attrs
 
 from swarmtui.commands.deploy.apply_secrets import value_store
+from swarmtui.commands.query.filters import apply_filters
 from swarmtui.commands.docker_api.fields import VALUE, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Request, Response
-from swarmtui.commands.docker_api.reads import check_version, filter_objects, find_object, read_tables, versioned_json
+from swarmtui.commands.docker_api.reads import check_version, find_object, read_tables, versioned_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches
 from swarmtui.objects.operations import Transaction, Update
@@ -28,7 +29,7 @@ FILTERS: Mapping[str, Match[Secret | Config]] = {
 
 async def list_all(kind: str, context: Context, request: Request) -> Response:
     newest = await _read_newest_versions(kind, context)
-    return Response([versioned_json(value) for value in filter_objects(newest, request.filters(), FILTERS)])
+    return Response([versioned_json(value) for value in apply_filters(newest, request.filters(), FILTERS)])
 
 
 async def inspect(kind: str, context: Context, request: Request) -> Response:

@@ -10,11 +10,12 @@ import attrs
 from swarmtui.client.changes import roll_back
 from swarmtui.commands.deploy.port_choice import with_chosen_ports
 from swarmtui.commands.deploy.renew import change_and_renew
+from swarmtui.commands.query.filters import apply_filters
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
 from swarmtui.commands.docker_api.networks import all_networks
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, requested_runtime
 from swarmtui.commands.docker_api.posted_volumes import with_chosen_volumes
-from swarmtui.commands.docker_api.reads import check_version, filter_objects, find_object, read_tables
+from swarmtui.commands.docker_api.reads import check_version, find_object, read_tables
 from swarmtui.commands.docker_api.service_json import idle_reason, service_json, spec_json, task_counts_json
 from swarmtui.commands.docker_api.spec_patch import patch_spec
 from swarmtui.commands.framework.command import Context
@@ -38,7 +39,7 @@ from swarmtui.objects.updates import apply_force, apply_resume, has_open_update,
 async def list_all(context: Context, request: Request) -> Response:
     tables = await read_tables(context, "service", *(("task", "node") if request.get_flag("status") else ()))
     tasks, down, found = tables.tasks_by_service(), down_nodes(tables.nodes), []
-    for service in filter_objects(tables.services, request.filters(), SERVICE_FILTERS):
+    for service in apply_filters(tables.services, request.filters(), SERVICE_FILTERS):
         counts = (
             {"ServiceStatus": task_counts_json(service, tasks[service.id], down)} if request.get_flag("status") else {}
         )

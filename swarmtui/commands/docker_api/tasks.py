@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from swarmtui.commands.query.filters import apply_filters
 from swarmtui.commands.docker_api.messages import Json, Request, Response
-from swarmtui.commands.docker_api.reads import filter_objects, find_object, read_tables
+from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.docker_api.service_json import template_json
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.filters import Match, label_matches, task_filters
@@ -25,7 +26,7 @@ async def list_all(context: Context, request: Request) -> Response:
     ]
     service_ids = [word for key, word in filters if key == "service"]
     tasks = (await read_tables(context, "task", service_id=service_ids[0] if len(service_ids) == 1 else "")).tasks
-    found = filter_objects(tasks, filters, _task_filters(tables))
+    found = apply_filters(tasks, filters, _task_filters(tables))
     return Response([_task_json(task, context.cluster.manifest) for task in found])
 
 

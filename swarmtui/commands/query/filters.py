@@ -1,4 +1,4 @@
-"""Docker's `--filter key=value`: values of one key are alternatives, and different keys must all match."""
+"""Docker's `--filter key=value`: values of one key are alternatives, but all labels and different keys must match."""
 
 from __future__ import annotations
 
@@ -33,19 +33,20 @@ def parse_filter(text: str) -> tuple[str, str]:
 
 def apply_filters(objects: Iterable[T], filters: Iterable[tuple[str, str]], matches: Mapping[str, Match[T]]) -> list[T]:
     """Return the objects that match the filters. Raises WrongUsage for an unknown key or an impossible value."""
-    alternatives: dict[str, list[str]] = {}
+    wanted: dict[str, list[str]] = {}
     for key, value in filters:
         if key not in matches:
             raise WrongUsage(f"invalid filter {key!r}; {typo_hint(key, sorted(matches))}")
         value = value.lower() if key in VALUES else value
         if value not in VALUES.get(key, (value,)):
             raise WrongUsage(f"invalid filter '{key}={value}'; {typo_hint(value, VALUES[key])}")
-        alternatives.setdefault(key, []).append(value)
-    return [
-        item
-        for item in objects
-        if all(any(matches[key](item, value) for value in values) for key, values in alternatives.items())
-    ]
+        wanted.setdefault(key, []).append(value)
+
+    def is_match(item: T, key: str) -> bool:
+        combine = all if key.endswith("label") else any
+        return combine(matches[key](item, value) for value in wanted[key])
+
+    return [item for item in objects if all(is_match(item, key) for key in wanted)]
 
 
 def label_matches(labels: Mapping[str, str], wanted: str) -> bool:

@@ -186,6 +186,8 @@ async def test_ls_filters_and_refuses_unknown_ones(run_command):
         ("name=we", ["web"]),
         ("label=tier", ["web"]),
         ("label=tier=back", []),
+        ("label=tier --filter label=tier=back", []),
+        ("label=tier --filter label=tier=front", ["web"]),
         ("mode=global", ["api"]),
         ("name=web --filter name=api", ["api", "web"]),
     ):
