@@ -26,7 +26,7 @@ from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.notations import check_service_name, check_signal, merge_env, parse_port_number, parse_replicas
 from swarmtui.objects.quantities import parse_duration_ns, parse_memory_bytes, parse_nano_cpus
-from swarmtui.objects.specs import ContainerSpec, PortConfig, ServiceSpec, TaskSpec, replicas_of
+from swarmtui.objects.specs import ANY_PORT, ContainerSpec, PortConfig, ServiceSpec, TaskSpec, replicas_of
 from swarmtui.objects.states import RestartCondition, Runtime
 from swarmtui.objects.templates import as_template, check_template
 from swarmtui.parsing.env_file import read_env_file
@@ -91,7 +91,7 @@ def _short_form(text: str, is_container: bool) -> str:
 
 
 def check_published(text: str) -> str:
-    """Accept a port of a container or of a process. `build_spec` parses it, once it knows which the tasks are."""
+    """Accept a port of a container or of a process. `_parse_ports` parses it, once the kind of task is known."""
     try:
         _parse_container_published(text)
     except ValueError:
@@ -99,7 +99,7 @@ def check_published(text: str) -> str:
     return text
 
 
-PUBLISH_ADD = option("--publish-add", "Publish a port", metavar="PORT", repeated=True, reader=parse_published)
+PUBLISH_ADD = option("--publish-add", "Publish a port", metavar="PORT", repeated=True, reader=check_published)
 PUBLISH = option(
     "-p --publish",
     "Publish a port: 8080:80; for a process also 8080:auto, and with 8000:8000 it listens on the port directly",
@@ -291,7 +291,7 @@ def updated_spec(spec: Spec, arguments: Arguments, surroundings: ServiceInputs =
     template = attrs.evolve(spec.task_template, container_spec=changed, placement=placement, force_update=force_update)
     spec_new = attrs.evolve(spec, labels=_edit_labels(spec.labels, arguments, "label"), task_template=template)
     spec_new = _with_common_options(spec_new, arguments)
-    spec_new = _with_ports(spec_new, _edited_ports(spec.endpoint_spec.ports, arguments))
+    spec_new = _with_ports(spec_new, _edited_ports(spec, arguments))
     template = with_image_label(spec_new.task_template, before=spec.task_template)
     return _check_fixed_port(attrs.evolve(spec_new, task_template=template))
 
@@ -371,17 +371,24 @@ def _with_ports(spec: Spec, ports: tuple[PortConfig, ...]) -> Spec:
     return attrs.evolve(spec, endpoint_spec=attrs.evolve(spec.endpoint_spec, ports=ports))
 
 
-def _edited_ports(ports: Iterable[PortConfig], arguments: Arguments) -> tuple[PortConfig, ...]:
+def _edited_ports(spec: Spec, arguments: Arguments) -> tuple[PortConfig, ...]:
     """Apply --publish-add and --publish-rm.
 
     Docker's --publish-rm matches the target port. Ours also matches the published port, as few processes set a target.
     """
-    added = arguments.repeated(PUBLISH_ADD)
+    added = [_as_fixed(port) for port in _parse_ports(arguments.repeated(PUBLISH_ADD), spec.task_template.is_container)]
     removed = set(arguments.repeated(PUBLISH_RM))
     replaced = {(port.published_port, port.protocol) for port in added}
-    remaining = (port for port in ports if not removed & {port.published_port, port.target_port})
+    remaining = (port for port in spec.endpoint_spec.ports if not removed & {port.published_port, port.target_port})
     kept = [port for port in remaining if (port.published_port, port.protocol) not in replaced]
     return (*kept, *added)
+
+
+def _as_fixed(port: PortConfig) -> PortConfig:
+    """An update chooses no free port, so `80` means `80:80`."""
+    if port.published_range not in ((), ANY_PORT):
+        raise WrongUsage(f"--publish-add cannot choose a free port; give one, as in 8080:{port.target_port}")
+    return attrs.evolve(port, published_range=())
 
 
 def _edit_list(values: Sequence[str], arguments: Arguments, option_name: str) -> tuple[str, ...]:

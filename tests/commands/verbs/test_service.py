@@ -332,6 +332,23 @@ async def test_ports_are_added_replaced_and_removed(run_command, cluster):
         await run_command("service update -d --publish-rm web web")
 
 
+@pytest.mark.parametrize("port", ["8080:8080", "8080:80", "53:53/udp", "published=8080,target=80", "127.0.0.1:81:80"])
+async def test_a_port_that_is_added_to_a_container_means_what_it_does_at_creation(run_command, cluster, port):
+    await run_command(f"service create -d --name first -p {port} nginx")
+    expected = cluster.service("first").spec.endpoint_spec.ports
+    await run_command("service rm first")
+    await run_command("service create -d --name web nginx")
+    await run_command(f"service update -d --publish-add {port} web")
+    assert cluster.service("web").spec.endpoint_spec.ports == expected
+
+
+@pytest.mark.parametrize("port", ["8080:auto", "0:80", "8000-8009:80"])
+async def test_an_added_port_of_a_container_needs_both_numbers(run_command, port):
+    await run_command("service create -d --name web nginx")
+    with pytest.raises(WrongUsage):
+        await run_command(f"service update -d --publish-add {port} web")
+
+
 def run_after_next_read(cluster, run_command, line: str) -> None:
     """Run `line` right after the next read, to simulate a concurrent change."""
     plain = cluster.records
