@@ -107,7 +107,7 @@ class Updater:
             return rollout.plan_pause()
         if status is not None and (failed := _task_that_fails_update(status, rollout.config, outcomes.failed)):
             return UpdatePlan(service=pause_or_roll_back(failed, slots, status, rollout.config), fails=True)
-        return rollout.load_projectdate(outcomes)
+        return rollout.plan_update(outcomes)
 
 
 class _Rollout:
@@ -159,7 +159,7 @@ class _Rollout:
         is_first = not any(slots.matches_spec(task) for slot in self._wanted for task in slot.tasks[-1:])
         return UpdatePlan(steps, deadline=deadline, begins=is_first)
 
-    def load_projectdate(self, outcomes: Outcomes) -> UpdatePlan:
+    def plan_update(self, outcomes: Outcomes) -> UpdatePlan:
         slots = self._slots
         placed = _count_placed_slots(slots.service, self._wanted)
         spare = max(0, len(self._wanted) - placed)
