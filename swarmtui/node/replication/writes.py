@@ -14,6 +14,7 @@ import attrs
 import trio
 
 from swarmtui.node.replication.consensus import Consensus
+from swarmtui.raft.quorum import majority
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import PROPOSAL_TIMEOUT_MAX_S, Fate, Outcome, Propose, Proposed
 from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, NO_LEADER, NO_QUORUM, NOT_LEADER, TRANSFER, WRONG_TERM
@@ -122,7 +123,7 @@ class WriteRouter:
 
     def _no_quorum_outcome(self, reachable: int) -> Outcome:
         voters = len(self._consensus.status().configuration.voters)
-        needed = voters // 2 + 1
+        needed = majority(voters)
         text = f"no quorum: {reachable} of {voters} managers reachable, {needed} needed"
         return Outcome(Fate.REFUSED, rule=NO_QUORUM, reason=text, reachable=reachable, needed=needed, voters=voters)
 
@@ -130,7 +131,7 @@ class WriteRouter:
         """Return the refusal for a write that found no leader: either there is no quorum, or an election is running."""
         configuration = self._consensus.status().configuration
         voters = len(configuration.voters)
-        needed = voters // 2 + 1
+        needed = majority(voters)
         reachable = len(set(self._reachable()) & set(configuration.voter_ids))
         if reachable < needed:
             return self._no_quorum_outcome(reachable)
