@@ -14,6 +14,7 @@ from swarmtui.client.secrets import reference_binder
 from swarmtui.client.targets import ServiceTarget, live_tasks
 from swarmtui.client.tasks import wait_until_ended
 from swarmtui.objects.addresses import published_address
+from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.operations import Create, Remove, Transaction
@@ -119,12 +120,15 @@ class Services:
         await self._state.transact(Transaction((update_operation(service, wanted),)))
 
     async def scale(self, service: str, replicas: int) -> None:
-        """Set the number of replicas. Raises Refused for a global service."""
+        """Set the number of replicas. Raises Refused for a global service, or if they would share a fixed port."""
 
         def with_replicas(spec: ServiceSpec) -> ServiceSpec:
             if not isinstance(spec.mode, ReplicatedMode | ReplicatedJobMode):
                 raise Refused("invalid", f"{spec.name} is global: it runs one task per node and cannot be scaled")
-            return attrs.evolve(spec, mode=attrs.evolve(spec.mode, replicas=replicas))
+            scaled = attrs.evolve(spec, mode=attrs.evolve(spec.mode, replicas=replicas))
+            if why := why_limited_to_one_task(scaled):
+                raise Refused("invalid", f"{spec.name}: {why}")
+            return scaled
 
         await self._change_spec(await self.inspect(service), with_replicas)
 

@@ -15,7 +15,7 @@ from swarmtui.client.changes import change_service
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import GlobalMode, ServiceSpec
+from swarmtui.objects.specs import EndpointSpec, GlobalMode, PortConfig, ServiceSpec
 from swarmtui.objects.states import Availability
 from swarmtui.objects.updates import apply_start
 from swarmtui.wire.host_calls import CutLinks, Heal, PowerNode, SetLink, ShutDown, Undo
@@ -98,6 +98,13 @@ async def test_a_global_service_cannot_be_scaled(cluster):
     await cluster.services.create("agent", spec=ServiceSpec("agent", mode=GlobalMode()))
     with pytest.raises(Refused, match="agent is global"):
         await cluster.services.scale("agent", 2)
+
+
+async def test_a_service_with_a_fixed_port_cannot_be_scaled(cluster):
+    fixed = EndpointSpec(ports=(PortConfig(8000, 8000),))
+    await cluster.services.create("web", spec=ServiceSpec("web", endpoint_spec=fixed))
+    with pytest.raises(Refused, match="only one task can run"):
+        await cluster.services.scale("web", 2)
 
 
 async def test_a_change_against_an_older_spec_is_a_conflict(cluster):
