@@ -22,7 +22,12 @@ from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule
 
-_USUAL_FILTER = DefaultFilter()
+# watchfiles takes every `*.sw?` for a swap file of Vim, but only the hidden ones are.
+_USUAL_FILTER = DefaultFilter(
+    ignore_entity_patterns=[
+        r"^\.(.*\.)?sw.$" if pattern == r"\.sw.$" else pattern for pattern in DefaultFilter.ignore_entity_patterns
+    ]
+)
 
 
 class WatchedFiles:

@@ -165,6 +165,12 @@ def test_a_rule_covers_the_files_that_are_not_ignored(
     assert [path.resolve() for path in found if "ignore" not in path.name] == [base / name for name in expected.split()]
 
 
+def test_only_hidden_files_count_as_swap_files(tmp_path: Path):
+    for name in ("intro.swf", ".a.py.swp", ".swo"):
+        (tmp_path / name).touch()
+    assert list(WatchedFiles(WatchRule("."), tmp_path).matching_files([tmp_path])) == [tmp_path / "intro.swf"]
+
+
 def test_an_ignored_directory_that_is_deleted_here_stays_in_the_container(tmp_path: Path):
     (tmp_path / ".gitignore").write_text("vendor/")
     gone = [tmp_path / name for name in ("vendor", "build", "old", "../beside")]
