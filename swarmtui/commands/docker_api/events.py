@@ -12,10 +12,9 @@ import attrs
 import msgspec
 import trio
 
-from swarmtui.commands.query.filters import apply_filters
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Send, Stream
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.filters import Match, label_matches
+from swarmtui.commands.query.filters import Match, apply_filters, label_matches
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Config, Node, Secret, Service
 from swarmtui.objects.specs import replicas_of

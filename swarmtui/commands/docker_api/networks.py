@@ -21,7 +21,6 @@ from swarmtui.commands.deploy.cluster_networks import (
     service_using,
 )
 from swarmtui.commands.deploy.declared_volumes import ask_engine
-from swarmtui.commands.query.filters import apply_filters
 from swarmtui.commands.docker_api.bridges import remove_bridge
 from swarmtui.commands.docker_api.fields import NETWORK, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
@@ -29,7 +28,7 @@ from swarmtui.commands.docker_api.network_json import INGRESS, members_json, net
 from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.filters import Match, label_matches
+from swarmtui.commands.query.filters import Match, apply_filters, label_matches
 from swarmtui.docker_swarm.fields import Fields
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER

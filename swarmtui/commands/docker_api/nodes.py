@@ -7,12 +7,11 @@ from http import HTTPStatus
 import attrs
 
 from swarmtui.client.status import ClusterStatus
-from swarmtui.commands.query.filters import apply_filters
 from swarmtui.commands.docker_api.fields import NODE, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
 from swarmtui.commands.docker_api.reads import check_version, find_object, read_tables, versioned_json
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.filters import NODE_FILTERS
+from swarmtui.commands.query.filters import NODE_FILTERS, apply_filters
 from swarmtui.commands.query.inspect_json import manager_fields
 from swarmtui.commands.query.listings import manager_status
 from swarmtui.docker_swarm.specs import read_node_spec

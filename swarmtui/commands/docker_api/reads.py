@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Sequence
 from http import HTTPStatus
 from typing import Protocol, TypeVar
 
 from swarmtui.client.errors import Conflict
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.filters import Match, apply_filters
 from swarmtui.commands.query.inspect_json import to_api_json
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.objects.records import Record

@@ -10,7 +10,6 @@ import attrs
 from swarmtui.client.changes import roll_back
 from swarmtui.commands.deploy.port_choice import with_chosen_ports
 from swarmtui.commands.deploy.renew import change_and_renew
-from swarmtui.commands.query.filters import apply_filters
 from swarmtui.commands.docker_api.messages import ApiError, Json, Request, Response
 from swarmtui.commands.docker_api.networks import all_networks
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec, requested_runtime
@@ -21,7 +20,7 @@ from swarmtui.commands.docker_api.spec_patch import patch_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.pins import refuse_rollback_without_image
-from swarmtui.commands.query.filters import SERVICE_FILTERS
+from swarmtui.commands.query.filters import SERVICE_FILTERS, apply_filters
 from swarmtui.commands.query.inspect_json import with_defaults
 from swarmtui.commands.query.views import Tables
 from swarmtui.docker_swarm.validation import service_refusals

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from swarmtui.commands.query.filters import apply_filters
 from swarmtui.commands.docker_api.messages import Json, Request, Response
 from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.docker_api.service_json import template_json
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.filters import Match, label_matches, task_filters
+from swarmtui.commands.query.filters import Match, apply_filters, label_matches, task_filters
 from swarmtui.commands.query.inspect_json import to_api_json
 from swarmtui.commands.query.views import Tables
 from swarmtui.objects.manifest import Manifest
