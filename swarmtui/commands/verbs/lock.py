@@ -55,7 +55,7 @@ COMMANDS: tuple[Command, ...] = (
             "can serve as a fencing token. If the lock is lost (a partition, a long pause), the command and its "
             "children get SIGTERM, then SIGKILL, before anyone else can acquire it, and the exit code is 3. "
             "Processes left running when the command exits are killed, except daemons in their own session. The "
-            "lock is released immediately on exit, or on any signal except SIGKILL. If the holder is killed or "
+            "lock is released immediately on exit, or on SIGINT, SIGTERM or SIGHUP. If the holder is killed or "
             "unreachable, the lock expires --ttl after its last renewal: 6s by default, or long enough for two "
             "elections in the slower timing profiles (classroom: 18s, docker: 53s). Each new leader starts that "
             "time again."
