@@ -5,26 +5,30 @@ the needed ones are gone, or the reader was too slow, a manager sends the curren
 the known ones, and the differences are marked `missed`.
 
 A watch that began at a given version does not know which keys existed then, so it cannot name those that were deleted.
-It ends the gap with a marker, a change without a key. So does any gap that leaves no difference.
+It ends the gap with a marker, a change without a key. So does any gap that leaves no difference, and one in which the
+store went back to older values, as after `swarm init --force-new-cluster`. A watch after a version that the log has not
+reached begins with a marker, because that version belongs to another cluster.
 """
 
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Sequence
+from contextlib import suppress
 
 import attrs
 
+from swarmtui.client.errors import NoLeader, NoQuorum, NotReached
 from swarmtui.client.following import Backoff, follow_records
-from swarmtui.client.routing.connections import Connections
+from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.records import KeyValue
-from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
+from swarmtui.wire.node_calls import Consistency, GetKey, RecordsChanged, WatchRecords
 
 
 @attrs.frozen
 class KeyChange:
     """A change to a key. `record` is None for a deletion. `version` is the version of the change and never decreases.
-    `missed` means that changes before this one may have been skipped. If `key` is "", they may include deletions that
-    are not reported, so list the keys again."""
+    `missed` means that changes before this one may have been skipped. If `key` is "", some of them cannot be
+    reported, so list the keys again."""
 
     key: str
     record: KeyValue | None
@@ -32,13 +36,27 @@ class KeyChange:
     missed: bool = False
 
 
-async def watch_keys(cluster: Connections, prefix: str, after: int) -> AsyncIterator[KeyChange]:
+async def watch_keys(state: ReplicatedState, prefix: str, after: int) -> AsyncIterator[KeyChange]:
     """Yield the changes of keys with this prefix. See `Keys.watch`."""
-    reader, backoff = ChangeReader(prefix, after), Backoff()
+    start = await _limit_to_log(state, after) if after else 0
+    if start < after:
+        yield KeyChange("", None, start, missed=True)
+    reader, backoff = ChangeReader(prefix, start), Backoff()
     while True:
-        async for part in follow_records(cluster, reader.begin_stream()):
+        async for part in follow_records(state.connections, reader.begin_stream()):
             for change in reader.receive(part):
                 yield change
+        await backoff.sleep()
+
+
+async def _limit_to_log(state: ReplicatedState, version: int) -> int:
+    """Return `version` if the log has reached it, or else the log's end, which only a quorum can confirm."""
+    backoff = Backoff()
+    while True:
+        with suppress(NoLeader, NoQuorum, NotReached):
+            read = await state.read(GetKey("", Consistency.VIEW))
+            if read.index >= version or not read.stale:
+                return min(version, read.index)
         await backoff.sleep()
 
 
@@ -48,7 +66,7 @@ class ChangeReader:
     def __init__(self, prefix: str, after: int) -> None:
         self._prefix = prefix
         self._version = after  # all changes up to here are reported
-        self._keys: set[str] = set()  # keys that are known to exist at that version
+        self._keys: dict[str, int] = {}  # the version of each key that is known to exist at that version
         self._knows_all_keys = False
         self._parts: list[RecordsChanged] = []  # of an update that is not complete yet
 
@@ -79,22 +97,23 @@ class ChangeReader:
             changes += [KeyChange(id, None, at) for (_, id), at in zip(part.removed, versions, strict=False)]
         for change in changes:
             if change.record is None:
-                self._keys.discard(change.key)
+                self._keys.pop(change.key, None)
             else:
-                self._keys.add(change.key)
+                self._keys[change.key] = change.version
         return changes
 
     def _skip_to(self, parts: Sequence[RecordsChanged]) -> list[KeyChange]:
         """Take a full list of the current keys, and return what reports the gap before it."""
         found, index = [key for part in parts for key in _key_records(part)], parts[-1].index
         known, knew_all_keys = self._keys, self._knows_all_keys
-        self._keys, self._knows_all_keys = {key.id for key in found}, True
+        self._keys, self._knows_all_keys = {key.id: key.version for key in found}, True
         if self._version in (0, index):
             return []  # the watch starts here, or nothing has happened since
         written = sorted((key for key in found if key.version > self._version), key=lambda key: key.version)
         changes = [KeyChange(key.id, key, key.version, missed=True) for key in written]
-        changes += [KeyChange(id, None, index, missed=True) for id in sorted(known - self._keys)]
-        if not (changes and knew_all_keys):
+        changes += [KeyChange(id, None, index, missed=True) for id in sorted(known.keys() - self._keys.keys())]
+        went_back = any(key.version <= self._version and key.version != known.get(key.id) for key in found)
+        if went_back or not (changes and knew_all_keys):
             changes.append(KeyChange("", None, index, missed=True))
         return changes
 

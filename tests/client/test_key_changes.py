@@ -100,6 +100,14 @@ async def test_a_watch_can_start_after_a_given_version(world, cluster):
         assert seen([await anext(changes), await anext(changes)]) == others
 
 
+async def test_a_watch_after_a_version_of_another_cluster_begins_with_a_gap(world, cluster):
+    ((_, last),) = await write(cluster, 1)
+    changes = cluster.kv.watch("q/", after=last + 1000)
+    with trio.fail_after(10):
+        assert await anext(changes) == KeyChange("", None, last, missed=True)
+        assert await write(cluster, 2) == seen([await anext(changes)])
+
+
 @pytest.mark.parametrize("with_put", [False, True])
 async def test_a_deletion_that_cannot_be_named_is_reported_as_a_gap(world, cluster, with_put: bool):
     await write(cluster, 1, 2)
@@ -151,6 +159,9 @@ def all_keys(index: int, **versions: int) -> RecordsChanged:
         pytest.param(5, [], all_keys(9, a=1, b=7), [("b", 7), ("", 9)], id="unknown keys, a write"),
         pytest.param(0, [all_keys(5, a=1)], all_keys(9, a=1), [("", 9)], id="known keys, no difference"),
         pytest.param(0, [all_keys(5, a=1)], all_keys(9, b=7), [("b", 7), ("a", 9)], id="known keys"),
+        pytest.param(0, [all_keys(5, a=1)], all_keys(9, a=1, b=7), [("b", 7)], id="a key is unchanged"),
+        pytest.param(0, [all_keys(5, a=4, b=5)], all_keys(9, a=1), [("b", 9), ("", 9)], id="an older value is back"),
+        pytest.param(0, [all_keys(5, b=5)], all_keys(9, a=1), [("b", 9), ("", 9)], id="a deleted key is back"),
         pytest.param(3, [all_keys(5, a=1)], all_keys(9), [("a", 9)], id="keys known from an earlier gap"),
         pytest.param(
             3, [RecordsChanged(5, False, all_keys(5, b=5).records)], all_keys(9), [("b", 9), ("", 9)], id="some known"

@@ -157,8 +157,8 @@ async def run_watch(context: Context, arguments: Arguments) -> None:
         value: Mapping[str, Any]
         if record is None:
             value = {"key": change.key, "value": None, "value_base64": None, "version": None, "deleted": True}
-            deleted = f"{change.key} deleted" if change.key else "other keys may have been deleted; list them again"
-            text = f"{deleted} (version {change.version})"
+            what = f"{change.key} deleted" if change.key else "other keys may have changed too; list them again"
+            text = f"{what} (version {change.version})"
         else:
             value = {**key_json(record), "deleted": False}
             text = f"{record.id} = {_key_row(record, 0).cell('value')} (version {record.version})"
@@ -205,7 +205,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Stream changes to keys",
         detail="Changes arrive in commit order, even if managers fail. If the watch falls thousands of changes "
         "behind, or starts from a very old version, it prints a note and skips to the net changes since then. "
-        "If it cannot name the keys that were deleted meanwhile, it says so; in JSON, that line has an empty key.",
+        "If it cannot name all keys that changed meanwhile, it says so; in JSON, that line has an empty key.",
         parameters=(AFTER, positional("prefix", required=False)),
         run=run_watch,
     ),

@@ -100,7 +100,7 @@ async def test_watch_says_when_it_cannot_name_the_deleted_keys(run_command, clus
     cluster.kv.changes = [SimpleNamespace(key="", record=None, version=12, missed=True)]
     note, marker = (await run_command("kv watch --after 9")).items
     assert "skipped" in note.text
-    assert marker.text == "other keys may have been deleted; list them again (version 12)"
+    assert marker.text == "other keys may have changed too; list them again (version 12)"
     assert (marker.value["key"], marker.value["index"], marker.value["missed"]) == ("", 12, True)
 
 
