@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Iterable
+from itertools import takewhile
 
 from msgspec import Struct
 
@@ -70,6 +71,11 @@ class Claim(Struct, frozen=True):
         if self._queue_key not in queue:
             return Standing.OUTSIDE
         return Standing.NEXT if keys.holder is None and queue[0] == self._queue_key else Standing.WAITING
+
+    def keys_ahead(self, keys: LockKeys) -> list[KeyValue]:
+        """Return the keys that must go before it is this waiter's turn, in that order."""
+        earlier = takewhile(lambda waiter: waiter.id != self._queue_key, keys.waiters)
+        return [key for key in (keys.holder, *earlier) if key is not None]
 
     def take_free_lock(self) -> Transaction:
         return Transaction((Create(self.lease), self._create(self.key)))

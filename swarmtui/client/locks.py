@@ -1,13 +1,15 @@
 """A lock for applications: `async with cluster.kv.lock("deploy") as fence`.
 
 `lock_claim` has the keys and their rules. This module reads and writes them, and keeps renewing the lease that they
-depend on. The watch only wakes the waiters.
+depend on. Each waiter watches only the key ahead of its own, so a release wakes one waiter.
 
 **Losing the lock.** If a renewal was *sent* at time t, no leader expires the lease before t + TTL (see
 `manager.leases`), so the holder can rely on its own clock. The body is cancelled one grace period before that time, and
 LockLost is raised once it has exited. A body that blocks the event loop prevents renewals and can be cancelled only at
 its next await, so run blocking code in a thread. LockLost is raised even if the body never awaits. A suspended holder
 cannot notice the loss at all, so the protected resource must reject a fencing token lower than one it has seen.
+
+**Waiting.** A waiter has nothing to protect, so it has no deadline. If its lease does expire, it queues again.
 
 **Dead holders.** A killed holder keeps the lock until its lease expires. A closed connection is no proof of death: the
 holder may be connected to another manager and still rely on its lease. So leases are short, but outlast a change of
@@ -27,7 +29,7 @@ import attrs
 import trio
 
 from swarmtui.client.elections import read_consistent
-from swarmtui.client.errors import UNKNOWN, ClientError, Conflict, NoHost, Refused
+from swarmtui.client.errors import UNKNOWN, ClientError, Conflict, NoHost, Refused, TryAgain, Unknown
 from swarmtui.client.lock_claim import Claim, LockKeys, Standing
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.identifiers import new_id
@@ -46,7 +48,7 @@ GRACE_S = 2.0  # the time that the `async with` body gets to exit before the lea
 RENEWALS = 5  # how often the lease is renewed within one TTL
 ELECTIONS = 2  # a lease must outlast this many elections, of up to two election timeouts each
 RETRY_S = 0.1  # the delay between retries while there is no leader or no quorum
-POLL_INTERVAL_S = 2.0  # a waiter also polls, because the manager that it watches may be partitioned
+POLL_INTERVAL_S = 2.0  # for each key ahead of it; a waiter also polls, as the manager that it watches may be cut off
 RELEASE_TIMEOUT_S = 3.0  # for releasing the lock; after that the lease is left to expire
 
 LOCK_NAME = re.compile(r"[A-Za-z0-9_.:-]{1,128}")
@@ -70,7 +72,7 @@ class LockHeld(Refused):
 
 
 class LockLost(ClientError):
-    """The lease was lost while holding or waiting for the lock. Work done under the lock may be incomplete."""
+    """The lease was lost while holding the lock. Work done under the lock may be incomplete."""
 
     exit_code = UNKNOWN
     is_uncertain = True
@@ -109,18 +111,22 @@ async def hold_lock(
         ttl_s = default_ttl_s(state.connections.manifest.raft.election_timeout_s, grace_s)
     if not 0 <= grace_s < ttl_s / 2:
         raise Refused("invalid", f"invalid grace period {grace_s:g} s: must be less than half of the {ttl_s:g} s lease")
-    lease = Lease(id=new_id(), holder=(holder or _holder_name())[:LEASE_HOLDER_LENGTH_MAX], ttl_s=ttl_s)
-    contender = _Contender(state, name, lease, grace_s)
-    async with open_unwrapping_nursery() as nursery:
-        nursery.start_soon(contender.keep_renewing)
-        try:
-            with contender.scope:
-                yield await contender.acquire(timeout_s)
-        finally:
-            lost = contender.why_lost()
-            nursery.cancel_scope.cancel()
-            with trio.move_on_after(RELEASE_TIMEOUT_S, shield=True):
-                await contender.release()
+    holder = (holder or _holder_name())[:LEASE_HOLDER_LENGTH_MAX]
+    deadline = math.inf if timeout_s is None else trio.current_time() + timeout_s
+    fence = None
+    while fence is None:
+        contender = _Contender(state, name, Lease(id=new_id(), holder=holder, ttl_s=ttl_s), grace_s)
+        async with open_unwrapping_nursery() as nursery:
+            nursery.start_soon(contender.keep_renewing)
+            try:
+                with contender.scope:
+                    if (fence := await contender.acquire(deadline)) is not None:
+                        yield fence
+            finally:
+                lost = contender.why_lost()
+                nursery.cancel_scope.cancel()
+                with trio.move_on_after(RELEASE_TIMEOUT_S, shield=True):
+                    await contender.release()
     if lost:
         raise LockLost(name, lost)
 
@@ -141,29 +147,41 @@ class _Contender:
         self._version = 0  # the lease's last known version
         self._valid_until = math.inf
         self._renewing = False
-        self._changed = trio.Event()
+        self._renewal_error = ""  # why the latest renewal failed
+        self._is_holding = False
 
     # ---- acquiring ----
 
-    async def acquire(self, timeout_s: float | None) -> Fence:
-        """Acquire the lock, queueing for it if necessary. Raises LockHeld after the timeout."""
-        deadline = math.inf if timeout_s is None else trio.current_time() + timeout_s
+    async def acquire(self, deadline: float) -> Fence | None:
+        """Acquire the lock, or return None if this claim lost its place in the queue. Raises LockHeld or TryAgain."""
+        version = await self._take_key(deadline)
+        if not version:
+            return None
+        # After an outage, the lease may have too little time left to start the body.
+        with trio.move_on_after(self._lease.ttl_s) as waiting:
+            while self._valid_until - trio.current_time() < self._grace_s + self._lease.ttl_s / RENEWALS:  # noqa: ASYNC110
+                await trio.sleep(RETRY_S)
+        if waiting.cancelled_caught:
+            raise TryAgain(f"lock {self._name} was not acquired: {self._describe_failed_renewals(self._lease.ttl_s)}")
+        self._is_holding = True
+        self.scope.deadline = self._valid_until - self._grace_s
+        clock = trio.lowlevel.current_clock()  # unlike `trio.current_time`, this works in other threads
+        return Fence(self._name, version, lambda: self._valid_until - clock.current_time())
+
+    async def _take_key(self, deadline: float) -> int:
+        """Take the holder's key, queueing until the deadline if necessary. Return its version, or 0."""
         if (await self._read_lock()).is_free and await self._create_lease(self._claim.take_free_lock()):
-            return self._make_fence(self._version)
-        if timeout_s != 0:
+            return self._version
+        if trio.current_time() < deadline:
             await self._create_lease(self._claim.join_queue())
             with trio.move_on_at(deadline):
-                return self._make_fence(await self._wait_in_queue())
+                return await self._wait_in_queue()
         keys = await self._read_lock()
         if keys.holder is None:
             raise LockHeld(self._name, "has other clients waiting for it")
         if self._claim.standing(keys) is Standing.HOLDING:  # the timeout interrupted the write that acquired it
-            return self._make_fence(keys.holder.version)
-        raise LockHeld(self._name, f"is held by {keys.holder.value.decode()}")
-
-    def _make_fence(self, version: int) -> Fence:
-        clock = trio.lowlevel.current_clock()  # unlike `trio.current_time`, this works in other threads
-        return Fence(self._name, version, lambda: self._valid_until - clock.current_time())
+            return keys.holder.version
+        raise LockHeld(self._name, f"is held by {keys.holder.value.decode(errors='replace')}")
 
     async def _read_lock(self) -> LockKeys:
         found = await read_consistent(self._state.records, KeyValue.TABLE, prefix=self._claim.key)
@@ -177,6 +195,8 @@ class _Contender:
             self._version = (await self._state.transact(transaction)).index
         except Conflict:
             return False
+        except Unknown as error:  # if the write does commit, its lease is released or expires
+            raise TryAgain(f"lock {self._name} was not acquired: the cluster did not answer in time") from error
         self._extend_deadline(sent_at)
         self._lease_created.set()
         return True
@@ -184,50 +204,40 @@ class _Contender:
     def _extend_deadline(self, sent_at: float) -> None:
         """Extend the deadline after a renewal. The scope enforces it even if the renewing task never runs again."""
         self._valid_until = sent_at + self._lease.ttl_s
-        self.scope.deadline = self._valid_until - self._grace_s
+        if self._is_holding:
+            self.scope.deadline = self._valid_until - self._grace_s
 
     async def _wait_in_queue(self) -> int:
-        """Wait in the queue until the lock is acquired, and return its version."""
-        version = 0
-        async with open_unwrapping_nursery() as nursery:
-            nursery.start_soon(self._watch)
-            while not version:
-                self._changed = trio.Event()
-                version = await self._try_acquire()
-                if not version:
-                    with trio.move_on_after(POLL_INTERVAL_S):
-                        await self._changed.wait()
-            nursery.cancel_scope.cancel()
-        return version
-
-    async def _watch(self) -> None:
-        try:
-            async for _ in self._state.watch_records(KeyValue.TABLE, prefix=self._claim.key):
-                self._changed.set()
-        except NoHost:
-            return  # the next poll raises the same error
-
-    async def _try_acquire(self) -> int:
-        """Acquire the lock if it is this client's turn. Return its version, or 0. Raises LockLost."""
-        try:
-            keys = await self._read_lock()
-            standing = self._claim.standing(keys)
-            if standing is Standing.NEXT:
-                return (await self._state.transact(self._claim.take_turn())).index
-        except Conflict:
-            return 0  # another client acquired it after seeing an empty queue
-        except NoHost:
-            raise
-        except ClientError as error:
-            # The waiter's key is absent if an earlier write of this client has committed after all.
-            if isinstance(error, Refused) and error.rule != Verdict.ABSENT:
+        """Wait in the queue until the lock is acquired. Return its version, or 0 if this client's key is gone."""
+        while True:
+            try:
+                keys = await self._read_lock()
+                match self._claim.standing(keys):
+                    case Standing.NEXT:
+                        return (await self._state.transact(self._claim.take_turn())).index
+                    case Standing.WAITING:
+                        ahead = self._claim.keys_ahead(keys)
+                        await self._wait_until_deleted(ahead[-1], POLL_INTERVAL_S * len(ahead))
+                    case Standing.HOLDING if keys.holder is not None:
+                        return keys.holder.version
+                    case _:
+                        return 0
+            except Conflict:
+                pass  # another client acquired it after seeing an empty queue
+            except NoHost:
                 raise
-            await trio.sleep(RETRY_S)
-            self._changed.set()  # read again at once, to learn the outcome
-            return 0
-        if standing is Standing.OUTSIDE:
-            raise LockLost(self._name, "its place in the queue was deleted, or its lease was revoked")
-        return keys.holder.version if keys.holder is not None and standing is Standing.HOLDING else 0
+            except ClientError as error:
+                # The waiter's key is absent if an earlier write of this client has committed after all.
+                if isinstance(error, Refused) and error.rule != Verdict.ABSENT:
+                    raise
+                await trio.sleep(RETRY_S)
+
+    async def _wait_until_deleted(self, key: KeyValue, timeout_s: float) -> None:
+        with trio.move_on_after(timeout_s) as waiting:
+            async for change in self._state.watch_records(KeyValue.TABLE, prefix=key.id):
+                is_missing = change.reset and all(record.id != key.id for record in change.records)
+                if change.index > key.version and (is_missing or (KeyValue.TABLE, key.id) in change.removed):
+                    waiting.cancel()  # unlike `return`, this also closes the stream
 
     # ---- renewing ----
 
@@ -247,8 +257,10 @@ class _Contender:
             return "its lease was revoked"
         if not self.scope.cancelled_caught and trio.current_time() < self._valid_until:
             return ""
-        unrenewed_s = self._lease.ttl_s - self._grace_s
-        return f"its lease could not be renewed for {unrenewed_s:g} s" if self._renewing else BLOCKED
+        return self._describe_failed_renewals(self._lease.ttl_s - self._grace_s) if self._renewing else BLOCKED
+
+    def _describe_failed_renewals(self, duration_s: float) -> str:
+        return ": ".join(filter(None, (f"its lease could not be renewed for {duration_s:g} s", self._renewal_error)))
 
     async def _renew(self) -> None:
         """Retry a renewal until it succeeds or the lease is gone."""
@@ -258,15 +270,15 @@ class _Contender:
                 renewal = Transaction((Update(self._lease, version=self._version),))
                 self._version = (await self._state.transact(renewal)).index
                 self._extend_deadline(sent_at)
+                self._renewal_error = ""
                 return
             except Conflict as error:  # an earlier renewal succeeded, but its response was lost
                 self._version = error.found or self._version
-            except Refused as error:
-                if error.rule == Verdict.ABSENT:
+            except ClientError as error:
+                if isinstance(error, Refused) and error.rule == Verdict.ABSENT:
                     self._lease_ended = True
                     return
-                await trio.sleep(RETRY_S)
-            except ClientError:
+                self._renewal_error = error.problem
                 await trio.sleep(RETRY_S)
 
     async def release(self) -> None:

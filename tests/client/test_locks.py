@@ -2,16 +2,17 @@
 
 import math
 import time
+from unittest.mock import AsyncMock
 
 import pytest
 import trio
 import trio.testing
 
-from swarmtui.client import Cluster, LockHeld, LockLost, Refused, Unknown
+from swarmtui.client import Cluster, LockHeld, LockLost, Refused, TryAgain, Unknown
 from swarmtui.client.locks import GRACE_S as DEFAULT_GRACE_S
 from swarmtui.client.locks import RENEWALS, default_ttl_s
 from swarmtui.objects.codec import encode
-from swarmtui.objects.operations import LEASE_TTL_MAX_S, Remove, Transaction
+from swarmtui.objects.operations import LEASE_TTL_MAX_S, Remove, Transaction, Update
 from swarmtui.objects.records import KeyValue, Lease
 from tests.client.conftest import connected, until
 
@@ -207,15 +208,95 @@ async def test_a_waiter_whose_write_commits_unnoticed_holds_the_lock(world, clus
     assert keys(world) == []
 
 
-async def test_a_waiter_whose_key_is_deleted_raises_lock_lost(world, cluster, nursery):
-    async def delete_the_waiter() -> None:
+@pytest.mark.parametrize("removed", [KeyValue, Lease])
+async def test_a_waiter_that_loses_its_place_queues_again(world, cluster, nursery, monkeypatch, removed):
+    async def remove_the_waiter_and_then_the_holder() -> None:
         await until(lambda: len(keys(world)) == 2)
-        await cluster.kv.delete(keys(world)[1])
+        _, waiter = world.store.keys("locks/")
+        world.apply(encode(Transaction((Remove(removed.TABLE, waiter.lease if removed is Lease else waiter.id),))))
+        await until(lambda: len(keys(world)) == 2)
+        await cluster.kv.delete("locks/deploy")
+
+    monkeypatch.setattr("swarmtui.client.locks.POLL_INTERVAL_S", 0.05)
+    await cluster.kv.put("locks/deploy", "another holder")
+    nursery.start_soon(remove_the_waiter_and_then_the_holder)
+    with trio.fail_after(10):
+        async with cluster.kv.lock("deploy", ttl_s=60, holder="me"):
+            assert [key.value for key in world.store.keys("locks/")] == [b"me"]
+    assert world.store.count(Lease) == 0
+
+
+def refuse_renewals(cluster: Cluster, monkeypatch) -> list[float]:
+    """Refuse renewals until the patch is undone, and return the times of the refusals."""
+    transact, times = cluster._state.transact, []
+
+    async def refuse(transaction: Transaction):
+        if isinstance(transaction.operations[0], Update):
+            times.append(trio.current_time())
+            raise Refused("disk", "the disk is full")
+        return await transact(transaction)
+
+    monkeypatch.setattr(cluster._state, "transact", refuse)
+    return times
+
+
+@pytest.mark.parametrize("recovers", [True, False])
+async def test_a_waiter_outlasts_an_outage_and_starts_only_with_a_renewed_lease(
+    world, cluster, nursery, monkeypatch, recovers: bool
+):
+    async def release_after_the_outage() -> None:
+        await until(lambda: refused and refused[-1] - refused[0] > TTL_S - GRACE_S)
+        world.apply(encode(Transaction((Remove(KeyValue.TABLE, "locks/deploy"),))))
+        if recovers:
+            monkeypatch.undo()
+
+    async def hold() -> float:
+        async with cluster.kv.lock("deploy", ttl_s=TTL_S, grace_s=GRACE_S) as fence:
+            return fence.left_s()
 
     await cluster.kv.put("locks/deploy", "another holder")
-    nursery.start_soon(delete_the_waiter)
-    with trio.fail_after(10), pytest.raises(LockLost, match="its place in the queue"):
+    refused = refuse_renewals(cluster, monkeypatch)
+    nursery.start_soon(release_after_the_outage)
+    if recovers:
+        assert await hold() > GRACE_S
+    else:
+        with pytest.raises(TryAgain, match=r"lock deploy was not acquired: .*: the disk is full"):
+            await hold()
+
+
+async def test_a_holder_is_told_why_its_lease_was_not_renewed(cluster, monkeypatch):
+    refuse_renewals(cluster, monkeypatch)
+    with pytest.raises(LockLost, match=r"could not be renewed for 0\.8 s: the disk is full"):
+        async with cluster.kv.lock("deploy", ttl_s=TTL_S, grace_s=GRACE_S):
+            await trio.sleep_forever()
+
+
+async def test_an_unanswered_first_write_means_that_the_lock_was_not_acquired(cluster, monkeypatch):
+    monkeypatch.setattr(cluster._state, "transact", AsyncMock(side_effect=Unknown("outcome unknown")))
+    with pytest.raises(TryAgain, match="lock deploy was not acquired"):
+        async with cluster.kv.lock("deploy"):
+            pytest.fail("held")
+
+
+async def test_a_release_wakes_only_the_next_waiter(world, cluster, monkeypatch):
+    async def contend() -> None:
         async with cluster.kv.lock("deploy", ttl_s=60):
+            await trio.testing.wait_all_tasks_blocked()
+
+    count, reads = 16, AsyncMock(side_effect=cluster._state.records)
+    monkeypatch.setattr("swarmtui.client.locks.POLL_INTERVAL_S", 1000)
+    monkeypatch.setattr(cluster._state, "records", reads)
+    async with trio.open_nursery() as nursery, cluster.kv.lock("deploy", ttl_s=60):
+        for _ in range(count):
+            nursery.start_soon(contend)
+        await until(lambda: len(keys(world)) == count + 1)
+    assert reads.call_count <= 1 + 4 * count  # at the start, once queued, once first in the queue, and for its turn
+
+
+async def test_a_holder_whose_name_is_not_text_is_named(cluster):
+    await cluster.kv.put("locks/deploy", b"\xff")
+    with pytest.raises(LockHeld, match="is held by \N{REPLACEMENT CHARACTER}"):
+        async with cluster.kv.lock("deploy", timeout_s=0):
             pytest.fail("two holders")
 
 
