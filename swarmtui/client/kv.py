@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterable, Sequence
-from contextlib import AbstractAsyncContextManager
+from collections.abc import AsyncIterator, Awaitable, Iterable, Sequence
+from contextlib import AbstractAsyncContextManager, suppress
 
 from swarmtui.client.arguments import as_bytes, as_text
-from swarmtui.client.errors import Refused
+from swarmtui.client.elections import read_consistent
+from swarmtui.client.errors import Conflict, Refused
 from swarmtui.client.key_changes import KeyChange, watch_keys
+from swarmtui.client.lock_claim import PREFIX as LOCK_PREFIX
 from swarmtui.client.locks import GRACE_S, Fence, hold_lock
 from swarmtui.client.lookups import Lookups
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.one_put import OnePut
-from swarmtui.objects.operations import Remove, Transaction, Verdict
+from swarmtui.objects.operations import Remove, Result, Transaction, Verdict
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.node_calls import Consistency, ListRecords
 
@@ -35,20 +37,38 @@ class Keys:
 
     async def put(self, key: str, value: bytes | str) -> int:
         """Set a key and return its new version."""
-        return (await self._state.transact(OnePut(as_text("key", key), as_bytes(value)))).index
+        return (await self._write(as_text("key", key), as_bytes(value), None)).index
 
     async def cas(self, key: str, expected: int, value: bytes | str) -> int:
         """Set a key if it is at version `expected` (0: absent), and return its new version. Raises Conflict."""
-        return (await self._state.transact(OnePut(as_text("key", key), as_bytes(value), expected))).index
+        return (await self._write(as_text("key", key), as_bytes(value), expected)).index
 
     async def delete(self, key: str, *, expected: int | None = None) -> None:
         """Delete a key. Raises Refused if it does not exist, or Conflict if it is not at version `expected`."""
         try:
-            await self._state.transact(Transaction((Remove(KeyValue.TABLE, as_text("key", key), version=expected),)))
+            await self._write(as_text("key", key), None, expected)
         except Refused as error:
             if error.rule == Verdict.ABSENT:
                 raise Refused(error.rule, f"no such key: {key}") from None
             raise
+
+    def _write(self, key: str, value: bytes | None, expected: int | None) -> Awaitable[Result]:
+        """Set a key, or delete it if `value` is None."""
+        if key.startswith(LOCK_PREFIX):
+            return self._write_unless_locked(key, value, expected)
+        return self._state.transact(_transaction(key, value, expected))
+
+    async def _write_unless_locked(self, key: str, value: bytes | None, expected: int | None) -> Result:
+        """Refuse to change the key of a holder or waiter, which would let two clients hold the lock."""
+        while True:
+            found = await read_consistent(self.get, key)
+            if found is not None and found.lease:
+                owner = found.value.decode(errors="replace")
+                raise Refused("held", f"key {key} belongs to a lock; it is deleted when its owner ({owner}) ends")
+            if expected is not None:
+                return await self._state.transact(_transaction(key, value, expected))
+            with suppress(Conflict):  # a lock may have taken the key since it was read
+                return await self._state.transact(_transaction(key, value, 0 if found is None else found.version))
 
     async def list(self, prefix: str = "", *, consistency: Consistency = Consistency.LINEARIZABLE) -> KeyList:
         """Return all keys with this prefix, sorted, and the `version` to watch from."""
@@ -82,3 +102,9 @@ class Keys:
         A change whose key is "" stands for changes that it cannot name.
         Raises NoHost or NoCluster when the cluster is stopped or deleted."""
         return watch_keys(self._state, as_text("prefix", prefix), after)
+
+
+def _transaction(key: str, value: bytes | None, expected: int | None) -> Transaction | OnePut:
+    if value is None:
+        return Transaction((Remove(KeyValue.TABLE, key, version=expected),))
+    return OnePut(key, value, expected)

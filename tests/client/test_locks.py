@@ -337,3 +337,21 @@ async def test_a_body_that_blocks_for_a_moment_holds_the_lock_to_the_end(world, 
     async with cluster.kv.lock("deploy", ttl_s=TTL_S, grace_s=GRACE_S) as fence:
         time.sleep(0.3)  # noqa: ASYNC251 - longer than from one renewal to the next
         await until(lambda: fence.left_s() > TTL_S - 0.2)
+
+
+async def test_the_key_of_a_held_lock_cannot_be_changed(world, cluster):
+    kv, key = cluster.kv, "locks/deploy"
+    async with kv.lock("deploy", holder="me") as fence:
+        for change in (
+            lambda: kv.delete(key),
+            lambda: kv.delete(key, expected=fence.version),
+            lambda: kv.put(key, "mine"),
+            lambda: kv.cas(key, fence.version, "mine"),
+        ):
+            with pytest.raises(Refused, match=r"belongs to a lock; it is deleted when its owner \(me\) ends"):
+                await change()
+        assert world.store.get(KeyValue, key).version == fence.version
+    await kv.cas(key, await kv.put(key, "an ordinary key"), "again")
+    await kv.delete(key)
+    with pytest.raises(Refused, match="no such key"):
+        await kv.delete(key)
