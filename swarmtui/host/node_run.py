@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import shutil
 import signal
 
 import psutil
@@ -15,11 +16,12 @@ from swarmtui.datadir.layout import NodeLayout
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.forking.early_nodes import open_log
 from swarmtui.host.forking.spawning import NodeProcess, Spawn
-from swarmtui.storage.errors import UNUSABLE_STATUS
+from swarmtui.storage.errors import DISK_FAILED_STATUS, UNUSABLE_STATUS
 from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.wire.host_calls import Power
 
 SPAWN_RETRY_DELAYS_S = (0.1, 0.4, 1.5)  # the delays between attempts to start a process
+FULL_DISK_BYTES = 64 * 1024  # a file system may refuse writes before its last block is taken
 TRANSIENT_ERRNOS = (errno.EAGAIN, errno.ENOMEM, errno.EMFILE, errno.ENFILE)  # shortages that may end at any moment
 
 
@@ -66,7 +68,17 @@ def interpret_exit(status: int | None, layout: NodeLayout) -> tuple[Power, Error
     last_output = last_line(layout.log) if status > 0 else ""
     if status == UNUSABLE_STATUS:
         return Power.REFUSED, ErrorWithAdvice.from_line(last_output or how)
+    if status > 0 and status != DISK_FAILED_STATUS and _is_disk_full(layout):  # so the node could not log its reason
+        advice = f"free some space, then: swarmtui start {layout.directory.name}"
+        return Power.EXITED, ErrorWithAdvice(f"{how}: its disk is full", advice=advice)
     return Power.EXITED, ErrorWithAdvice.from_line(f"{how}: {last_output}" if last_output else how)
+
+
+def _is_disk_full(layout: NodeLayout) -> bool:
+    try:
+        return shutil.disk_usage(layout.directory).free < FULL_DISK_BYTES
+    except OSError:
+        return False
 
 
 def _signal_name(number: int) -> str:

@@ -10,7 +10,16 @@ import attrs
 from swarmtui.client.errors import Refused
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.version import __version__
-from swarmtui.wire.host_calls import FaultReport, FaultReports, GetFaults, HostReport, NodePower, Power, PublishedPort
+from swarmtui.wire.host_calls import (
+    FaultReport,
+    FaultReports,
+    GetFaults,
+    HostReport,
+    NodePower,
+    Power,
+    PublishedPort,
+    Undo,
+)
 from swarmtui.wire.node_calls import Done, LinkFault
 
 if TYPE_CHECKING:
@@ -76,10 +85,14 @@ class FakeHost:
 
     async def heal_and_report(self, nodes: Sequence[str] = ()) -> Done:
         text = self._note(" ".join(["heal", *nodes]))
-        return Done(text, summary=text)
+        return self._bring_back_nodes(text)
 
-    async def undo(self) -> str:
-        return self._note("undo")
+    async def end_faults(self, call: Undo) -> Done:
+        return self._bring_back_nodes(self._note("undo"))
+
+    def _bring_back_nodes(self, summary: str) -> Done:
+        self.powers |= self.ends
+        return Done("; ".join([summary, *self.refuses.values()]), summary=summary)
 
     async def make(self, node: NodeEntry) -> str:
         if node.name in self.refuses:

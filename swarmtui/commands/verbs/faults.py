@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 
 import attrs
 import trio
@@ -21,19 +22,21 @@ from swarmtui.commands.framework.command import (
     option,
     positional,
 )
+from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.effects import Effect, View, predict_link_cut, predict_partition
 from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.quorum_advice import recovery_advice
 from swarmtui.commands.query.targets import as_command_errors, resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view, tables_from_records
+from swarmtui.commands.waiting.nodes import wait_until_started
 from swarmtui.health.faults import faults_of_poll, paused_tasks, resume_advice
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.traffic import OUTSIDE, End, EndKind
 from swarmtui.parsing.tables import typo_hint
 from swarmtui.util.errors import ExpectedError
-from swarmtui.wire.host_calls import FaultReport, FaultReports, GetFaults, HostReport
-from swarmtui.wire.node_calls import DELAY_MS_MAX, Consistency
+from swarmtui.wire.host_calls import FaultReport, FaultReports, GetFaults, HostReport, Power, Undo
+from swarmtui.wire.node_calls import DELAY_MS_MAX, Consistency, Done
 
 LINK_SETTINGS = ("delay", "jitter", "loss")
 LINK_FAILURES = ("reset", "refuse")
@@ -251,20 +254,41 @@ async def run_heal(context: Context, arguments: Arguments) -> None:
         named = ends_by_argument(fault.traffic for fault in before.faults)
         view = await _fetch_view_for_targets(context, [word for word in words if word not in named])
         names = [argument_for(resolve_heal_target(word, view, named)) for word in words]
-    answer = await context.cluster.host.heal_and_report(names)
-    text = answer.text or "healed"
-    if answer.summary != answer.text and (advice := await recovery_advice(context.cluster)):
-        text = f"{answer.summary}; {advice}"
-    context.out.show(Line(text, "Text"))
-    await _report_ended_faults(context, before)
-    await _report_paused_tasks(context)
+    await _report_healing(context, before, await context.cluster.host.heal_and_report(names), "healed")
 
 
 async def run_undo(context: Context, arguments: Arguments) -> None:
     before = await context.cluster.host.report(REPORT_TIMEOUT_S)
-    context.out.show(Line(await context.cluster.host.undo() or "undone", "Text"))
+    await _report_healing(context, before, await context.cluster.host.end_faults(Undo()), "undone")
+
+
+async def _report_healing(context: Context, before: HostReport, answer: Done, default: str) -> None:
+    """Report the faults that ended. Raises CommandFailed if a node did not come back."""
+    refused = answer.text.removeprefix(answer.summary).lstrip("; ")  # the nodes that the host could not start
+    exited = [why for why in await _wait_for_started_nodes(context, before) if why not in refused]
+    context.out.show(Line(answer.summary or default, "Text"))
     await _report_ended_faults(context, before)
     await _report_paused_tasks(context)
+    if failures := "; ".join(filter(None, [refused, *exited])):
+        raise CommandFailed(await recovery_advice(context.cluster) or failures)
+
+
+async def _wait_for_started_nodes(context: Context, before: HostReport) -> list[str]:
+    """Wait for the nodes that have got a process since `before`, and return the errors of those that exit."""
+
+    async def why_failed(name: str) -> str:
+        try:
+            await wait_until_started(context, name)
+        except CommandFailed as error:
+            return str(error)
+        return ""
+
+    off = {node.name: node for node in before.nodes if node.power not in (Power.RUNNING, Power.PAUSED)}
+    if not off:
+        return []
+    nodes = (await context.cluster.host.report(REPORT_TIMEOUT_S)).nodes
+    started = [node.name for node in nodes if node != off.get(node.name, node)]
+    return list(filter(None, await gather(*(partial(why_failed, name) for name in started))))
 
 
 async def _report_paused_tasks(context: Context) -> None:
@@ -327,8 +351,8 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("heal",),
         summary="Undo all faults, or those of the given nodes, services or tasks",
-        detail="This ends network faults and brings back nodes. To resume a service or task that you paused, "
-        "use resume.",
+        detail="This ends network faults and brings back nodes. If a node does not start, the exit code is 1. "
+        "To resume a service or task that you paused, use resume.",
         parameters=(positional("nodes", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),),
         run=run_heal,
         risk=Risk.CHANGE,

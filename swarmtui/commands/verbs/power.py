@@ -48,6 +48,7 @@ from swarmtui.commands.query.targets import (
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services
+from swarmtui.commands.waiting.nodes import wait_until_started
 from swarmtui.commands.waiting.services import wait_for_changed_services
 from swarmtui.commands.waiting.stop_start import (
     wait_until_replaced,
@@ -56,10 +57,8 @@ from swarmtui.commands.waiting.stop_start import (
 )
 from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
 from swarmtui.util.errors import ExpectedError
-from swarmtui.wire.host_calls import Power, PowerAction
+from swarmtui.wire.host_calls import PowerAction
 
-START_TIMEOUT_S = 5.0  # time for a started node to respond or exit
-START_POLL_INTERVAL_S = 0.05
 VIEW_TIMEOUT_S = 1.0  # timeout for checking whether a node name is also a service name
 _START_ACTIONS = ("start", "restart")
 
@@ -124,28 +123,11 @@ async def _start_node(context: Context, name: str, action: PowerAction) -> None:
     """
     try:
         await context.cluster.host.power(name, action)
-        await _wait_until_started(context, name)
+        await wait_until_started(context, name)
     except ExpectedError as error:
         if not (advice := await recovery_advice(context.cluster)):
             raise
         raise Reworded(error, f"{error.problem}; {advice}") from None
-
-
-async def _wait_until_started(context: Context, name: str) -> None:
-    """Wait until a started node responds, and raise if it exits first, as it does when its directory is unusable.
-
-    Gives up silently after START_TIMEOUT_S, because replaying a long log can take longer.
-    """
-    with trio.move_on_after(START_TIMEOUT_S):
-        while await context.cluster.report(name, START_POLL_INTERVAL_S) is None:
-            report = await context.cluster.host.report()
-            node = next((node for node in report.nodes if node.name == name), None)
-            if node is None:
-                raise CommandFailed(f"{name} is gone")
-            if node.power in (Power.REFUSED, Power.EXITED):
-                problem, advice = node.problem_and_advice
-                raise CommandFailed(f"{name} is {node.power.value}: {problem}", advice=advice)
-            await trio.sleep(START_POLL_INTERVAL_S)
 
 
 def _reject_duration_option(arguments: Arguments, target: Target) -> None:

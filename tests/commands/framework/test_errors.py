@@ -40,6 +40,14 @@ def test_a_programs_exit_code_4_is_not_taken_for_a_lost_quorum():
     assert not FailedWith("", 4).is_temporary
 
 
+def test_a_node_that_exits_on_a_full_disk_is_not_explained_by_its_old_log(tmp_path: Path, monkeypatch):
+    layout = NodeLayout(tmp_path)
+    layout.log.write_text("a line of an earlier run\n")
+    assert interpret_exit(1, layout)[1].problem == "exit status 1: a line of an earlier run"
+    monkeypatch.setattr("swarmtui.host.node_run.FULL_DISK_BYTES", 2**63)
+    assert interpret_exit(1, layout)[1].problem == "exit status 1: its disk is full"
+
+
 def test_a_nodes_refusal_reaches_the_host_in_two_parts_although_the_problem_has_a_semicolon(tmp_path: Path):
     error, layout = DamagedLog(Path("/a; b/n1/raft/1.log"), 8, "bad checksum"), NodeLayout(tmp_path)
     layout.log.write_text(f"starting\n{error.to_line()}\n")

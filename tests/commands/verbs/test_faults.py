@@ -266,6 +266,18 @@ async def test_healing_reports_what_each_fault_affected(run_command, cluster, co
     assert (await run_command(command)).items[1:] == [Note("cut 1 affected 1 connection"), Note(missed)]
 
 
+@pytest.mark.parametrize("command", ["heal", "undo"])
+async def test_healing_fails_if_a_node_does_not_come_back(run_command, cluster, command):
+    cluster.host.powers = {"n2": (Power.KILLED, "")}
+    cluster.host.ends = {"n2": (Power.EXITED, "exit status 1")}
+    with pytest.raises(CommandFailed, match=r"^n2 is exited: exit status 1$"):
+        await run_command(command)
+    await run_command(command)  # this time the host leaves the node alone
+    cluster.host.refuses = {"n3": "n3 is refused: its log is gone"}
+    with pytest.raises(CommandFailed, match=r"^n3 is refused: its log is gone$"):
+        await run_command(command)
+
+
 async def test_heal_and_undo_are_sent_to_the_host(run_command, cluster):
     assert (await run_command("heal")).items == [Line("healed", "Text")]
     await run_command("heal n2 leader")
