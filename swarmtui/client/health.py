@@ -52,6 +52,8 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
     """Return why each unhealthy service is unhealthy, keyed by its name."""
     host = await state.connections.host.report()
     read = await state.records(Service.TABLE, Task.TABLE, Node.TABLE, consistency=Consistency.LINEARIZABLE)
+    if read.frozen:
+        raise TryAgain(f"the tasks' states are not known: {read.frozen}")
     nodes = {one.id: one for one in read.records if isinstance(one, Node)}
     off = down_nodes(nodes.values()) | {node.node_id for node in host.nodes if node.power is not Power.RUNNING}
     snapshot = Snapshot(nodes, [one for one in read.records if isinstance(one, Task)], off, time.time())

@@ -147,7 +147,7 @@ async def _read_records(cluster: Connections, manager: NodeReport, assessment: Q
         return None
     if not isinstance(records, Records):
         return None
-    return records if follows else attrs.evolve(records, stale=not leads)
+    return records if follows else attrs.evolve(records, stale=not leads or bool(records.frozen))
 
 
 def _build_status(responses: _Responses, objects: Records | None, assessment: QuorumAssessment) -> ClusterStatus:
@@ -210,6 +210,7 @@ def _node_status(
         availability=str(stored.spec.availability if stored else node.availability),
         status=str(stored.status.state) if stored else "unknown",
         disk=report.disk if report else "",
+        refuses_writes=report is not None and report.refuses_writes,
         why=power.text if power is not None and power.power in (Power.EXITED, Power.REFUSED) else "",
         pre_vote=state == "candidate" and report is not None and report.raft_role == "pre-candidate",
     )

@@ -30,6 +30,7 @@ class Replicas(Struct, frozen=True):
 
 class Cause(enum.Enum):
     QUORUM = enum.auto()
+    DISK = enum.auto()
     TROUBLE = enum.auto()
     PAUSED_TASK = enum.auto()
     MISSING_TASKS = enum.auto()
@@ -51,6 +52,8 @@ def headline(
     quorum: Quorum, troubles: Sequence[Trouble], replicas: Iterable[Replicas], faults: Sequence[ActiveFault] = ()
 ) -> Headline:
     """Summarise the worst problem: blocked writes, service troubles, missing managers, missing tasks, other faults."""
+    if quorum.refuses_writes and quorum.health.takes_writes:
+        return Headline(Cause.DISK, "WRITES REFUSED")
     if troubles and quorum.health.takes_writes:
         kind = troubles[0].kind
         names = {trouble.service for trouble in troubles if trouble.kind is kind}

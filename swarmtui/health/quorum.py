@@ -45,6 +45,7 @@ class Quorum(Struct, frozen=True):
     held: bool
     known: bool = True
     has_candidate: bool = False
+    refuses_writes: bool = False  # the leader's disk is short of space
 
     @property
     def needed(self) -> int:

@@ -35,6 +35,7 @@ class NodeStatus:
     why: str = ""  # why the node is not running, according to the host
     pre_vote: bool = False  # the `candidate` only asks whether it would win, and has not raised its term
     removed: bool = False  # a manager that is off and, as the leader knows, no member of the Raft cluster
+    refuses_writes: bool = False  # as the leader, it would refuse new data because of `disk`
 
     @property
     def state_name(self) -> str:
@@ -84,4 +85,5 @@ def service_status(
 def quorum_from_status(status: ClusterStatus) -> quorum.Quorum:
     counted = status.quorum
     has_candidate = any(node.state == "candidate" for node in status.nodes)
-    return quorum.Quorum(counted.voters, counted.reachable, counted.held, counted.known, has_candidate)
+    refuses = any(node.refuses_writes for node in status.nodes if node.name == status.leader)
+    return quorum.Quorum(counted.voters, counted.reachable, counted.held, counted.known, has_candidate, refuses)

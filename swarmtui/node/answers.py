@@ -215,6 +215,7 @@ class Answers:
                 if member.id != self.node.id
             ),
             disk=manager.disk_problem(),
+            refuses_writes=bool(manager.consensus.proposals.new_data_refusal),
             store_index=manager.consensus.store.index,
         )
 
@@ -252,7 +253,8 @@ class Answers:
             tuple[AnyRecord, ...],
             tuple(record for table in call.tables for record in _select_records(store, table, call)),
         )
-        return node_calls.Records(store.index, store.term, bool(why), records, node=self.node.id)
+        frozen = manager.consensus.proposals.refusal_reason if Task.TABLE in call.tables else ""
+        return node_calls.Records(store.index, store.term, bool(why or frozen), records, "", self.node.id, frozen)
 
     async def _get_key(self, call: node_calls.GetKey) -> node_calls.Records:
         manager = self._require_manager()

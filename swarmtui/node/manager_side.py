@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import enum
 import random
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -44,10 +45,19 @@ from swarmtui.store.snapshot import MalformedSnapshot, read_snapshot
 from swarmtui.stretched_clock import NODE_CLOCK
 
 READ_ONLY_RESERVE_SHARE = 1 / 8  # on a read-only disk, this share of the last log segment is reserved for votes
+VOTES_RESERVE_SHARE = 1 / 4  # of `disk_reserve`; the rest keeps existing services and locks going
 DISK_CHECK_INTERVAL_S = 5.0
 GENESIS_LAST_INDEX = 1
 CLIENTS_FIRST_S = 0.02  # how long a new leader serves waiting clients before it starts its control loops
 STARTUP_GRACE_S = 3.0  # after a cold start, a refused dial may only mean that the peer is not listening yet
+
+
+class Refuses(enum.Enum):
+    """The writes that a manager refuses because of its disk."""
+
+    NOTHING = enum.auto()
+    NEW_DATA = enum.auto()
+    EVERYTHING = enum.auto()
 
 
 @attrs.frozen
@@ -368,27 +378,28 @@ class ManagerSide:
             problem, refuses = await self._log_worker.run(self._check_disk)
             if bool(problem) != bool(self._disk_problem):
                 self._emit_disk_event(problem or f"{self.node.name}'s disk has recovered")
-            self._disk_problem, self.consensus.proposals.refusal_reason = problem, problem if refuses else ""
+            self._disk_problem, proposals = problem, self.consensus.proposals
+            proposals.refusal_reason = problem if refuses is Refuses.EVERYTHING else ""
+            proposals.new_data_refusal = "" if refuses is Refuses.NOTHING else problem
             self.disk.clear_temporary_error()
             await self._record_progress()
             await trio.sleep(DISK_CHECK_INTERVAL_S)
 
-    def _check_disk(self) -> tuple[str, bool]:
-        """Return the disk's problem, if any, and whether to refuse client writes to keep room for votes."""
+    def _check_disk(self) -> tuple[str, Refuses]:
+        """Return the disk's problem, if any, and which writes to refuse to keep room for votes."""
         name, storage, reserve = self.node.name, self.recovered.storage, self.manifest.raft.disk_reserve_bytes
         try:
             free = storage.free_bytes()
         except OSError as error:
-            return f"{name} cannot access {storage.path}: {error.strerror or error}", False
+            return f"{name} cannot access {storage.path}: {error.strerror or error}", Refuses.NOTHING
         if free < reserve:
-            return f"{name}'s disk has {free} bytes free, {reserve} are reserved; free some space", True
+            refuses = Refuses.EVERYTHING if free < reserve * VOTES_RESERVE_SHARE else Refuses.NEW_DATA
+            return f"{name}'s disk has {free} bytes free, {reserve} are reserved; free some space", refuses
         if not storage.is_writable():
             how = "restore write permission, for example with chmod -R u+w"
-            return (
-                f"{name} cannot write to {storage.path}: {how}",
-                storage.tail_free_fraction() < READ_ONLY_RESERVE_SHARE,
-            )
-        return "", False
+            refuses = Refuses.EVERYTHING if storage.tail_free_fraction() < READ_ONLY_RESERVE_SHARE else Refuses.NOTHING
+            return f"{name} cannot write to {storage.path}: {how}", refuses
+        return "", Refuses.NOTHING
 
     async def _record_progress(self) -> None:
         """Record the durable term and commit index outside the Raft directory, to detect a restored older copy."""

@@ -203,7 +203,8 @@ class Node:
         self.answers.manager = side.attach(
             self.peers, self.sessions, self._forward, lambda: self.answers.reachable(), callbacks
         )
-        self.observers.set_manager(side.consensus.status, side.store)
+        consensus = side.consensus
+        self.observers.set_manager(consensus.status, side.store, lambda: bool(consensus.proposals.new_data_refusal))
         self._update_wanted_peers()
         return self.observers.status_changed
 

@@ -95,6 +95,17 @@ def validate_encoded(encoded: bytes, find_service: FindService) -> tuple[str | N
     return check(transaction, len(encoded), find_service), written_objects(transaction)
 
 
+def adds_data(transaction: Transaction, find_service: FindService) -> bool:
+    """Whether the transaction stores a user's new data. Other writes remove some, or keep what exists working."""
+    for operation in transaction.operations:
+        record = operation.record if isinstance(operation, Create | Update) else None
+        if isinstance(operation, Put) or isinstance(record, KeyValue | Secret | Config):
+            return True
+        if isinstance(record, Service) and _grows(record, find_service(record.id)):
+            return True
+    return False
+
+
 # -------------------------------------------------------------------------------------------------------- operations
 
 
@@ -117,14 +128,19 @@ def _check_service_size(operation: Operation, find_service: FindService) -> Faul
     if not isinstance(operation, Create | Update) or not isinstance(service := operation.record, Service):
         return
     size = len(codec.encode(attrs.evolve(service, previous_spec=service.spec)))
-    stored = find_service(service.id)
-    grows = stored is None or _settings_bytes(service) - _settings_bytes(stored) > SMALL_CHANGE_BYTES_MAX
-    is_rollback = stored is not None and service.spec == stored.previous_spec
-    if size > SERVICE_BYTES_MAX and grows and not is_rollback:
+    if size > SERVICE_BYTES_MAX and _grows(service, find_service(service.id)):
         yield (
             f"service {service.name} is too large: with the copies of its settings it needs {size} bytes, "
             f"at most {SERVICE_BYTES_MAX}; move large values to a config or a file"
         )
+
+
+def _grows(service: Service, stored: Service | None) -> bool:
+    """Whether the service is new or its settings get larger, other than by a rollback."""
+    if stored is None:
+        return True
+    is_larger = _settings_bytes(service) - _settings_bytes(stored) > SMALL_CHANGE_BYTES_MAX
+    return is_larger and service.spec != stored.previous_spec
 
 
 def _settings_bytes(service: Service) -> int:

@@ -83,6 +83,7 @@ class NodeReport:
     learners: tuple[tuple[str, str], ...] = ()  # (id, name) of members that receive the log but do not vote
     pace: float = 1.0  # the slow-motion factor, which also stretches the timeouts in calls
     is_behind: bool = False  # the agent has no session, or has task states that the leader has not acknowledged
+    refuses_writes: bool = False  # as the leader, it would refuse new data because of `disk`
 
 
 class Propose(Struct):
@@ -166,6 +167,7 @@ class Records:
     records: tuple[AnyRecord, ...]
     refused: str = ""
     node: str = ""
+    frozen: str = ""  # why the records are `stale` even with a quorum: what happens to tasks cannot be recorded
 
 
 class GetKey(Struct, frozen=True):
@@ -241,6 +243,7 @@ class Mark:
     timer_total_s: float | None
     truncated_from: int = 0
     vote: str = ""
+    refuses_writes: bool = False  # as in NodeReport
 
 
 class WatchRecords(Struct, frozen=True):

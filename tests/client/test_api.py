@@ -4,13 +4,14 @@ import os
 import socket
 import subprocess
 import sys
+from unittest.mock import AsyncMock
 
 import attrs
 import pytest
 import trio
 
 import swarmtui
-from swarmtui.client import Conflict, NoHost, NotReached, Refused
+from swarmtui.client import Conflict, NoHost, NotHealthy, NotReached, Refused
 from swarmtui.client.changes import change_service
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Create, Transaction
@@ -19,6 +20,7 @@ from swarmtui.objects.specs import EndpointSpec, GlobalMode, PortConfig, Service
 from swarmtui.objects.states import Availability
 from swarmtui.objects.updates import apply_start
 from swarmtui.wire.host_calls import CutLinks, Heal, PowerNode, SetLink, ShutDown, Undo
+from swarmtui.wire.node_calls import Records
 from tests.client.conftest import connected, register_as_host
 
 
@@ -209,3 +211,12 @@ async def test_an_exception_in_the_with_block_propagates_unchanged(world):
     with pytest.raises(KeyError, match="mine"):
         async with connected(world):
             raise KeyError("mine")
+
+
+async def test_wait_healthy_does_not_trust_records_that_a_full_disk_has_frozen(world, cluster, monkeypatch):
+    await world.start_host()
+    await cluster.services.wait_healthy()
+    frozen = Records(1, 1, True, (), frozen="the disk is full")
+    monkeypatch.setattr(cluster._state, "records", AsyncMock(return_value=frozen))
+    with pytest.raises(NotHealthy, match="the tasks' states are not known: the disk is full"):
+        await cluster.services.wait_healthy(timeout_s=1)

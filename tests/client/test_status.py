@@ -22,7 +22,7 @@ from tests.client.conftest import MANAGERS, connected, node_id, register_as_host
 FIELDS = ("cluster", "name", "term", "leader", "quorum", "stale", "nodes", "services", "tasks", "faults", "ports")
 NODE_FIELDS = (
     "name", "id", "address", "pid", "role", "state", "term", "commit", "applied", "last", "availability", "status",
-    "disk", "why", "pre_vote", "removed",
+    "disk", "why", "pre_vote", "removed", "refuses_writes",
 )  # fmt: skip
 
 

@@ -65,6 +65,12 @@ def test_a_leader_that_reports_no_quorum_is_not_shown_as_leader(observed) -> Non
     assert observed.picture().quorum.health is QuorumHealth.NO_LEADER
 
 
+def test_a_leader_with_a_full_disk_is_not_shown_as_healthy(observed) -> None:
+    mark = observed.cluster.mark(observed.cluster.nodes["n1"])
+    observed.cluster.emit(MarkSeen("n1", attrs.evolve(mark, refuses_writes=True)))
+    assert health_badge(observed.picture()) == (" ✗ WRITES REFUSED ", "bad-fill")
+
+
 def test_a_manager_promoted_again_is_counted_under_its_new_member_id(observed) -> None:
     """A node that is promoted again gets a new Raft member ID."""
     cluster = observed.cluster

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from swarmtui.host.provision.create import FIRST_SEGMENT_BYTES
-from swarmtui.node.manager_side import ManagerSide
+from swarmtui.node.manager_side import ManagerSide, Refuses
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.storage.log import RaftStorage
 
@@ -27,16 +27,24 @@ def gone() -> int:
 @pytest.mark.parametrize(
     ("free", "is_writable", "room", "expected", "refuses"),
     [
-        (RESERVE, True, 0, "", False),
-        (RESERVE - 1, True, PLENTY, "n1's disk has 999 bytes free, 1000 are reserved; free some space", True),
-        (RESERVE, False, PLENTY, "n1 cannot write to /raft: restore write permission", False),
-        (RESERVE, False, 0.1, "n1 cannot write to /raft: restore write permission", True),
-        (None, False, PLENTY, "n1 cannot access /raft: Permission denied", False),
+        (RESERVE, True, 0, "", Refuses.NOTHING),
+        (
+            RESERVE - 1,
+            True,
+            PLENTY,
+            "n1's disk has 999 bytes free, 1000 are reserved; free some space",
+            Refuses.NEW_DATA,
+        ),
+        (RESERVE // 4, True, PLENTY, "n1's disk has 250 bytes free", Refuses.NEW_DATA),
+        (RESERVE // 4 - 1, True, PLENTY, "n1's disk has 249 bytes free", Refuses.EVERYTHING),
+        (RESERVE, False, PLENTY, "n1 cannot write to /raft: restore write permission", Refuses.NOTHING),
+        (RESERVE, False, 0.1, "n1 cannot write to /raft: restore write permission", Refuses.EVERYTHING),
+        (None, False, PLENTY, "n1 cannot access /raft: Permission denied", Refuses.NOTHING),
     ],
-    ids=["well", "full", "closed", "closed and nearly at its end", "hidden"],
+    ids=["well", "low", "very low", "full", "closed", "closed and nearly at its end", "hidden"],
 )
 def test_disk_problems_are_reported_and_refuse_writes_only_when_space_is_short(
-    free: int | None, is_writable: bool, room: float, expected: str, refuses: bool
+    free: int | None, is_writable: bool, room: float, expected: str, refuses: Refuses
 ) -> None:
     storage = SimpleNamespace(
         path=Path("/raft"),
@@ -58,10 +66,10 @@ def test_writes_continue_in_the_first_segment_of_a_read_only_directory(tmp_path:
     with closing(RaftStorage.open(tmp_path, "n1")) as storage:
         text, refuses = check_disk(storage)
     assert "cannot write to" in text
-    assert not refuses
+    assert refuses is Refuses.NOTHING
 
 
-def check_disk(storage: object) -> tuple[str, bool]:
+def check_disk(storage: object) -> tuple[str, Refuses]:
     side: Any = SimpleNamespace(
         node=SimpleNamespace(name="n1"),
         recovered=SimpleNamespace(storage=storage),

@@ -2,6 +2,7 @@
 
 import math
 
+import attrs
 import pytest
 import trio
 import trio.testing
@@ -9,8 +10,10 @@ import trio.testing
 from swarmtui.node.replication import consensus as consensus_module
 from swarmtui.node.replication import proposals as proposals_module
 from swarmtui.objects.codec import encode
-from swarmtui.objects.operations import Verdict
-from swarmtui.objects.records import KeyValue
+from swarmtui.objects.operations import Create, Remove, Transaction, Update, Verdict
+from swarmtui.objects.records import KeyValue, Lease, Service, Task
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.transactions import Bundle
 from swarmtui.raft.entries import EntryKind
 from swarmtui.raft.inputs import Tick
@@ -235,3 +238,27 @@ async def test_a_full_disk_refuses_writes_with_the_rule_disk(sole_leader):
     consensus.proposals.refusal_reason = "n1's disk has 3 bytes free, 10 are reserved; free some space"
     (outcome,) = await consensus.proposals.submit([put("k", b"v")], consensus.status().term, 5)
     assert (outcome.fate, outcome.rule) == (Fate.REFUSED, "disk")
+
+
+async def test_a_disk_below_its_reserve_refuses_only_new_data(sole_leader):
+    consensus, _ = sole_leader
+
+    async def refusal_of(operation) -> str:
+        (outcome,) = await consensus.proposals.submit([Transaction((operation,))], consensus.status().term, 5)
+        return outcome.rule
+
+    def update(cls, id: str, **changes) -> Update:
+        stored = consensus.store.get(cls, id)
+        return Update(attrs.evolve(stored, **changes), version=stored.version)
+
+    (write,) = put("k", b"v").operations
+    for operation in (write, Create(Lease(id="l")), Create(Service(id="s", spec=ServiceSpec("web")))):
+        assert not await refusal_of(operation)
+    consensus.proposals.new_data_refusal = "free some space"
+    assert await refusal_of(write) == "disk"
+    assert await refusal_of(Create(Service(id="t", spec=ServiceSpec("db")))) == "disk"
+    assert await refusal_of(update(Service, "s", spec=ServiceSpec("web", labels={"a": "x" * 1000}))) == "disk"
+    assert not await refusal_of(update(Service, "s", run_state=RunState.STOPPED))
+    assert not await refusal_of(update(Lease, "l"))
+    assert not await refusal_of(Create(Task(id="t", service_id="s", service_name="web")))
+    assert not await refusal_of(Remove(KeyValue.TABLE, "k"))

@@ -41,6 +41,11 @@ class Tables(Struct, frozen=True):
     clusters: tuple[Cluster, ...] = ()  # the cluster's settings record, if requested
     answering: str = ""  # ID of the manager that responded
     values: tuple[Secret | Config, ...] = ()
+    frozen: str = ""  # see `Records.frozen`
+
+    @property
+    def why_stale(self) -> str:
+        return (self.frozen or "no quorum: nothing changes until more managers come back") if self.stale else ""
 
     @property
     def node_names(self) -> dict[str, str]:
@@ -95,11 +100,14 @@ def tables_from_records(records: Records) -> Tables:
         tasks=tuple(record for record in found if isinstance(record, Task)),
         clusters=tuple(record for record in found if isinstance(record, Cluster)),
         answering=records.node,
+        frozen=records.frozen,
         values=tuple(record for record in found if isinstance(record, Secret | Config)),
     )
 
 
 def stale_warning(status: ClusterStatus, records: Records) -> str:
+    if records.frozen:
+        return f"stale: state as of index {records.index}, because {records.frozen}"
     quorum = status.quorum
     managers = f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed"
     return f"stale: no quorum, {managers}; state as of index {records.index}"

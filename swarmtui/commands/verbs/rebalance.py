@@ -150,7 +150,7 @@ async def _follow_moves(
         if over:
             break
         if gives_up:
-            why = "there is no quorum" if tables.stale else _describe_first_blocker(slots)
+            why = (tables.frozen or "there is no quorum") if tables.stale else _describe_first_blocker(slots)
             raise FailedWith(
                 f"no progress for {timeout_s:g} s: {why}; the operation continues in the background", EXIT_UNKNOWN
             )

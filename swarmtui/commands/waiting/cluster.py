@@ -268,7 +268,7 @@ class HealthWait:
         waiting = [f"{node.name} is {_why_not_ready(node, powers.get(node.name))}" for node in unready]
         # While nodes are missing, a task that fits no node may still be placed, so keep waiting for it.
         waiting += [str(one) for one in states if one.is_still_converging or (waiting and one.convergence.stuck)]
-        if waiting:  # also mention full disks, which block all writes
+        if waiting or status.stale:  # a full disk blocks all writes, so a task that has exited may still seem to run
             waiting += [node.disk for node in status.nodes if node.disk]
         waiting += [f"port {port} is not listening yet" for port in pending_ports(report)]
         return [*waiting, *self._taken_since]

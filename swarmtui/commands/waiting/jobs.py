@@ -76,7 +76,7 @@ def _raise_if_failed(service: Service, run: Run, tables: Tables, wall: float, do
 
 def _waiting_reason(run: Run, tables: Tables, wall: float) -> str:
     if tables.stale:
-        return "no quorum: nothing changes until more managers come back"
+        return tables.why_stale
     known = make_lookup(tables.services, tables.tasks, tables.nodes, wall)
     return next(filter(None, (*run.scheduling_errors, *(why_not_running(task, known) for task in run.active))), "")
 

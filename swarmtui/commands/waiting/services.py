@@ -85,7 +85,7 @@ async def wait_for_service(
         done = wait.is_done(service, standing, tables.stale)
         known = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
         waits = next(filter(None, (why_not_running(task, known) for task in own)), "")
-        progress = _build_progress(service, standing, done, wait.has_converged, tables.stale, waits)
+        progress = _build_progress(service, standing, done, wait.has_converged, tables.why_stale, waits)
         if done and standing.running and not quiet and await _must_complete(context, service):
             progress = replace(progress, text=f"{service.name} is running, and has not completed yet")
         if not quiet:
@@ -220,7 +220,7 @@ def _raise_if_failed(service: Service, convergence: Convergence, outcome: Update
 
 
 def _build_progress(
-    service: Service, convergence: Convergence, done: bool, reached: bool, stale: bool, wait_reason: str
+    service: Service, convergence: Convergence, done: bool, reached: bool, why_stale: str, wait_reason: str
 ) -> Progress:
     if done and convergence.ended and not convergence.running and not convergence.failures:
         return Progress(
@@ -232,8 +232,8 @@ def _build_progress(
         text = f"{convergence.ended} of {convergence.wanted} tasks exited and will not be restarted"
     elif done:
         text = f"Service {convergence.service} converged"
-    elif stale:
-        text = "no quorum: nothing changes until more managers come back"
+    elif why_stale:
+        text = why_stale
     elif reached:
         text = "Waiting for tasks to be stable"
     elif convergence.updating:

@@ -92,6 +92,7 @@ class NodeKnowledge:
                 timer_left_s=report.timer_left_s,
                 timer_total_s=report.timer_total_s,
                 vote=report.vote,
+                refuses_writes=report.refuses_writes,
             ),
             now,
         )

@@ -216,7 +216,8 @@ class Situation:
     def quorum(self) -> Quorum:
         """The voters that the leader reaches or, without a leader, the largest connected group of voters."""
         if self.leader is not None:
-            return Quorum(len(self.voters), len(self.voters_reached_by(self.leader)), held=True)
+            refuses = self.leader.mark is not None and self.leader.mark.refuses_writes
+            return Quorum(len(self.voters), len(self.voters_reached_by(self.leader)), held=True, refuses_writes=refuses)
         needed = majority(len(self.voters))
         answering = partitions.largest_side_size(
             [name for name in self.voters if name in self.responding_nodes], self.cut_pairs

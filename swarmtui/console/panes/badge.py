@@ -20,6 +20,7 @@ HEALTH_LOOKS = {
     QuorumHealth.NO_QUORUM: ("✗", "bad-fill"),
 }
 CAUSE_LOOKS = {
+    Cause.DISK: ("✗", "bad-fill"),
     Cause.TROUBLE: ("✗", "bad-fill"),
     Cause.PAUSED_TASK: ("‖", "warn-fill"),
     Cause.MISSING_TASKS: ("◐", "warn-fill"),

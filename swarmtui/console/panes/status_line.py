@@ -125,7 +125,8 @@ def _cluster_clauses(picture: Picture) -> list[Clause]:
     if quorum.health.stops_writes:
         needed = [f"{count}, {quorum.needed} needed" for count in counts if quorum.health is QuorumHealth.NO_QUORUM]
         return [_clause("writes stopped", ink="bad"), _clause(*needed, *counts)]
-    clauses = [_leader_clause(picture), _clause("writes work"), _clause(*counts)]
+    writes = _clause("its disk has no room", ink="bad") if quorum.refuses_writes else _clause("writes work")
+    clauses = [_leader_clause(picture), writes, _clause(*counts)]
     if quorum.health is QuorumHealth.AT_RISK:
         clauses.append(_clause("one more failure stops writes", ink="warn"))
     elif quorum.may_fail:

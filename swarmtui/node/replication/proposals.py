@@ -20,14 +20,14 @@ from collections.abc import Callable, Sequence
 import attrs
 
 from swarmtui.node.wakeup import Promise, Wakeup
-from swarmtui.objects.codec import MalformedObject, encode
+from swarmtui.objects.codec import MalformedObject, decode, encode
 from swarmtui.objects.operations import Result, Transaction, Verdict
 from swarmtui.objects.transactions import Bundle, encode_transactions
 from swarmtui.raft import inputs
 from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.entries import EntryKind
 from swarmtui.store.batching import Batcher
-from swarmtui.store.validation import FindService, validate_encoded
+from swarmtui.store.validation import FindService, adds_data, validate_encoded
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.node_calls import Fate, Outcome
 from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, OVERWRITTEN
@@ -118,6 +118,7 @@ class Proposals:
         self._is_abandoned = False
         self.deadline = math.inf  # no call times out before this time on the node's clock
         self.refusal_reason = ""  # why new calls are refused, such as a full disk; "" normally
+        self.new_data_refusal = ""  # why transactions that add data are refused; "" normally
 
     @property
     def count(self) -> int:
@@ -195,6 +196,11 @@ class Proposals:
             fault, written = validate_encoded(transaction, self._find_service)
             if fault is not None:
                 self._fail_slice(_CallSlice(call, position, 1), Outcome(Fate.REFUSED, rule="invalid", reason=fault))
+                call_slice = None
+                continue
+            if self.new_data_refusal and adds_data(decode(transaction, Transaction), self._find_service):
+                refusal = Outcome(Fate.REFUSED, rule="disk", reason=self.new_data_refusal)
+                self._fail_slice(_CallSlice(call, position, 1), refusal)
                 call_slice = None
                 continue
             if not entry.batcher.add(len(transaction), written):

@@ -52,14 +52,17 @@ class Observers:
         self._events = events
         self._status = status
         self._store = store
+        self._refuses_writes: Callable[[], bool] = bool
         self._mark_listeners: set[Callable[[], None]] = set()
         self._watchers: set[Wakeup] = set()  # one per WatchRecords stream
         self._event_marks: dict[int, Mark] = {}  # keyed by the event's sequence number
         self._last_checked_seq = 0
 
-    def set_manager(self, status: Callable[[], Status | None], store: Store | None) -> None:
+    def set_manager(
+        self, status: Callable[[], Status | None], store: Store | None, refuses_writes: Callable[[], bool] = bool
+    ) -> None:
         """Switch to a manager's status and store, or to None when the node becomes a worker."""
-        self._status, self._store = status, store
+        self._status, self._store, self._refuses_writes = status, store, refuses_writes
         self.status_changed()
         for wakeup in self._watchers:
             wakeup.set()
@@ -100,6 +103,7 @@ class Observers:
             timer_total_s=status.timer_total_s,
             truncated_from=overwritten,
             vote=status.vote,
+            refuses_writes=self._refuses_writes(),
         )
 
     async def observe(self, call: Observe) -> AsyncIterator[Mark | Event]:

@@ -7,6 +7,7 @@ import os
 import socket
 from collections.abc import Callable
 from functools import partial
+from unittest.mock import AsyncMock
 
 import attrs
 import pytest
@@ -115,6 +116,24 @@ async def test_up_succeeds_once_a_service_has_stopped_crashing(run_command, empt
         "dev is up: leader n1, 4 of 4 nodes ready, 2 tasks running",
     ]
     assert 8 < trio.current_time() < 12
+
+
+async def test_a_full_disk_is_never_reported_as_healthy(run_command, empty, tmp_path, monkeypatch, autojump_clock):
+    (tmp_path / "cluster.toml").write_text(FILE)
+    await run_command("up -d")
+    cluster, full = empty.cluster, "n1's disk has 5 bytes free"
+    status, records = await cluster.status(), cluster.records
+    nodes = [attrs.evolve(node, disk=full, refuses_writes=True) for node in status.nodes]
+
+    async def frozen(*tables: str, **how):
+        return attrs.evolve(await records(*tables, **how), stale=True, frozen=full)
+
+    monkeypatch.setattr(cluster, "status", AsyncMock(return_value=attrs.evolve(status, nodes=nodes, stale=True)))
+    monkeypatch.setattr(cluster, "records", frozen)
+    assert (await run_command("status")).items[0].text.startswith("dev: WRITES REFUSED")
+    assert texts(await run_command("service ls"))[0].endswith(f"because {full}")
+    with pytest.raises(CommandFailed, match=full):
+        await run_command("up -d --wait --wait-timeout 10")
 
 
 async def test_service_create_fails_on_a_crash_loop(run_command, cluster, autojump_clock):
