@@ -85,6 +85,11 @@ def may_stay_unreplaced(task: Task, service: Service) -> bool:
     return policy.condition is RestartCondition.ON_FAILURE and task.status.state is TaskState.COMPLETE
 
 
+def has_used_restart_attempts(task: Task) -> bool:
+    """Whether the slot has had `max_attempts` restarts. It gets no more, unless some are outside the window."""
+    return 0 < task.spec.restart_policy.max_attempts <= task.restarts
+
+
 def completed_slot_count(tasks: Iterable[Task]) -> int:
     """Count the slots whose last task completed successfully and will not be replaced."""
     newest: dict[tuple[int, str], Task] = {}

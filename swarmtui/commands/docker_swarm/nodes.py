@@ -31,7 +31,7 @@ from swarmtui.docker_swarm.changes import Change, begin_change
 from swarmtui.docker_swarm.errors import OutcomeUnknown, Refused
 from swarmtui.docker_swarm.spec_fields import Field
 from swarmtui.objects.records import Node
-from swarmtui.objects.states import Availability, NodeRole, NodeState, RestartCondition, UpdateOrder
+from swarmtui.objects.states import Availability, NodeRole, NodeState, UpdateOrder
 
 ROLE, AVAILABILITY = ("Role",), ("Availability",)
 ROLE_TIMEOUT_S = 30.0  # for `node update`, which has no --timeout
@@ -130,12 +130,8 @@ def _describe_effects(values: Values, names: Sequence[str], view: View) -> list[
 
 
 def _drain_effects(view: View, names: Sequence[str]) -> list[str]:
-    """Describe the effects of a drain. Services that never restart are not moved; `drain_warnings` reports those."""
     stranded = predict_drain(view, names)
-    conditions = {one.name: one.spec.task_template.restart_policy.condition for one in view.services}
-    restarted = {name for name, condition in conditions.items() if condition is not RestartCondition.NONE}
-    last_replicas = predict_node_loss(view, names).last_replicas
-    moved = sorted(restarted.intersection(last_replicas).difference(stranded.last_replicas))
+    moved = sorted(set(predict_node_loss(view, names).last_replicas).difference(stranded.last_replicas))
     return [stranded.text, f"{', '.join(moved)} will be down until a task has started on another node" if moved else ""]
 
 

@@ -17,11 +17,13 @@ from swarmtui.health.partitions import complete_sides, largest_side_size, voters
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.health.status import quorum_from_status
 from swarmtui.objects.constraints import meets_placement
+from swarmtui.objects.counting import has_used_restart_attempts
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.placement.filters import is_available
+from swarmtui.wire.host_calls import PowerAction
 
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
@@ -78,8 +80,9 @@ class Effect:
 
 
 def predict_node_loss(
-    view: View, names: Collection[str], task_ids: Collection[str] = (), *, pauses: bool = False
+    view: View, names: Collection[str], task_ids: Collection[str] = (), action: PowerAction = "kill"
 ) -> Effect:
+    """Predict the effect of applying `action` to these nodes and tasks."""
     up = _live_voters(view)
     lost = [name for name in names if name in up]
     before = _count_reachable_managers(view)
@@ -87,10 +90,31 @@ def predict_node_loss(
     after = max(0, before - largest_before + largest_side_size(up.difference(lost), view.cuts))
     on_nodes = _tasks_on_nodes(view, names)
     endings = _services_losing_all_tasks(view, on_nodes | set(task_ids))
-    if pauses:  # the managers do not replace a paused task on a healthy node
-        moved = _services_losing_all_tasks(view, on_nodes)
-        endings = tuple(one if one in moved else attrs.evolve(one, comes_back=False) for one in endings)
+    replaced = {
+        task.service_name
+        for task in filter(_is_running, view.tasks)
+        if (_is_ever_restarted(task) if task.id in on_nodes else _is_replaced_after(action, task))
+    }
+    endings = tuple(attrs.evolve(ending, comes_back=ending.service in replaced) for ending in endings)
     return _build_effect(view, before, after, lost, "a node comes back", endings)
+
+
+def _is_ever_restarted(task: Task) -> bool:
+    """Whether the task is replaced if it loses its node, which does not count as a restart attempt."""
+    return task.spec.restart_policy.condition is not RestartCondition.NONE
+
+
+def _is_replaced_after(action: PowerAction, task: Task) -> bool:
+    """Whether the task is sure to be replaced after this action on the task itself."""
+    condition = task.spec.restart_policy.condition
+    match action:
+        case "restart":
+            return True
+        case "kill":
+            return _is_ever_restarted(task) and not has_used_restart_attempts(task)
+        case "stop":  # the program may exit with 0
+            return condition is RestartCondition.ANY and not has_used_restart_attempts(task)
+    return False
 
 
 def predict_service_stop(view: View, services: Collection[Service], duration_text: str = "permanently") -> Effect:
@@ -163,21 +187,24 @@ def predict_link_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
     return _build_effect(view, before, after, touched, "it is healed", ())
 
 
-def predict_drain(view: View, names: Collection[str]) -> Effect:
-    """Predict the effect of draining these nodes, which affects only the services that no other node can run."""
+def predict_drain(view: View, names: Collection[str], *, stops_first: bool = True) -> Effect:
+    """Predict the effect of draining these nodes on the services that no other node can run or that never restart."""
     gone = {*names, *(node.name for node in view.status.nodes if node.state in ("down", "stopped"))}
     others = [node for node in view.nodes if node.name not in gone and is_available(node)]
     placements = {service.name: service.spec.task_template.placement for service in view.services}
-    endings = tuple(
-        attrs.evolve(ending, comes_back=False)
-        for ending in _services_losing_all_tasks(view, _tasks_on_nodes(view, names), of_any_mode=True)
-        if not any(meets_placement(node, placements[ending.service]) for node in others)
-    )
-    down = f"{', '.join(ending.service for ending in endings)} will stay down" if endings else ""
+    losing = _services_losing_all_tasks(view, _tasks_on_nodes(view, names), of_any_mode=True)
+    stranded = [
+        one.service for one in losing if not any(meets_placement(node, placements[one.service]) for node in others)
+    ]
+    final = [one.service for one in losing if stops_first and not one.comes_back and one.service not in stranded]
+    down = f"{', '.join(stranded)} will stay down" if stranded else ""
     if view.nodes and not others:
-        text = "; ".join(filter(None, ["no other node is active and ready: its tasks cannot be replaced", down]))
-        return Effect(text, endings=endings)
-    return Effect(f"{down}: no other node satisfies the placement constraints" if down else "", endings=endings)
+        sentences = ["no other node is active and ready: its tasks cannot be replaced", down]
+    else:
+        sentences = [f"{down}: no other node satisfies the placement constraints" if down else ""]
+    sentences += [f"{name} will stay down: it is set not to restart" for name in final]
+    endings = tuple(attrs.evolve(one, comes_back=False) for one in losing if one.service in (*stranded, *final))
+    return Effect("; ".join(filter(None, sentences)), endings=endings)
 
 
 def describe_quorum(view: View) -> str:

@@ -17,6 +17,7 @@ from swarmtui.commands.framework.effects import (
     predict_service_stop,
 )
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.options.node import DRAIN_ORDER
 from swarmtui.commands.options.scale import REPLICAS, SCALES
 from swarmtui.commands.query.targets import (
     NodeTarget,
@@ -27,6 +28,8 @@ from swarmtui.commands.query.targets import (
     resolve,
     resolve_node,
 )
+from swarmtui.objects.states import UpdateOrder
+from swarmtui.wire.host_calls import PowerAction
 
 
 def predict_effect(command: Command, view: View, arguments: Arguments) -> Effect:
@@ -56,7 +59,7 @@ def predict_effect(command: Command, view: View, arguments: Arguments) -> Effect
     return Effect()
 
 
-def power_off_effect(view: View, arguments: Arguments, *, pauses: bool = False) -> Effect:
+def power_off_effect(view: View, arguments: Arguments, action: PowerAction = "kill") -> Effect:
     """Predict the effect of killing, stopping or pausing the target nodes, tasks and services."""
     targets = [resolve(word, view) for word in arguments.get_texts("targets")]
     tasks = {target.task.id for target in targets if isinstance(target, TaskTarget)}
@@ -64,17 +67,17 @@ def power_off_effect(view: View, arguments: Arguments, *, pauses: bool = False) 
         if isinstance(target, ServiceTarget):
             tasks.update(task.id for task in current_tasks(view, target.service))
     node_names = [target.name for target in targets if isinstance(target, NodeTarget)]
-    return predict_node_loss(view, node_names, tasks, pauses=pauses)
+    return predict_node_loss(view, node_names, tasks, action)
 
 
 def pause_effect(view: View, arguments: Arguments) -> Effect:
-    return power_off_effect(view, arguments, pauses=True)
+    return power_off_effect(view, arguments, "pause")
 
 
-def restart_effect(view: View, arguments: Arguments) -> Effect:
+def restart_effect(view: View, arguments: Arguments, action: PowerAction = "restart") -> Effect:
     """Like `power_off_effect`, but ignore services, whose tasks are restarted one at a time."""
     words = [word for word in arguments.get_texts("targets") if not isinstance(resolve(word, view), ServiceTarget)]
-    return power_off_effect(view, Arguments({**arguments.values, "targets": words}))
+    return power_off_effect(view, Arguments({**arguments.values, "targets": words}), action)
 
 
 def stop_effect(view: View, arguments: Arguments) -> Effect:
@@ -83,7 +86,7 @@ def stop_effect(view: View, arguments: Arguments) -> Effect:
     stopped = predict_service_stop(
         view, [target.service for target in targets if isinstance(target, ServiceTarget)], "until it is started again"
     )
-    rest = restart_effect(view, arguments)
+    rest = restart_effect(view, arguments, "stop")
     others = tuple(ending for ending in rest.endings if ending.service not in stopped.last_replicas)
     return attrs.evolve(rest, text="; ".join(filter(None, (rest.text, stopped.text))), endings=stopped.endings + others)
 
@@ -122,7 +125,8 @@ def _target_node_names(view: View, arguments: Arguments) -> set[str]:
 
 
 def drain_effect(view: View, arguments: Arguments) -> Effect:
-    return predict_drain(view, _target_node_names(view, arguments))
+    stops_first = arguments.if_declared(DRAIN_ORDER) is not UpdateOrder.START_FIRST
+    return predict_drain(view, _target_node_names(view, arguments), stops_first=stops_first)
 
 
 def demote_effect(view: View, arguments: Arguments) -> Effect:

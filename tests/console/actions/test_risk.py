@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import attrs
 import pytest
 
 from swarmtui.commands.framework.effects import Effect, Ending, View
@@ -57,6 +58,41 @@ async def test_ending_the_last_task_of_a_service_is_predicted(view: View, line: 
     assert effect.endings == endings
     assert effect.needs_confirmation == bool(endings)
     assert ("until it is replaced" in effect.text) == any(ending.comes_back for ending in endings)
+
+
+def effect_of(view: View, line: str) -> Effect:
+    parsed = parse(split_line(line))
+    assert parsed.command is not None
+    return predict_effect(parsed.command, view, parsed.arguments)
+
+
+@pytest.mark.parametrize(
+    ("condition", "restarts", "line", "comes_back"),
+    [
+        ("any", 1, "kill ticker.1", True),
+        ("any", 2, "kill ticker.1", False),
+        ("any", 2, "stop ticker.1", False),
+        ("any", 2, "restart ticker.1", True),
+        ("any", 2, "kill NODE", True),  # a move is no attempt
+        ("on-failure", 0, "kill ticker.1", True),
+        ("on-failure", 0, "stop ticker.1", False),
+        ("none", 0, "kill NODE", False),
+    ],
+)
+async def test_a_replacement_is_promised_only_if_it_is_certain(view: View, condition, restarts, line, comes_back):
+    (task,) = (task for task in view.tasks if task.service_name == "ticker")
+    spec = attrs.evolve(task.spec, restart_policy=RestartPolicy(RestartCondition(condition), max_attempts=2))
+    view = attrs.evolve(view, tasks=(attrs.evolve(task, spec=spec, restarts=restarts),))
+    effect = effect_of(view, line.replace("NODE", task.node_id))
+    assert effect.endings == (Ending("ticker", 1, 1, comes_back),)
+    assert ("until it is replaced" in effect.text) == comes_back
+
+
+async def test_a_drain_asks_before_it_ends_a_service_that_never_restarts(view: View) -> None:
+    (node,) = (task.node_id for task in view.tasks if task.service_name == "once")
+    effect = effect_of(view, f"drain {node}")
+    assert (effect.last_replicas, effect.text) == (("once",), "once will stay down: it is set not to restart")
+    assert not effect_of(view, f"drain --order start-first {node}").needs_confirmation
 
 
 async def test_an_unknown_target_does_not_hide_a_quorum_loss(view: View) -> None:
