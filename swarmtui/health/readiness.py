@@ -12,7 +12,8 @@ from collections.abc import Collection, Mapping, Sequence
 import attrs
 
 from swarmtui.health.convergence import Convergence, compute_convergence
-from swarmtui.health.troubles import diagnose_service, find_crash_loop
+from swarmtui.health.troubles import diagnose_service
+from swarmtui.objects.crashing import find_crash_loop
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_paused, is_unhealthy
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec

@@ -23,22 +23,12 @@ from collections.abc import Iterable, Sequence
 from msgspec import Struct
 
 from swarmtui.health.convergence import Convergence, compute_convergence, paused_update_advice
-from swarmtui.objects.crashing import (
-    EXITS_MIN,
-    WINDOW_S,
-    CrashLoop,
-    TaskExit,
-    crash_loop,
-    failure_hint,
-    list_exits,
-)
+from swarmtui.objects.crashing import failure_hint, find_crash_loop, list_exits
 from swarmtui.objects.health import is_paused, is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import current_update, is_automatic_rollback
 from swarmtui.wire.host_calls import HostReport, PublishedPort
-
-RECOVERED_AFTER_S = 10.0  # the shortest run that ends a crash loop
 
 _ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")  # a Docker message that names a failed task but no cause
 
@@ -121,24 +111,6 @@ def find_rollback_since(service: Service, since: float) -> Trouble | None:
         return None
     name = service.name
     return Trouble(name, Kind.ROLLED_BACK, f"{name}: {status.message}", f"see: swarmtui logs {name}")
-
-
-def find_crash_loop(service: Service, tasks: Iterable[Task], now: float) -> CrashLoop | None:
-    """Return the service's crash loop, unless it has none or has recovered from it. Successful exits count too."""
-    tasks = list(tasks)
-    exits = list_exits(service, tasks)
-    loop = crash_loop(exits, now)
-    return None if loop is None or _has_recovered(tasks, exits, now) else loop
-
-
-def _has_recovered(tasks: Sequence[Task], exits: Sequence[TaskExit], now: float) -> bool:
-    """Whether all tasks have run clearly longer since the last exit than those that crashed did."""
-    latest = sorted(exits, key=lambda end: end.at)[-EXITS_MIN:]
-    proof_s = min(WINDOW_S, max(RECOVERED_AFTER_S, 2 * max(end.healthy_s for end in latest)))
-    current = [task.status for task in tasks if task.desired_state <= TaskState.RUNNING]
-    if not current or any(status.state is not TaskState.RUNNING for status in current):
-        return False
-    return now - max(latest[-1].at, *(status.timestamp for status in current)) >= proof_s
 
 
 def explain_delay(service: Service, tasks: Iterable[Task], convergence: Convergence) -> str:

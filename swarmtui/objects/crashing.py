@@ -7,12 +7,13 @@ that keep exiting with 0, and tasks that never start, also form loops, with diff
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from swarmtui.objects.causes import cause_of, last_words, was_lost_in_restart
-from swarmtui.objects.counting import without_removed_slots
+from swarmtui.objects.counting import has_used_restart_attempts, without_removed_slots
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.records import Service, Task, TaskStatus
@@ -21,6 +22,7 @@ from swarmtui.objects.states import RestartCondition, TaskCause, TaskState
 WINDOW_S = 30.0
 QUIET_S = 60.0  # a crash loop ends after this long without an exit; must exceed any restart delay
 EXITS_MIN = 3
+RECOVERED_AFTER_S = 10.0  # the shortest run that ends a crash loop
 
 
 class TaskExit(Struct, frozen=True):
@@ -37,6 +39,7 @@ class TaskExit(Struct, frozen=True):
     healthy_s: float = 0.0
     ran: bool = True
     by_user: bool = False  # the user killed or stopped the task, so it does not count towards a loop
+    given_up: bool = False  # its slot has used all restart attempts, so it has failed and no longer loops
 
 
 class CrashLoop(Struct, frozen=True):
@@ -110,8 +113,17 @@ def list_exits(service: Service, tasks: Iterable[Task]) -> list[TaskExit]:
         tasks = [task for task in tasks if task.name in looping]
     tasks = without_removed_slots(service, (task for task in tasks if task.service_id == service.id))
     own = (task for task in tasks if matches_spec(task, service))
-    own = (task for task in own if not predates_start(task, service) and not _predates_update(task, service))
-    return [end for end in map(unrequested_exit, own) if end is not None]
+    current = [task for task in own if not predates_start(task, service) and not _predates_update(task, service)]
+    newest = {task.name: task for task in sorted(current, key=lambda task: task.spec_version)}
+    given_up = {name for name, task in newest.items() if _is_given_up(task)}
+    ends = ((task, unrequested_exit(task)) for task in current)
+    return [replace(end, given_up=task.name in given_up) for task, end in ends if end is not None]
+
+
+def _is_given_up(newest: Task) -> bool:
+    """Whether a slot's newest task has ended, and `max_attempts` allows no other."""
+    was_not_replaced = newest.desired_state > TaskState.RUNNING and newest.spec.restart_policy.max_attempts > 0
+    return newest.status.state.is_terminal and (was_not_replaced or has_used_restart_attempts(newest))
 
 
 def _predates_update(task: Task, service: Service) -> bool:
@@ -122,7 +134,7 @@ def _predates_update(task: Task, service: Service) -> bool:
 
 def crash_loop(exits: Iterable[TaskExit], now: float) -> CrashLoop | None:
     """Return the crash loop that these exits form, or None. Exits in the future, after a clock change, are ignored."""
-    crashes = (end for end in exits if end.restarted and not end.by_user)
+    crashes = (end for end in exits if end.restarted and not end.by_user and not end.given_up)
     recent = sorted((end for end in crashes if end.at - now <= WINDOW_S), key=lambda end: end.at)
     if len(recent) < EXITS_MIN or now - recent[-1].at > QUIET_S:
         return None
@@ -134,3 +146,21 @@ def crash_loop(exits: Iterable[TaskExit], now: float) -> CrashLoop | None:
     begin = first - EXITS_MIN + 1
     last = recent[-1]
     return CrashLoop(len(recent) - begin, recent[begin].at, last.why, last.failed, last.ran)
+
+
+def find_crash_loop(service: Service, tasks: Iterable[Task], now: float) -> CrashLoop | None:
+    """Return the service's crash loop, unless it has none or has recovered from it. Successful exits count too."""
+    tasks = list(tasks)
+    exits = list_exits(service, tasks)
+    loop = crash_loop(exits, now)
+    return None if loop is None or _has_recovered(tasks, exits, now) else loop
+
+
+def _has_recovered(tasks: Sequence[Task], exits: Sequence[TaskExit], now: float) -> bool:
+    """Whether all tasks have run clearly longer since the last exit than those that crashed did."""
+    latest = sorted(exits, key=lambda end: end.at)[-EXITS_MIN:]
+    proof_s = min(WINDOW_S, max(RECOVERED_AFTER_S, 2 * max(end.healthy_s for end in latest)))
+    current = [task.status for task in tasks if task.desired_state <= TaskState.RUNNING]
+    if not current or any(status.state is not TaskState.RUNNING for status in current):
+        return False
+    return now - max(latest[-1].at, *(status.timestamp for status in current)) >= proof_s

@@ -84,6 +84,27 @@ def test_tasks_that_are_not_restarted_form_no_loop() -> None:
     assert crash_loop(found, 6) is None
 
 
+@pytest.mark.parametrize(
+    ("attempts", "last", "desired", "restarts"),
+    [
+        (2, TaskState.FAILED, TaskState.SHUTDOWN, None),
+        (2, TaskState.FAILED, TaskState.RUNNING, None),  # the leader has not reacted yet
+        (5, TaskState.FAILED, TaskState.SHUTDOWN, None),
+        (5, TaskState.RUNNING, TaskState.RUNNING, 5),
+    ],
+)
+def test_a_slot_that_has_used_all_attempts_is_no_longer_crashing(attempts, last, desired, restarts) -> None:
+    template = TaskSpec(ContainerSpec(args=("x",)), restart_policy=RestartPolicy(max_attempts=attempts))
+    first = Task(id="t", service_id="s", service_name="web", slot=1, spec=template)
+    states = [(TaskState.FAILED, TaskState.SHUTDOWN)] * attempts + [(last, desired)]
+    tasks = [
+        attrs.evolve(first, id=f"t{n}", spec_version=n, restarts=n, status=TaskStatus(state, n), desired_state=wanted)
+        for n, (state, wanted) in enumerate(states)
+    ]
+    loop = crash_loop(list_exits(Service(id="s", spec=ServiceSpec("web", task_template=template)), tasks), 6)
+    assert (loop and loop.restarts) == restarts
+
+
 @given(st.lists(st.floats(0, 300), max_size=12), st.floats(0, 400))
 def test_any_three_exits_of_a_loop_are_within_30_healthy_seconds(times: list[float], now: float) -> None:
     loop = crash_loop(ends(*sorted(times)), now)

@@ -14,9 +14,8 @@ from swarmtui.commands.query.container_state import ContainerState, container_st
 from swarmtui.commands.query.filters import apply_filters, parse_filter, task_filters
 from swarmtui.commands.query.listings import task_display_name, task_listing
 from swarmtui.commands.query.views import Tables
-from swarmtui.health.troubles import find_crash_loop
 from swarmtui.objects.counting import down_nodes
-from swarmtui.objects.crashing import list_exits
+from swarmtui.objects.crashing import find_crash_loop, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.records import Service, Task
 

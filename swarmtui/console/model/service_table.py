@@ -27,11 +27,10 @@ from swarmtui.health.troubles import (
     Trouble,
     compute_standings,
     diagnose_services,
-    find_crash_loop,
 )
 from swarmtui.objects.causes import brief_error
 from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes
-from swarmtui.objects.crashing import TaskExit, crash_loop, list_exits
+from swarmtui.objects.crashing import TaskExit, crash_loop, find_crash_loop, list_exits
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import Run, describe_job, run_progress
