@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 
 import attrs
@@ -42,6 +42,7 @@ class Facts:
     leader: str = ""
     pace: float = 1.0  # factor by which slow motion stretches every timer
     utc: bool = False
+    halted: Collection[str] = ()  # the names of the nodes that are known to be dead or paused
 
     @cached_property
     def nodes(self) -> Mapping[str, Node]:

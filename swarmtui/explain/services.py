@@ -10,8 +10,9 @@ from swarmtui.explain import rules
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
 from swarmtui.objects.constraints import meets_placement, node_attribute, parse_constraint
-from swarmtui.objects.counting import down_nodes, replica_counts
-from swarmtui.objects.crashing import crash_loop, list_exits
+from swarmtui.objects.counting import count_replicas, down_nodes
+from swarmtui.objects.crashing import find_crash_loop, list_exits
+from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.spec_merging import differing_keys
@@ -41,12 +42,15 @@ def placement_counts(facts: Facts, service_id: str) -> PlacementCounts:
 def explain_service(service: Service, facts: Facts) -> Explanation:
     name, tasks = service.name, list(facts.tasks.values())
     own = [task for task in tasks if task.service_id == service.id]
-    running, wanted = replica_counts(service, own, down_nodes(facts.nodes.values()))
+    halted = {node.id for node in facts.nodes.values() if node.name in facts.halted}
+    running, wanted = count_replicas(service, own, down_nodes(facts.nodes.values()), halted)
     answer = [f"{name} is stopped." if service.stopped else f"{name} runs {running} of {wanted} tasks."]
     if service.is_job and not service.stopped:
         answer = [f"{name} is a job, whose tasks run until they are done; running now: {running}."]
     if not service.stopped:
         answer += _describe_outcome_and_failures(service, own, running < wanted, facts.now)
+    if paused := [facts.task_name(task) for task in own if is_paused(task)]:
+        answer.append(f"Paused: {', '.join(paused)}.")
     pending = Counter(task.status.error for task in own if is_active(task) and task.status.state is TaskState.PENDING)
     answer += [f"{count} cannot be placed: {error}." for error, count in pending.items() if error]
     behind = [task for task in own if is_active(task) and TaskState.PENDING < task.status.state < TaskState.RUNNING]
@@ -83,8 +87,8 @@ def _describe_outcome_and_failures(service: Service, tasks: Sequence[Task], lack
         sentences.append(f"Its run: {describe_job(service, run)}{f' ({run.error})' if run.error else ''}.")
     elif update is not None and (update.state.is_paused or update.state.is_rollback):
         sentences.append(f"Its last change: {update.message}.")
-    if loop := crash_loop(ends, now):
-        sentences.append(f"It {'is ' if loop.failed else ''}{loop.text(now)}.")
+    if not service.wants_none and (loop := find_crash_loop(service, tasks, now)):
+        sentences.append(f"It is {loop.text(now)}.")
     elif lacks_tasks and not sentences and (failed := [end for end in ends if end.failed]):
         sentences.append(f"Its last failure: {max(failed, key=lambda end: end.at).why}.")
     return sentences
@@ -194,9 +198,9 @@ def describe_failing_update(service: Service, tasks: Sequence[Task], lacks_tasks
         return []
     if status is not None and status.state.is_rollback:
         return []
-    is_paused = status is not None and status.state.is_paused
+    has_paused = status is not None and status.state.is_paused
     has_new_tasks = before.task_template != service.spec.task_template
-    if not is_paused and not (lacks_tasks and has_new_tasks and any(end.failed for end in list_exits(service, tasks))):
+    if not has_paused and not (lacks_tasks and has_new_tasks and any(one.failed for one in list_exits(service, tasks))):
         return []
     changes = [_describe_change(key, before, service.spec) for key in differing_keys(before, service.spec)]
     if not changes and service.previous_image_id not in ("", service.image_id):

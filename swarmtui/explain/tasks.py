@@ -12,6 +12,7 @@ from swarmtui.explain.faults import fault_between
 from swarmtui.explain.services import HEADINGS, node_rows, placement_counts
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.dispatch import NEW_LEADER_PATIENCE
+from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
 from swarmtui.placement.node_usage import has_failed
@@ -120,6 +121,8 @@ def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[st
             return f"{name} stays on {where}, which is drained, until its successor is healthy.{stays}", rules.DRAIN
     if task.desired_state > TaskState.RUNNING:
         return f"{name} is no longer needed and was told to stop.", rules.DESIRED_STATE
+    if is_paused(task):
+        return f"{name} has been paused on {where} since {facts.format_time(status.paused_at)}.", rules.DESIRED_STATE
     if status.state is TaskState.RUNNING:
         return f"{name} has been running on {where} since {at}{error}.", rules.PLACEMENT
     rule = rules.DESIRED_STATE if facts.leader else rules.MAJORITY

@@ -9,7 +9,7 @@ from swarmtui.explain.facts import Facts, Standing
 from swarmtui.explain.services import explain_service
 from swarmtui.explain.tasks import explain_task, why_not_replaced
 from swarmtui.objects.records import Cluster, Node, Service, Task, UpdateStatus
-from swarmtui.objects.states import UpdateOrder, UpdateState
+from swarmtui.objects.states import TaskState, UpdateOrder, UpdateState
 from tests.manager.minicluster import MiniCluster, Program
 
 
@@ -114,3 +114,24 @@ def test_replacements_that_crashed_are_named_before_the_restart_delay():
     assert why_not_replaced(task, facts_of(cluster)) == (
         "3 replacements have failed (exit 3), and the restart delay has not elapsed"
     )
+
+
+def test_tasks_are_counted_as_status_counts_them():
+    facts = facts_of(started(3, 3))
+    first, second, _ = facts.tasks.values()
+    paused = attrs.evolve(first, status=attrs.evolve(first.status, paused_at=facts.now))
+    records = [paused if record is first else record for record in facts.records]
+    facts = attrs.evolve(facts, records=records, halted={facts.node_name(second.node_id)})
+    answer = explain_service(facts.services["id-web"], facts).answer[0]
+    assert answer.startswith("web runs 1 of 3 tasks. Paused: web.1.")
+    assert explain_task(paused, facts).answer[0].startswith("web.1 has been paused")
+
+
+def test_a_service_that_has_recovered_is_not_crashing():
+    facts = facts_of(started(3, 1))
+    (task,) = facts.tasks.values()
+    failed = attrs.evolve(task.status, state=TaskState.FAILED)
+    ended = [attrs.evolve(task, id=f"t{n}", status=failed, desired_state=TaskState.SHUTDOWN) for n in range(3)]
+    for later_s, is_crashing in ((0, True), (15, False)):
+        then = attrs.evolve(facts, records=[*ended, *facts.records], now=facts.now + later_s)
+        assert ("It is crashing" in explain_service(facts.services["id-web"], then).answer[0]) == is_crashing

@@ -126,6 +126,7 @@ async def _gather_facts(context: Context) -> tuple[Facts, View]:
         events=events,
         pace=best.pace if best else 1.0,
         standings=standings,
+        halted={node.name for node in status.nodes if node.state in ("down", "stopped", "paused")},
         voters=[name for _, name in best.voters] if best else [node.name for node in cluster.manifest.managers],
         leader=status.leader if status.leader and status.leader in standings else "",
     )

@@ -30,7 +30,8 @@ def collect_facts(situation: Situation, records: tuple[Record, ...], pace: float
         if name in situation.responding_nodes and (mark := node.mark) is not None:
             vote, follows = (situation.names.get(node_of(id), id) for id in (mark.vote, mark.leader_id))
             standings[name] = Standing(mark.raft_role, mark.term, vote, follows, mark.first, mark.last, mark.commit)
-    return Facts(situation.now, records, (), standings, situation.voters, situation.leadership.name, pace=pace)
+    leader, halted = situation.leadership.name, situation.dead_or_paused_nodes
+    return Facts(situation.now, records, (), standings, situation.voters, leader, pace=pace, halted=halted)
 
 
 class Reasons:
