@@ -213,6 +213,7 @@ async def test_an_exception_in_the_with_block_propagates_unchanged(world):
             raise KeyError("mine")
 
 
+@pytest.mark.slow
 async def test_wait_healthy_does_not_trust_records_that_a_full_disk_has_frozen(world, cluster, monkeypatch):
     await world.start_host()
     await cluster.services.wait_healthy()

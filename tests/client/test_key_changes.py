@@ -100,6 +100,7 @@ async def test_a_watch_can_start_after_a_given_version(world, cluster):
         assert seen([await anext(changes), await anext(changes)]) == others
 
 
+@pytest.mark.slow
 async def test_a_watch_after_a_version_of_another_cluster_begins_with_a_gap(world, cluster):
     ((_, last),) = await write(cluster, 1)
     changes = cluster.kv.watch("q/", after=last + 1000)

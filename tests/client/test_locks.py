@@ -241,6 +241,7 @@ def refuse_renewals(cluster: Cluster, monkeypatch) -> list[float]:
 
 
 @pytest.mark.parametrize("recovers", [True, False])
+@pytest.mark.slow
 async def test_a_waiter_outlasts_an_outage_and_starts_only_with_a_renewed_lease(
     world, cluster, nursery, monkeypatch, recovers: bool
 ):
@@ -264,6 +265,7 @@ async def test_a_waiter_outlasts_an_outage_and_starts_only_with_a_renewed_lease(
             await hold()
 
 
+@pytest.mark.slow
 async def test_a_holder_is_told_why_its_lease_was_not_renewed(cluster, monkeypatch):
     refuse_renewals(cluster, monkeypatch)
     with pytest.raises(LockLost, match=r"could not be renewed for 0\.8 s: the disk is full"):
