@@ -22,6 +22,7 @@ from swarmtui.client.status import ClusterStatus, NodeStatus
 from swarmtui.client.targets import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Note, ProgressLine
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
@@ -173,6 +174,8 @@ class HealthWait:
             return None
         report = await context.cluster.host.report()
         tables = await fetch(context, "service", "task", "node")
+        if tables.frozen:  # a task that has exited would still seem to run
+            raise CommandFailed(f"the tasks' states are not known: {tables.frozen}")
         self._ports = [
             (one.name, port.published_port) for one in tables.services for port in one.spec.endpoint_spec.ports
         ]
@@ -268,7 +271,7 @@ class HealthWait:
         waiting = [f"{node.name} is {_why_not_ready(node, powers.get(node.name))}" for node in unready]
         # While nodes are missing, a task that fits no node may still be placed, so keep waiting for it.
         waiting += [str(one) for one in states if one.is_still_converging or (waiting and one.convergence.stuck)]
-        if waiting or status.stale:  # a full disk blocks all writes, so a task that has exited may still seem to run
+        if waiting:  # also mention full disks, which block new services
             waiting += [node.disk for node in status.nodes if node.disk]
         waiting += [f"port {port} is not listening yet" for port in pending_ports(report)]
         return [*waiting, *self._taken_since]

@@ -132,8 +132,8 @@ async def test_a_full_disk_is_never_reported_as_healthy(run_command, empty, tmp_
     monkeypatch.setattr(cluster, "records", frozen)
     assert (await run_command("status")).items[0].text.startswith("dev: WRITES REFUSED")
     assert texts(await run_command("service ls"))[0].endswith(f"because {full}")
-    with pytest.raises(CommandFailed, match=full):
-        await run_command("up -d --wait --wait-timeout 10")
+    with pytest.raises(CommandFailed, match=f"^the tasks' states are not known: {full}"):
+        await run_command("up -d")
 
 
 async def test_service_create_fails_on_a_crash_loop(run_command, cluster, autojump_clock):
