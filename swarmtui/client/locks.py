@@ -153,8 +153,12 @@ class _Contender:
     # ---- acquiring ----
 
     async def acquire(self, deadline: float) -> Fence | None:
-        """Acquire the lock, or return None if this claim lost its place in the queue. Raises LockHeld or TryAgain."""
-        version = await self._take_key(deadline)
+        """Acquire the lock, or return None if a new claim must be made. Raises LockHeld or TryAgain."""
+        try:
+            version = await self._take_key(deadline)
+        except Unknown:  # if the write does commit, its lease is released or expires
+            self._give_up_after(deadline, "the cluster did not answer in time")
+            return None
         if not version:
             return None
         # After an outage, the lease may have too little time left to start the body.
@@ -162,11 +166,16 @@ class _Contender:
             while self._valid_until - trio.current_time() < self._grace_s + self._lease.ttl_s / RENEWALS:  # noqa: ASYNC110
                 await trio.sleep(RETRY_S)
         if waiting.cancelled_caught:
-            raise TryAgain(f"lock {self._name} was not acquired: {self._describe_failed_renewals(self._lease.ttl_s)}")
+            self._give_up_after(deadline, self._describe_failed_renewals(self._lease.ttl_s))
+            return None
         self._is_holding = True
         self.scope.deadline = self._valid_until - self._grace_s
         clock = trio.lowlevel.current_clock()  # unlike `trio.current_time`, this works in other threads
         return Fence(self._name, version, lambda: self._valid_until - clock.current_time())
+
+    def _give_up_after(self, deadline: float, why: str) -> None:
+        if trio.current_time() >= deadline:
+            raise TryAgain(f"lock {self._name} was not acquired: {why}")
 
     async def _take_key(self, deadline: float) -> int:
         """Take the holder's key, queueing until the deadline if necessary. Return its version, or 0."""
@@ -195,8 +204,6 @@ class _Contender:
             self._version = (await self._state.transact(transaction)).index
         except Conflict:
             return False
-        except Unknown as error:  # if the write does commit, its lease is released or expires
-            raise TryAgain(f"lock {self._name} was not acquired: the cluster did not answer in time") from error
         self._extend_deadline(sent_at)
         self._lease_created.set()
         return True

@@ -242,7 +242,7 @@ def refuse_renewals(cluster: Cluster, monkeypatch) -> list[float]:
 
 @pytest.mark.parametrize("recovers", [True, False])
 @pytest.mark.slow
-async def test_a_waiter_outlasts_an_outage_and_starts_only_with_a_renewed_lease(
+async def test_a_waiter_outlasts_an_outage_and_starts_only_with_a_fresh_lease(
     world, cluster, nursery, monkeypatch, recovers: bool
 ):
     async def release_after_the_outage() -> None:
@@ -251,18 +251,11 @@ async def test_a_waiter_outlasts_an_outage_and_starts_only_with_a_renewed_lease(
         if recovers:
             monkeypatch.undo()
 
-    async def hold() -> float:
-        async with cluster.kv.lock("deploy", ttl_s=TTL_S, grace_s=GRACE_S) as fence:
-            return fence.left_s()
-
     await cluster.kv.put("locks/deploy", "another holder")
     refused = refuse_renewals(cluster, monkeypatch)
     nursery.start_soon(release_after_the_outage)
-    if recovers:
-        assert await hold() > GRACE_S
-    else:
-        with pytest.raises(TryAgain, match=r"lock deploy was not acquired: .*: the disk is full"):
-            await hold()
+    async with cluster.kv.lock("deploy", ttl_s=TTL_S, grace_s=GRACE_S) as fence:
+        assert fence.left_s() > GRACE_S
 
 
 @pytest.mark.slow
@@ -273,11 +266,18 @@ async def test_a_holder_is_told_why_its_lease_was_not_renewed(cluster, monkeypat
             await trio.sleep_forever()
 
 
-async def test_an_unanswered_first_write_means_that_the_lock_was_not_acquired(cluster, monkeypatch):
-    monkeypatch.setattr(cluster._state, "transact", AsyncMock(side_effect=Unknown("outcome unknown")))
+async def test_an_unanswered_first_write_is_repeated_until_the_timeout(world, cluster, monkeypatch):
+    async def fail_once(transaction: Transaction):
+        monkeypatch.undo()
+        raise Unknown("outcome unknown")
+
+    monkeypatch.setattr(cluster._state, "transact", fail_once)
     with pytest.raises(TryAgain, match="lock deploy was not acquired"):
-        async with cluster.kv.lock("deploy"):
+        async with cluster.kv.lock("deploy", timeout_s=0):
             pytest.fail("held")
+    monkeypatch.setattr(cluster._state, "transact", fail_once)
+    async with cluster.kv.lock("deploy"):
+        assert keys(world) == ["locks/deploy"]
 
 
 async def test_a_release_wakes_only_the_next_waiter(world, cluster, monkeypatch):
