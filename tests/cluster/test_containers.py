@@ -247,7 +247,7 @@ def test_watch_copies_files_into_a_container_and_rebuilds_it(project: RealCluste
             "path": "src",
             "action": "sync+exec",
             "target": "/app",
-            "exec": {"command": "touch told", "working_dir": "/app"},
+            "exec": {"command": "sh -c 'touch $$FILE'", "working_dir": "/app", "environment": {"FILE": "told"}},
         },
         {"path": "Dockerfile", "action": "rebuild"},
     ]

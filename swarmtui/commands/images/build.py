@@ -20,7 +20,13 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext
-from swarmtui.commands.machine.docker_command import docker_argv_for_shell, docker_output, image_id, run_docker
+from swarmtui.commands.machine.docker_command import (
+    docker_argv_for_shell,
+    docker_output,
+    image_id,
+    passable_by_name,
+    run_docker,
+)
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
@@ -105,6 +111,7 @@ async def build_image(context: Context, name: str, build: Build, directory: Path
     shell = {**STABLE_IMAGE_ID, **build.variables, **context.place.environment}
     stdin: IO[bytes] | bytes = b""
     file_flags = await _supported_flags(context, name, build, directory, shell)
+    build, shell = _with_args_in_environment(build, shell, (*file_flags, *flags))
     with ExitStack() as stack:
         try:
             scratch = Path(stack.enter_context(scratch_directory(directory, "build")))
@@ -127,6 +134,16 @@ async def build_image(context: Context, name: str, build: Build, directory: Path
         done = await run_docker(shell, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
     if done.returncode:
         raise CommandFailed(f"cannot build {name}: {command[0]} build exited with code {done.returncode}")
+
+
+def _with_args_in_environment(
+    build: Build, shell: Mapping[str, str], flags: Sequence[str]
+) -> tuple[Build, dict[str, str]]:
+    """Move the values of the build's arguments to the environment, because they may be secret."""
+    # `--secret=id=a,env=NAME` and `--build-arg=NAME` read the environment too.
+    in_use = {flag.rpartition("=")[2] for flag in flags if flag.startswith(("--secret=", "--build-arg="))}
+    by_name = passable_by_name(build.args, shell, in_use)
+    return attrs.evolve(build, args={**build.args, **dict.fromkeys(by_name)}), {**shell, **by_name}
 
 
 async def _supported_flags(

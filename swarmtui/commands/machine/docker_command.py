@@ -2,15 +2,46 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 import trio
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.engine.address import PODMAN_SOCKET, NoEngine, find_engine
+
+_PLAIN_NAME = re.compile(r"[A-Za-z]\w*", re.ASCII)
+# The variables that configure docker or podman, their helpers, or a shell script that stands in for them.
+_READ_BY_DOCKER = re.compile(
+    r"(DOCKER|BUILDX|BUILDKIT|BUILDAH|PODMAN|CONTAINERS?|REGISTRY_AUTH|SSL_CERT|XDG|LD|DYLD|BASH)_\w+"
+    r"|(?i:(HTTPS?|ALL|NO)_PROXY)|PATH|HOME|USER|TMPDIR|SSH_AUTH_SOCK|GO(DEBUG|GC|MAXPROCS|MEMLIMIT)|ENV|IFS|PWD"
+)
+
+
+def passable_by_name(
+    variables: Mapping[str, str | None], shell: Mapping[str, str], in_use: Collection[str] = ()
+) -> dict[str, str]:
+    """Return the variables that docker can take from its environment, given only their names.
+
+    That keeps their values off its command line, which every user can read. A variable that docker reads for itself,
+    or that is `in_use` by another argument, must keep the value that it has in `shell`.
+    """
+
+    def is_free(name: str) -> bool:
+        return bool(_PLAIN_NAME.fullmatch(name)) and not _READ_BY_DOCKER.fullmatch(name) and name not in in_use
+
+    given = {name: value for name, value in variables.items() if value is not None}
+    return {name: value for name, value in given.items() if shell.get(name) == value or is_free(name)}
+
+
+def exec_variables(variables: Mapping[str, str], shell: Mapping[str, str]) -> tuple[list[str], dict[str, str]]:
+    """Return the options of `docker exec` that set the variables, and the environment to run it in."""
+    by_name = passable_by_name(variables, shell)
+    entries = (name if name in by_name else f"{name}={value}" for name, value in variables.items())
+    return [word for entry in entries for word in ("--env", entry)], {**shell, **by_name}
 
 
 def docker_argv_for_engine(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
-from swarmtui.commands.machine.docker_command import docker_argv_for_engine
+from swarmtui.commands.machine.docker_command import docker_argv_for_engine, exec_variables
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_options, wants_terminal
 from swarmtui.commands.query.running_task import TARGET, locate_task, replica_name
@@ -30,8 +30,9 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     task, node, found = await locate_task(context, replica_name(arguments.value(TARGET), arguments), attach=False)
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     if found.container:
-        argv = _docker_exec_command(context, found, arguments)
-        code = await context.machine.run_program(argv, context.place.environment, grace_s)
+        options, shell = exec_variables(env_overrides(arguments, context), context.place.environment)
+        argv = _docker_exec_command(context, found, arguments, options)
+        code = await context.machine.run_program(argv, shell, grace_s)
         if code:
             raise FailedWith("", code)
         return
@@ -61,7 +62,9 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
         raise FailedWith("", exit_code)
 
 
-def _docker_exec_command(context: Context, surroundings: TaskSurroundings, arguments: Arguments) -> tuple[str, ...]:
+def _docker_exec_command(
+    context: Context, surroundings: TaskSurroundings, arguments: Arguments, env_options: list[str]
+) -> tuple[str, ...]:
     """Build the `docker exec` command line. The docker CLI handles the terminal, for Podman too."""
     words = [*docker_argv_for_engine(surroundings.engine, context.place.environment), "exec"]
     words.append("--detach" if arguments.get_flag("detach") else "--interactive")
@@ -69,8 +72,7 @@ def _docker_exec_command(context: Context, surroundings: TaskSurroundings, argum
         words.append("--tty")
     if arguments.get_flag("privileged"):
         words.append("--privileged")
-    for name, value in env_overrides(arguments, context).items():
-        words += ["--env", f"{name}={value}"]
+    words += env_options
     for name in ("workdir", "user"):
         if value := arguments.get_text(name):
             words += [f"--{name}", value]

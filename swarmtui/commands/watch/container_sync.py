@@ -12,9 +12,11 @@ from collections.abc import Iterable
 from pathlib import Path, PurePosixPath
 from typing import IO
 
+import attrs
+
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.machine.docker_command import docker_argv_for_engine, image_id, run_docker
+from swarmtui.commands.machine.docker_command import docker_argv_for_engine, exec_variables, image_id, run_docker
 from swarmtui.commands.query.targets import find_service, node_names
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.datadir.markers.synced_files import SyncedFiles, load_sync_list, save_sync_list
@@ -76,7 +78,7 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
         if gone:  # delete after copying, so that the copy happens even if the image has no `rm`
             await _run_command(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *gone))
         if rule.command:
-            await _run_command(context, (*docker, "exec", *rule.exec_flags, found.container, *rule.command))
+            await _run_rule_command(context, docker, found.container, rule)
     return len(tasks)
 
 
@@ -89,6 +91,12 @@ async def _copy_files(context: Context, docker: tuple[str, ...], container: str,
     except OSError as error:
         raise CommandFailed(f"cannot copy {error.filename or 'files'}: {error.strerror or error}") from None
     return gone
+
+
+async def _run_rule_command(context: Context, docker: tuple[str, ...], container: str, rule: WatchRule) -> None:
+    options, shell = exec_variables(rule.exec_env, context.place.environment)
+    context = attrs.evolve(context, place=attrs.evolve(context.place, environment=shell))
+    await _run_command(context, (*docker, "exec", *rule.exec_flags, *options, container, *rule.command))
 
 
 async def _is_running(context: Context, docker: tuple[str, ...], container: str) -> bool:

@@ -39,6 +39,7 @@ class WatchRule:
     command: tuple[str, ...] = ()
     initial_sync: bool = False
     exec_flags: tuple[str, ...] = ()  # flags of `docker exec` for `command`
+    exec_env: Mapping[str, str] = attrs.field(default={}, hash=False)
 
 
 def watch_rules(tables: Mapping[str, Any]) -> dict[str, tuple[WatchRule, ...]]:
@@ -78,12 +79,12 @@ def _read_rule(value: Any, key: str, problems: Problems) -> WatchRule:
         hook.read("command", read_container_argv, ()),
         table.flag("initial_sync", False),
         _exec_flags(hook),
+        hook.pairs("environment"),
     )
 
 
 def _exec_flags(hook: Table) -> tuple[str, ...]:
     flags = [("--user", hook.read("user", as_scalar_text, "")), ("--workdir", hook.text("working_dir", ""))]
-    flags += [("--env", "=".join(pair)) for pair in hook.pairs("environment").items()]
     flags += [("--privileged", "true")] if hook.flag("privileged", False) else []
     return tuple(f"{flag}={value}" for flag, value in flags if value)
 

@@ -6,18 +6,20 @@ import os
 import tarfile
 from pathlib import Path
 from types import SimpleNamespace
+from typing import Any
 
 from swarmtui.commands.images.build import build_image
 from swarmtui.project.compose.build import Build
+from swarmtui.project.compose.build_flags import BuildFlag
 
 
-async def build_with(script: str, project: Path) -> None:
+async def build_with(script: str, project: Path, **fields: Any) -> None:
     (project / ".swarmtui").mkdir()
     (project / "docker").write_text(f"#!/bin/sh\n{script}\n")
     (project / "docker").chmod(0o755)
     environment = {"PATH": f"{project}:{os.defpath}", "DOCKER_HOST": os.environ["DOCKER_HOST"]}
     context = SimpleNamespace(place=SimpleNamespace(environment=environment))
-    await build_image(context, "web", Build("web", ".", dockerfile_inline="FROM scratch"), project)
+    await build_image(context, "web", Build("web", ".", dockerfile_inline="FROM scratch", **fields), project)
     assert list((project / ".swarmtui").iterdir()) == []
 
 
@@ -26,6 +28,18 @@ async def test_buildkit_adds_no_provenance_and_reads_only_from_the_project(tmp_p
     call = (tmp_path / "call").read_text()
     assert call.startswith("1 build")
     assert f"--file {tmp_path}/.swarmtui/" in call
+
+
+async def test_the_values_of_build_arguments_stay_off_the_command_line(tmp_path: Path) -> None:
+    await build_with(
+        f'echo "$TOKEN $KEY $*" > {tmp_path}/call',
+        tmp_path,
+        args={"TOKEN": "hunter2", "PATH": "/opt", "KEY": "of-the-argument"},
+        variables={"KEY": "of-the-secret"},
+        flags=(BuildFlag("--secret", "id=key,env=KEY"),),
+    )
+    options = "--build-arg TOKEN --build-arg PATH=/opt --build-arg KEY=of-the-argument"
+    assert (tmp_path / "call").read_text().startswith(f"hunter2 of-the-secret build --tag web {options} ")
 
 
 async def test_the_scratch_directory_stays_out_of_the_archive(tmp_path: Path) -> None:

@@ -66,7 +66,29 @@ async def test_exec_in_a_container_runs_docker_exec(run_command, cluster, web):
     cluster.answers[EnterTask] = TaskSurroundings(engine="http://127.0.0.1:2375", container="c1")
     await run_command("exec -e B=2 -w /srv web ls -l")
     docker = ("docker", "--host", "tcp://127.0.0.1:2375", "exec", "--interactive")
-    assert web == [((*docker, "--env", "B=2", "--workdir", "/srv", "c1", "ls", "-l"), run_command.environment, "")]
+    shell = {**run_command.environment, "B": "2"}
+    assert web == [((*docker, "--env", "B", "--workdir", "/srv", "c1", "ls", "-l"), shell, "")]
+
+
+@pytest.mark.parametrize(
+    ("given", "entry"),
+    [
+        ("HERE", "HERE"),
+        ("HOME", "HOME"),
+        ("HOME=/srv", "HOME=/srv"),
+        ("DOCKER_CONFIG=/srv", "DOCKER_CONFIG=/srv"),
+        ("https_proxy=proxy", "https_proxy=proxy"),
+        ("a.b=1", "a.b=1"),
+    ],
+)
+async def test_docker_exec_gets_only_a_name_unless_the_value_would_affect_docker(
+    run_command, cluster, web, given, entry
+):
+    cluster.answers[EnterTask] = TaskSurroundings(engine="http://127.0.0.1:2375", container="c1")
+    run_command.environment["HOME"] = "/home/me"
+    await run_command(f"exec -e {given} web ls")
+    ((argv, shell, _),) = web
+    assert (argv[-4:], shell) == (("--env", entry, "c1", "ls"), run_command.environment)
 
 
 async def test_exec_fails_without_a_running_task_or_a_command(run_command, cluster, web):
