@@ -34,6 +34,10 @@ def test_only_path_and_virtual_env_come_from_the_last_up(tmp_path: Path) -> None
     [
         (("python3", "app.py"), True),
         (("sh", "-c", "cd src && exec python3 app.py"), True),
+        (("sh", "-ec", "python3 app.py"), True),
+        (("env", "A=1", "bash", "-euo", "pipefail", "-c", "python3 app.py"), True),
+        (("su", "app", "-c", "python3 app.py"), True),
+        (("sh", "start.sh", "-c", "python3"), False),
         (("sh", "-c", "exec gunicorn app"), False),
         (("sh", "-c", "exec /usr/bin/python3 app.py"), False),
         (("gunicorn", "python3"), False),

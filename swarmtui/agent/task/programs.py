@@ -7,9 +7,9 @@ import re
 import shutil
 from collections.abc import Mapping, Sequence
 
+from swarmtui.agent.task.shell_lines import index_of_shell_line
 from swarmtui.objects.specs import ServiceSpec
 
-SHELLS = ("sh", "bash", "dash", "zsh", "ksh")
 _PYTHON = re.compile(r"python(3(\.\d+)?)?")
 _WORD_OR_PATH = re.compile(r"[\w.+/-]+")
 
@@ -43,8 +43,8 @@ def changed_program(args: Sequence[str], old_path: str, new_path: str) -> str:
     if not args or runs_swarmtui_module(args):
         return ""
     words = [args[0]]
-    if os.path.basename(args[0]) in SHELLS and "-c" in args[1:-1]:
-        words += _WORD_OR_PATH.findall(args[args.index("-c") + 1])
+    if (line := index_of_shell_line(args)) is not None:
+        words += _WORD_OR_PATH.findall(args[line])
     for word in words:
         found = shutil.which(word, path=new_path) if os.sep not in word else None
         if found is not None and found != shutil.which(word, path=old_path):

@@ -1,4 +1,7 @@
-"""Fills a volume's path into a line for the shell, so that the shell reads it as one word whatever it contains."""
+"""Finds the word of a command that a shell will parse, and fills a volume's path into it.
+
+The shell reads the path as one word, whatever it contains.
+"""
 
 from __future__ import annotations
 
@@ -7,12 +10,13 @@ import re
 import shlex
 from collections.abc import Callable, Sequence
 
-from swarmtui.agent.task.programs import SHELLS
 from swarmtui.objects.health import Kind
 
-_COMMAND_OPTION = re.compile(r"-[a-z]*c[a-z]*")
+_SHELLS = ("sh", "ash", "bash", "dash", "ksh", "mksh", "zsh")
+_LONG_OPTIONS_WITH_VALUE = ("--rcfile", "--init-file")
 _SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'["$`\\]')
-_TOKEN = re.compile(r"\$\(|<<|.", re.DOTALL)
+_TOKEN = re.compile(r"""\$\(|<<<|<<(?=-?[ \t]*["'\\]?(?P<delimiter>[^\s"';&|<>()]+))|.""", re.DOTALL)
+_CLOSED_BY = {"'": "'", '"': '"', "`": "`", "(": ")", "#": "\n"}
 _ESCAPE, _COMMENT, _HERE_DOCUMENT = "\\", "#", "<<"
 _PLACE = "\0"  # stands for a path; no argument can contain it
 
@@ -22,23 +26,36 @@ Expand = Callable[[str, Callable[[str], str]], str]
 
 def expand_words(words: Sequence[str], expand: Expand, volume: Callable[[str], str]) -> list[str]:
     """Expand a command or a health check. Paths are quoted only in the word that a shell will parse."""
-    line = _index_of_shell_line(words)
+    line = index_of_shell_line(words)
     return [_expand_line(word, expand, volume) if n == line else expand(word, volume) for n, word in enumerate(words)]
 
 
-def _index_of_shell_line(words: Sequence[str]) -> int | None:
-    first = words[0] if words else ""
-    if first == Kind.SHELL:
+def index_of_shell_line(words: Sequence[str]) -> int | None:
+    """Return the index of the word that a shell will parse. The shell may follow a wrapper such as `env`."""
+    if len(words) > 1 and words[0] == Kind.SHELL:
         return 1
-    program = 1 if first == Kind.COMMAND else 0
-    if len(words) <= program or os.path.basename(words[program]) not in SHELLS:
-        return None
-    for index, word in enumerate(words[program + 1 :], program + 1):
-        if _COMMAND_OPTION.fullmatch(word):
-            return index + 1
-        if not word.startswith("-"):  # a script, whose own options follow
-            break
+    for index, word in enumerate(words):
+        program = os.path.basename(word)
+        if program in _SHELLS and (line := _line_after_options(words, index + 1)) is not None:
+            return line
+        if program == "su" and "-c" in words[index:-1]:  # its options may follow the user
+            return words.index("-c", index) + 1
     return None
+
+
+def _line_after_options(words: Sequence[str], index: int) -> int | None:
+    """Return the index of a shell's first operand, if one of its options is `-c`. Otherwise that is a script."""
+    has_line = False
+    while index < len(words) and (option := words[index]).startswith(("-", "+")):
+        index += 1
+        if option in ("-", "--"):
+            break
+        if option.startswith("--"):
+            index += option in _LONG_OPTIONS_WITH_VALUE
+        else:
+            has_line |= "c" in option
+            index += option.lower().count("o")  # `-o pipefail` and `-O extglob` have a value
+    return index if has_line and index < len(words) else None
 
 
 def _expand_line(line: str, expand: Expand, volume: Callable[[str], str]) -> str:
@@ -63,17 +80,25 @@ def _quote(path: str, construct: str) -> str:
 
 
 def _open_construct(text: str) -> str:
-    """Return the innermost quote or bracket that is open at the end of `text`. A here-document never ends."""
-    opened, previous = [""], " "
-    for token in _TOKEN.findall(text):
-        inner = opened[-1]
-        if inner == _ESCAPE or (inner, token) in (("'", "'"), ('"', '"'), ("(", ")"), (_COMMENT, "\n")):
+    """Return the innermost quote, bracket or here-document that is open at the end of `text`."""
+    opened, previous, position = [""], " ", 0
+    delimiters: list[str] = []  # of the here-documents that begin on the next line
+    while match := _TOKEN.match(text, position):
+        token, inner, position = match[0], opened[-1], match.end()
+        if inner == _ESCAPE or _CLOSED_BY.get(inner) == token:
             opened.pop()
-        elif inner in ("'", _COMMENT, _HERE_DOCUMENT):
+        elif inner in ("'", _COMMENT):
             pass
-        elif token in (_ESCAPE, "$("):
+        elif token in (_ESCAPE, "$(", "`"):
             opened.append(token[-1])
-        elif inner != '"' and (token in ("'", '"', "(", _HERE_DOCUMENT) or (token == _COMMENT and previous.isspace())):
+        elif inner != '"' and (token in ("'", '"', "(") or (token == _COMMENT and previous.isspace())):
             opened.append(token)
+        elif inner != '"' and token == _HERE_DOCUMENT and opened[-2:] != ["(", "("]:  # `$((1 << 2))` is a shift
+            delimiters.append(match["delimiter"])
+        while delimiters and token == "\n" and inner not in ("'", '"', _ESCAPE):
+            end = re.compile(rf"^\t*{re.escape(delimiters.pop(0))}\n", re.MULTILINE).search(text, position)
+            if end is None:
+                return _HERE_DOCUMENT
+            position = end.end()
         previous = token
     return opened[-1]

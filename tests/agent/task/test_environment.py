@@ -224,6 +224,9 @@ def test_a_volume_is_created_when_a_service_mentions_it(tmp_path: Path) -> None:
         """: "it's" \\" VOLUME; printf %s VOLUME/file""",
         "# it's a comment\nprintf %s VOLUME/file",
         "tr -d '\\n' <<'END'\nVOLUME/file\nEND",
+        ": <<-END\nit's\n\tEND\nprintf %s VOLUME/file",
+        "printf %s <<END VOLUME/file\nEND",
+        ": $((1 << 2))\nprintf %s VOLUME/file",
     ],
 )
 def test_a_shell_reads_the_path_of_a_volume_as_one_word(tmp_path: Path, directory: str, line: str) -> None:
@@ -232,6 +235,26 @@ def test_a_shell_reads_the_path_of_a_volume_as_one_word(tmp_path: Path, director
     program = make(make_task("t1", spec=TaskSpec(container)), task_environment(tmp_path / directory))
     for argv in (program.argv, program.test[1:]):
         assert subprocess.check_output(argv, text=True) == f"{tmp_path / directory}/.swarmtui/volumes/data/file"
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "bash -euo pipefail -c LINE",
+        "bash -Eeuco pipefail LINE",
+        "bash --norc --rcfile none +O extglob -c -e -- LINE",
+        "env A=1 nice sh -c LINE",
+        "sh -c ARGUMENT sh -c PATH",
+        "sh script.sh -c PATH",
+    ],
+)
+def test_only_the_line_that_a_shell_parses_is_quoted(tmp_path: Path, words: str) -> None:
+    task_env, path = task_environment(tmp_path / "my shop"), '{{.Volume "data"}}'
+    (task_env.base / "script.sh").write_text('printf %s "$2"')
+    texts = {"LINE": f'printf %s "`printf %s {path}`"', "ARGUMENT": 'printf %s "$2"', "PATH": path}
+    program = make(task_of(*(texts.get(word, word) for word in words.split())), task_env)
+    said = subprocess.check_output(program.argv, text=True, cwd=program.cwd)
+    assert said == f"{task_env.state_directory}/volumes/data"
 
 
 @pytest.mark.parametrize("name", ["../x", "", ".hidden", "a/b"])
