@@ -101,7 +101,7 @@ def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, add
         own = volumes.make(container)
         if account is not None:
             chown_volumes(own, account)
-        volume_variables = volumes.variables()
+        volume_variables = volumes.variables(container)
     except OSError as error:
         raise TaskRejected(f"cannot create the task's volumes: {error.strerror or error}") from None
 

@@ -6,9 +6,10 @@ A service gets a volume by mentioning it, as `{{.Volume "pgdata"}}` or `$SWARMTU
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 
+from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.volume_claims import WritableVolume, has_path_per_slot
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
@@ -30,10 +31,21 @@ def uses_volumes(container: ContainerSpec) -> bool:
 def used_volumes(container: ContainerSpec, existing: Collection[str]) -> set[str]:
     """Return the volumes that a process uses. A variable counts only if it stands for exactly one that exists."""
     names, mentioned = _volume_references(container)
-    for variable in {PREFIX + found for found in mentioned} - set(map(volume_variable, names)):
-        matches = {name for name in existing if volume_variable(name) == variable}
-        names |= matches if len(matches) == 1 else set()
-    return names
+    meanings = _volumes_by_variable(names, existing)
+    candidates = (meanings.get(PREFIX + found, ()) for found in mentioned)
+    return names.union(*(one for one in candidates if len(one) == 1))
+
+
+def _volumes_by_variable(own: Iterable[str], existing: Iterable[str]) -> dict[str, list[str]]:
+    """Return the volumes that each variable may stand for. `pg-data` and `pg_data` share one, so a task's own win."""
+
+    def group(names: Iterable[str]) -> dict[str, list[str]]:
+        groups: dict[str, list[str]] = {}
+        for name in sorted(names):
+            groups.setdefault(volume_variable(name), []).append(name)
+        return groups
+
+    return group(existing) | group(own)
 
 
 def _volume_references(container: ContainerSpec) -> tuple[set[str], set[str]]:
@@ -73,20 +85,24 @@ class Volumes:
         return str(self._directory / (self._prefix + name))
 
     def make(self, container: ContainerSpec) -> list[Path]:
-        """Create the volumes that the spec mentions, and return their paths. Raises OSError."""
+        """Create the volumes that the spec mentions, and return their paths. Raises OSError or TaskRejected."""
         names, mentioned = _volume_references(container)
-        known = {volume_variable(name) for name in (*names, *self._volume_names())}
-        names |= {found.lower() for found in mentioned if PREFIX + found not in known}
+        meanings = _volumes_by_variable(names, self._volume_names())
+        for found in sorted(mentioned):
+            name, *others = meanings.get(PREFIX + found, [found.lower()])
+            if others:
+                advice = f'name the one that you mean, as in {{{{.Volume "{name}"}}}}'
+                raise TaskRejected(f"${PREFIX}{found} could be the volume {' or '.join((name, *others))}; {advice}")
+            names.add(name)
         for name in names:
             self._directory.mkdir(mode=0o700, exist_ok=True)
             Path(self.path(name)).mkdir(mode=0o700, exist_ok=True)
-        by_variable = {volume_variable(name): name for name in self._volume_names()}
-        names |= {by_variable[PREFIX + found] for found in mentioned if PREFIX + found in by_variable}
         return [Path(self.path(name)) for name in sorted(names)]
 
-    def variables(self) -> dict[str, str]:
-        """Return an environment variable with the path of each existing volume. Raises OSError."""
-        return {volume_variable(name): self.path(name) for name in self._volume_names()}
+    def variables(self, container: ContainerSpec) -> dict[str, str]:
+        """Return each variable that stands for exactly one volume, with that volume's path. Raises OSError."""
+        meanings = _volumes_by_variable(_volume_references(container)[0], self._volume_names())
+        return {variable: self.path(names[0]) for variable, names in meanings.items() if len(names) == 1}
 
     def _volume_names(self) -> list[str]:
         return sorted(path.name.removeprefix(self._prefix) for path in self._directory.glob(f"{self._prefix}*"))

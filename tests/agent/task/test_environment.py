@@ -212,6 +212,17 @@ def test_a_volume_is_created_when_a_service_mentions_it(tmp_path: Path) -> None:
     assert len(list(volumes.iterdir())) == 2
 
 
+def test_volumes_that_share_a_variable_are_kept_apart(tmp_path: Path) -> None:
+    task_env, variable = task_environment(tmp_path), "SWARMTUI_VOLUME_PG_DATA"
+    for name in ("pg-data", "pg_data", "pg.data") * 2:
+        container = ContainerSpec(args=("echo", f"${variable}"), mounts=(Mount(MountType.VOLUME, name, "/data"),))
+        program = make(make_task("t1", spec=TaskSpec(container)), task_env)
+        assert program.env[variable] == f"{tmp_path}/.swarmtui/volumes/{name}"
+    assert variable not in make(task_of(), task_env).env
+    with pytest.raises(TaskRejected, match=r"could be the volume pg-data or pg\.data or pg_data; name the one"):
+        make(task_of("echo", f"${variable}"), task_env)
+
+
 @pytest.mark.parametrize("directory", ["plain", "Application Support", 'it\'s "$HOME" `id` \\ (*)'])
 @pytest.mark.parametrize(
     "line",
