@@ -21,7 +21,6 @@ from msgspec import Struct
 from swarmtui.parsing.interpolation import interpolate
 
 FAULTS_MAX = 20  # most errors reported per file
-NAME_SHOWN_MAX = 30  # characters of an invalid name shown in an error
 CHARACTERS_MAX = 6 * 1024 * 1024  # total size of all values; no OS starts a program with more
 
 _BLANK = r"[^\S\n]"
@@ -113,8 +112,8 @@ def _parse_statement(
     assert match is not None  # the pattern matches any text
     key = match[1].rstrip()
     if not _NAME.fullmatch(key):
-        name = repr(f"{key[:NAME_SHOWN_MAX]} {match[2][0]}") if match[2][:1] in ("=", ":") else "this"
-        raise _InvalidStatement(f"{name} is not a valid variable; expected KEY=value")
+        # The text is not shown, because it may be the next line of an unquoted value.
+        raise _InvalidStatement("this is not a valid variable; expected KEY=value")
     if match[2][:1] not in ("=", ":"):
         return key, known.maps[0].get(key), match.end()
     try:

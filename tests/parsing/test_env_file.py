@@ -71,7 +71,8 @@ def test_an_unset_variable_is_reported_with_the_key_that_refers_to_it() -> None:
         *((f"PASS={value}", "line 2: PASS") for value in ("hunter${", "hunter${2!}", "hunter${}", "hunter${hunter!}")),
         *((f"PASS={value}", "line 2: PASS") for value in ("hunter$hunter", "hunter\0", '"hunter', "'hunter")),
         ("hunter/2", "line 2: this is not a valid variable"),  # as in an unquoted multi-line value
-        ("no name = hunter2", "line 2: 'no name =' is not a valid variable"),
+        ("no name = hunter2", "line 2: this is not a valid variable"),
+        *((line, "line 2: this is not a valid variable") for line in ("q7/hunter+Aw==", "hunter two: three")),
     ],
 )
 def test_messages_never_show_a_value(line: str, message: str) -> None:

@@ -6,6 +6,7 @@ task's process, so rewriting the file with the same values causes no warning.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 
@@ -20,6 +21,7 @@ from swarmtui.platforms.psutil_errors import UNREADABLE
 
 NAMES_SHOWN_MAX = 5
 _SET_BY_AGENT = ("PATH", "PYTHONUNBUFFERED", "PORT")  # the agent sets or extends these itself
+_END_OF_BASE64 = re.compile(r"(?=.*[a-z])([A-Za-z0-9]{4})*[A-Za-z0-9]{2}([A-Za-z0-9]=|==)")
 
 
 def outdated_env_notes(
@@ -62,5 +64,7 @@ def _changed_variables(env_text: str, defined_names: Collection[str], pid: int) 
         return set()
     shell = {name: value for name, value in given.items() if name not in defined_names}
     wanted = read_env_file(env_text, shell).variables
+    # The last line of a wrapped base64 value reads as a variable, whose name is part of that value.
+    wanted = {name: value for name, value in wanted.items() if not _END_OF_BASE64.fullmatch(f"{name}={value}")}
     changed = (name for name, value in wanted.items() if given.get(name) != value)
     return {name for name in changed if not name.startswith("SWARMTUI_") and name not in _SET_BY_AGENT}

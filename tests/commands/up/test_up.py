@@ -333,7 +333,7 @@ async def test_variables_come_from_the_env_file_beside_the_project(run_command, 
     assert "variable NOT_SET is not set and defaults to an empty string" in texts(out)
     (tmp_path / ".env").write_text("HOW_LONG=7\nmy notes = here\n")
     messages = texts(await run_command("up -d"))
-    assert f"{tmp_path / '.env'}: line 2: 'my notes =' is not a valid variable; expected KEY=value; ignored" in messages
+    assert f"{tmp_path / '.env'}: line 2: this is not a valid variable; expected KEY=value; ignored" in messages
 
 
 async def test_a_timeout_lists_what_is_not_healthy(run_command, empty, tmp_path, autojump_clock):

@@ -51,3 +51,9 @@ def test_a_changed_value_is_named_with_the_command_that_applies_it(tmp_path, pid
 def test_rewriting_the_same_values_causes_no_warning(tmp_path, pid):
     (tmp_path / ".env").write_text("DATABASE=old\n# a comment\n")
     assert notes(tmp_path / ".env", pid) == []
+
+
+@pytest.mark.parametrize("last_line", ["q7LxHunter==", "q7LxHunter2="])
+def test_the_last_line_of_a_wrapped_secret_is_not_shown_as_a_name(tmp_path, pid, last_line):
+    (tmp_path / ".env").write_text(f"KEY=Zm9vYmFy\n{last_line}\n")
+    assert "(KEY)" in notes(tmp_path / ".env", pid)[0]
