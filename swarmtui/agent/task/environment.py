@@ -247,7 +247,9 @@ def _find_executable(name: str, cwd: str, path: str) -> str:
         if not os.access(found, os.X_OK) or os.path.isdir(found):
             raise TaskRejected(f'exec: "{name}": permission denied: not an executable file')
         return found
-    located = shutil.which(name, path=path)
+    # A relative entry counts from the task's directory, whose own path may contain a colon.
+    candidates = (os.path.join(cwd, entry, name) for entry in path.split(os.pathsep))
+    located = next(filter(shutil.which, candidates), None)
     if located is None:
         raise TaskRejected(f'exec: "{name}": executable file not found in $PATH')
-    return os.path.join(cwd, located)
+    return located

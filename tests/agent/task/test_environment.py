@@ -130,6 +130,8 @@ def test_programs_are_found_in_the_tasks_own_path_and_directory(tmp_path: Path) 
     tool.chmod(0o755)
     (tmp_path / "sub").mkdir()
     assert make(task_of("tool", env=(f"PATH={tmp_path}/bin",)), task_env).argv[0] == str(tool)
+    assert make(task_of("tool", env=("PATH=bin",)), task_env).argv[0] == str(tool)
+    assert make(task_of("tool", env=("PATH=../bin",), dir="sub"), task_env).argv[0] == f"{tmp_path}/sub/../bin/tool"
     assert make(task_of("./bin/tool"), task_env).argv[0] == f"{tmp_path}/./bin/tool"
     program = make(task_of("../bin/tool", dir="sub"), task_env)
     assert (program.cwd, program.argv[0]) == (f"{tmp_path}/sub", f"{tmp_path}/sub/../bin/tool")
