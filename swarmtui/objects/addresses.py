@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import ServiceSpec, TaskSpec, replicas_of
+from swarmtui.objects.specs import PortConfig, ServiceSpec, TaskSpec, replicas_of
 from swarmtui.objects.templates import fill_template
 
 LOOPBACK = "127.0.0.1"
@@ -13,18 +13,29 @@ LOOPBACK = "127.0.0.1"
 
 def published_addresses(services: Iterable[ServiceSpec]) -> Mapping[str, str]:
     """Map each service that publishes a port to its address: "web" to "127.0.0.1:8080"."""
-    published = (service for service in services if service.endpoint_spec.ports)
-    return {one.name: f"{LOOPBACK}:{one.endpoint_spec.ports[0].published_port}" for one in published}
+    addresses = {one.name: first_address(one.endpoint_spec.ports) for one in services}
+    return {name: address for name, address in addresses.items() if address}
+
+
+def first_address(ports: Sequence[PortConfig]) -> str:
+    """Return the local address of the first TCP port, or else of the first port. "" if none is published yet."""
+    assigned = (port for port in ports if port.published_port)
+    first = min(assigned, key=lambda port: port.protocol != "tcp", default=None)
+    return "" if first is None else _local_address(first)
 
 
 def published_address(spec: ServiceSpec, number: int | None, protocol: str = "tcp") -> str:
     """Return the local address that reaches the service's port `number` (None: its first port), or ""."""
     for port in spec.endpoint_spec.ports:
         if port.protocol == protocol and number in (None, port.target_port or port.published_port):
-            host = f"[{port.address}]" if ":" in port.address else port.address or LOOPBACK
-            return f"{host}:{port.published_port}"
+            return _local_address(port)
     own = slot_ports(spec) if protocol == "tcp" else []
     return next((f"{LOOPBACK}:{port}" for port in own if number in (None, port)), "")
+
+
+def _local_address(port: PortConfig) -> str:
+    host = f"[{port.address}]" if ":" in port.address else port.address or LOOPBACK
+    return f"{host}:{port.published_port}"
 
 
 def slot_port(spec: TaskSpec, slot: int) -> int:

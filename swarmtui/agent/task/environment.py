@@ -27,6 +27,7 @@ from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.agent.task.volumes import Volumes, writable_volumes
 from swarmtui.datadir.markers.shell_variables import with_saved_shell, withheld_names
+from swarmtui.objects.addresses import first_address
 from swarmtui.objects.health import Kind, enabled_health_check
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
@@ -216,8 +217,8 @@ def _swarmtui_variables(
         "SWARMTUI_NODE_STATE": str(env.node_state_path),
         "PYTHONUNBUFFERED": "1",
     }
-    if task.ports:
-        addresses = {task.service_name: f"127.0.0.1:{task.ports[-1].published_port}", **addresses}
+    if address := first_address(task.ports):
+        addresses = {task.service_name: address, **addresses}
     own |= {_address_variable(service): address for service, address in addresses.items()}
     stack = stack_of(task.spec.container_spec.labels)
     for service, address in addresses.items():  # On a name clash, a service of the task's own stack wins.

@@ -14,7 +14,7 @@ import attrs
 
 from swarmtui.health.headline import Replicas
 from swarmtui.health.troubles import Trouble
-from swarmtui.objects.addresses import LOOPBACK, slot_port, slot_ports
+from swarmtui.objects.addresses import LOOPBACK, first_address, published_address, slot_port, slot_ports
 from swarmtui.objects.causes import brief_error
 from swarmtui.objects.dependencies import waits_for_volume
 from swarmtui.objects.health import is_paused
@@ -305,7 +305,7 @@ def service_row(service: Service, replicas: Replicas, tasks: list[TaskRow], ink:
         reads_input=spec.task_template.container_spec.open_stdin or spec.task_template.container_spec.tty,
         version=version_label(spec.task_template),
         version_before=version_label(service.previous_spec.task_template) if service.previous_spec else "",
-        address=next((f"{LOOPBACK}:{port}" for port in ports if port), ""),
+        address=first_address(spec.endpoint_spec.ports) if spec.endpoint_spec.ports else published_address(spec, None),
     )
 
 
