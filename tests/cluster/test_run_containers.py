@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 import pytest
+import tomli_w
 
 from tests.cluster.conftest import PATIENCE_S, RealCluster
 from tests.container_engine import IMAGE, OwnEngine, why_unavailable
@@ -86,3 +87,13 @@ def test_the_first_run_creates_the_volumes_that_up_uses(project: RealCluster) ->
     assert not (project.data / "host.json").exists()
     assert "library" in project.run("up", "--exit-code-from", "web", "web").stdout
     project.run("down", "--volumes")
+
+
+def test_run_has_the_first_slot_but_not_its_host_name(project: RealCluster) -> None:
+    tool = {"image": IMAGE, "hostname": "db-{{.Task.Slot}}", "environment": {"SLOT": "{{.Task.Slot}}"}}
+    (project.directory / "cluster.toml").write_text(
+        tomli_w.dumps({"services": {"db": tool | {"runtime": "container"}}})
+    )
+    slot, host = project.run("run", "db", "sh", "-c", "echo $SLOT; hostname").stdout.split()
+    assert slot == "1"
+    assert host != "db-1"

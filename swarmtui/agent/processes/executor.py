@@ -19,7 +19,7 @@ from swarmtui.agent.task.credentials import make_task_credentials
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.environment import Program, TaskEnvironment, make_program
 from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed, TaskRejected, ignore_progress
-from swarmtui.agent.task.ports import Ports
+from swarmtui.agent.task.ports import Ports, fixed_task_port
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.health import enabled_health_check, needs_task_port
@@ -75,9 +75,9 @@ class ProcessExecutor:
         )
 
     def _choose_port(self, task: Task) -> int:
-        """Return $PORT: the first target port if all are explicit, as in `8080:3000`. Otherwise a free port, or 0."""
-        if task.ports and all(published.target_port for published in task.ports):
-            return task.ports[0].target_port
+        """Return $PORT, or 0 if the task needs none."""
+        if fixed := fixed_task_port(task.ports):
+            return fixed
         if not needs_task_port(task.ports, task.spec.container_spec):
             return 0
         return self._ports.allocate(task.id, task.port_hint)

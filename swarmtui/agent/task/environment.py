@@ -11,7 +11,7 @@ import os
 import re
 import shutil
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 import attrs
@@ -90,10 +90,20 @@ class Program:
     volumes: tuple[WritableVolume, ...] = ()
 
 
-def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, addresses: Mapping[str, str]) -> Program:
-    """Expand templates, merge the environment and locate the executable. Raises TaskRejected."""
+def make_program(
+    task: Task,
+    env: TaskEnvironment,
+    port: int,
+    private: Path,
+    addresses: Mapping[str, str],
+    args: Sequence[str] | None = None,
+) -> Program:
+    """Expand templates, merge the environment and locate the executable. Raises TaskRejected.
+
+    `args` replace the task's command line, for a caller that appends its own command. They may be empty.
+    """
     container = task.spec.container_spec
-    if not container.args:
+    if args is None and not container.args:
         raise TaskRejected("the service has no command")
 
     account = find_account(container.user) if container.user and can_switch_user() else None
@@ -128,10 +138,10 @@ def make_program(task: Task, env: TaskEnvironment, port: int, private: Path, add
     cwd = resolve_path(expand(container.dir), env.state_directory, env.manifest)
     if not os.path.isdir(cwd):
         raise TaskRejected(f"working directory {cwd} does not exist")
-    argv = expand_words(container.args, expand, volumes.path)
+    argv = expand_words(container.args if args is None else args, expand, volumes.path)
     if runs_swarmtui_module(argv):
         argv = program_command(*argv[2:])  # Avoid PYTHONPATH, which the user's programs would inherit.
-    else:
+    elif argv:
         argv[0] = _find_executable(argv[0], cwd, environ["PATH"])
     if container.tty:
         environ.setdefault("TERM", "xterm")

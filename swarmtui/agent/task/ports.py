@@ -9,8 +9,10 @@ from __future__ import annotations
 import errno
 import os
 import zlib
+from collections.abc import Sequence
 
 from swarmtui.agent.task.executor import TaskRejected
+from swarmtui.objects.specs import PortConfig
 from swarmtui.platforms.ports import bind_error
 from swarmtui.util import loopback
 
@@ -38,6 +40,11 @@ class Ports:
         start = zlib.crc32(task_id.encode()) % count
         in_range = [self._first + (start + step) % count for step in range(min(count, ATTEMPTS_MAX))]
         return [hint, *in_range] if self._first <= hint <= self._last else in_range
+
+
+def fixed_task_port(ports: Sequence[PortConfig]) -> int:
+    """Return $PORT if all target ports are explicit, as in `8080:3000`: the first of them. Otherwise 0."""
+    return ports[0].target_port if ports and all(port.target_port for port in ports) else 0
 
 
 def is_free(port: int) -> bool:

@@ -135,7 +135,12 @@ class Machine(Protocol):
         ...
 
     def prepare_one_off(
-        self, service: ServiceSpec, command: Sequence[str], project: Project, shell: Mapping[str, str]
+        self,
+        service: ServiceSpec,
+        entrypoint: Sequence[str],
+        command: Sequence[str],
+        project: Project,
+        shell: Mapping[str, str],
     ) -> AbstractContextManager[Program]:
         """Prepare a program to run in the environment of this service's tasks. Raises FailedWith."""
         ...

@@ -20,7 +20,7 @@ from swarmtui.agent.task.directory import PRIVATE_NAME
 from swarmtui.agent.task.environment import Program, TaskEnvironment, make_program
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.other_user import can_switch_user, find_account, run_as
-from swarmtui.agent.task.ports import Ports, is_free
+from swarmtui.agent.task.ports import Ports, fixed_task_port, is_free
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
@@ -29,11 +29,11 @@ from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import TaskFile
-from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.specs import ServiceSpec, replicas_of
 from swarmtui.objects.states import NodeRole
 from swarmtui.objects.templates import labels_for_templates
 
-__all__ = ["CannotRun", "Program", "Project", "command_as_user", "prepare_one_off"]
+__all__ = ["CannotRun", "Program", "Project", "command_as_user", "one_off_task", "prepare_one_off"]
 
 CLUSTER_VARIABLES = ("SWARMTUI_CLUSTER", "SWARMTUI_NODE_STATE", "SWARMTUI_NODE")  # removed if there is no cluster
 
@@ -72,22 +72,25 @@ def command_as_user(user: str, command: Sequence[str]) -> tuple[str, ...]:
 
 @contextmanager
 def prepare_one_off(
-    service: ServiceSpec, command: Sequence[str], project: Project, shell: Mapping[str, str]
+    service: ServiceSpec, entrypoint: Sequence[str], command: Sequence[str], project: Project, shell: Mapping[str, str]
 ) -> Iterator[Program]:
-    """Yield the program to start: `command`, or the service's own if that is empty. Raises CannotRun."""
+    """Yield the program to start: `entrypoint` and `command`, or without `command` the service's own.
+
+    Templates are not expanded in `command`. Raises CannotRun.
+    """
     env = project.task_environment(shell)
     private = Path(tempfile.mkdtemp(prefix="swarmtui-run-"), PRIVATE_NAME)
     try:
         private.mkdir(mode=0o700)
         write_files(private.with_name(SECRETS_NAME), project.files)
-        task = _make_task(service, command)
+        task = attrs.evolve(one_off_task(_without_health_check(service)), ports=service.endpoint_spec.ports)
         if project.manifest is not None:
             make_task_credentials(env, private)
-        program = make_program(task, env, _choose_port(service, env.manifest), private, project.addresses)
+        port = _choose_port(service, env.manifest)
+        program = make_program(task, env, port, private, project.addresses, entrypoint if command else None)
         left_out = {MARK, *(() if project.manifest is not None else CLUSTER_VARIABLES)}
         variables = {key: value for key, value in program.env.items() if key not in left_out}
-        argv = (*program.argv[:-1], *command) if command else program.argv  # keep any wrapper that switches the user
-        yield attrs.evolve(program, argv=argv, env=variables)
+        yield attrs.evolve(program, argv=(*program.argv, *command), env=variables)
     except TaskRejected as error:
         raise CannotRun(str(error)) from None
     finally:
@@ -95,30 +98,33 @@ def prepare_one_off(
 
 
 def _placeholder_manifest(file: str) -> Manifest:
-    node = NodeEntry(id="", name="n1", role=NodeRole.MANAGER, address="")
+    node = NodeEntry(id=new_id(), name="n1", role=NodeRole.MANAGER, address="")
     return Manifest(id="", name="", profile="", created_at=time.time(), nodes=(node,), cluster_file=file)
 
 
-def _make_task(service: ServiceSpec, command: Sequence[str]) -> Task:
-    """Build a task that is never stored or scheduled. With `command`, the service's own program need not exist."""
-    template = service.task_template
-    args = ("/bin/sh",) if command else template.container_spec.args
-    container = attrs.evolve(template.container_spec, args=args, healthcheck=None)
-    task_spec = attrs.evolve(template, container_spec=container)
+def one_off_task(service: ServiceSpec) -> Task:
+    """Build a task that is never stored or scheduled. It has the settings of the service's first replica."""
     return Task(
         id=new_id(),
         service_id=new_id(),
         service_name=service.name,
-        spec=task_spec,
-        ports=service.endpoint_spec.ports,
-        service_labels=labels_for_templates(attrs.evolve(service, task_template=task_spec)),
+        slot=0 if replicas_of(service.mode) is None else 1,
+        spec=service.task_template,
+        service_labels=labels_for_templates(service),
     )
 
 
+def _without_health_check(service: ServiceSpec) -> ServiceSpec:
+    """Drop the health check, whose program need not exist."""
+    container = attrs.evolve(service.task_template.container_spec, healthcheck=None)
+    return attrs.evolve(service, task_template=attrs.evolve(service.task_template, container_spec=container))
+
+
 def _choose_port(service: ServiceSpec, manifest: Manifest) -> int:
+    """Return $PORT. Where a task gets a port of its own, prefer the published port that would lead to it."""
     ports, container = service.endpoint_spec.ports, service.task_template.container_spec
-    fixed = next((port.target_port for port in ports if port.target_port), 0)
+    fixed = fixed_task_port(ports)
     if fixed or not needs_task_port(ports, container):
         return fixed
-    published = next((port.published_port for port in ports if is_free(port.published_port)), 0)
-    return published or Ports(*manifest.task_ports).allocate(service.name, 0)
+    published = (port.published_port for port in ports if not port.target_port)
+    return next(filter(is_free, published), 0) or Ports(*manifest.task_ports).allocate(service.name, 0)

@@ -23,22 +23,19 @@ from swarmtui.agent.containers.lifecycle import REMOVE_LIMIT_S
 from swarmtui.agent.containers.networks import prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.request import ContainerPlan, add_secrets, make_config
-from swarmtui.agent.containers.volumes import ensure_volumes
+from swarmtui.agent.containers.volumes import ensure_volumes, with_expanded_mounts
 from swarmtui.agent.task.executor import OnProgress, TaskRejected
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.interactive.containers import connect_to_engine
-from swarmtui.commands.interactive.one_off import CannotRun, Project
+from swarmtui.commands.interactive.one_off import CannotRun, Project, one_off_task
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, NODE, TASK
 from swarmtui.engine.removal import remove_containers
-from swarmtui.objects.identifiers import new_id
-from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig, ServiceSpec
-from swarmtui.objects.templates import labels_for_templates
 from swarmtui.platforms.ports import accepts_connections, bind_error
 from swarmtui.util import loopback
 
@@ -59,21 +56,18 @@ async def create_one_off_container(
 ) -> AsyncIterator[tuple[Engine, str]]:
     """Create the container without starting it, and yield its engine and ID. Raises CannotRun."""
     env = project.task_environment(shell)
-    task = Task(
-        id=new_id(),
-        service_id=new_id(),
-        service_name=service.name,
-        spec=service.task_template,
-        service_labels=labels_for_templates(service),
-    )
+    task = one_off_task(service)
     labels = {CLUSTER: env.manifest.id or task.id, TASK: task.id}
     wanted = service.endpoint_spec.ports if request.publishes_ports else ()
     ports = tuple(one for one in wanted if _can_publish(one))
     try:
+        task = with_expanded_mounts(task, env)
         with scratch_directory(project.base, "run") as private:
             async with connect_to_engine(find_engine(shell)) as engine:
                 image = await ensure_images(engine, task.spec.container_spec, shell, on_progress)
                 config = _apply_request(make_config(task, env, "", ports, image), request, labels)
+                if not ports:  # A host name such as `db-{{.Task.Slot}}` must keep leading to the first replica.
+                    config["Hostname"] = make_config(attrs.evolve(task, slot=0), env, "", (), image)["Hostname"]
                 write_files(Path(private, SECRETS_NAME), project.files)
                 add_secrets(config, task, Path(private), image)
                 name = f"{env.manifest.name or 'swarmtui'}.{service.name}.run.{task.id}"

@@ -269,13 +269,18 @@ class ThisMachine:
 
     @contextmanager
     def prepare_one_off(
-        self, service: ServiceSpec, command: Sequence[str], project: Project, shell: Mapping[str, str]
+        self,
+        service: ServiceSpec,
+        entrypoint: Sequence[str],
+        command: Sequence[str],
+        project: Project,
+        shell: Mapping[str, str],
     ) -> Iterator[Program]:
         from swarmtui.commands.interactive.one_off import CannotRun, prepare_one_off
         from swarmtui.commands.machine.child import NOT_FOUND
 
         try:
-            with prepare_one_off(service, command, project, shell) as program:
+            with prepare_one_off(service, entrypoint, command, project, shell) as program:
                 yield program
         except CannotRun as error:
             raise FailedWith(str(error), NOT_FOUND) from None

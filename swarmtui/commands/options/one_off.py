@@ -80,6 +80,4 @@ def with_overrides(service: ServiceSpec, arguments: Arguments, cwd: Path) -> Ser
             spec = attrs.evolve(spec, command=tuple(entrypoint) or ("",), args=())  # [""] clears the image's entrypoint
     else:
         check_process_options(arguments, service.name)
-        if arguments.get(ENTRYPOINT) is not None:
-            spec = attrs.evolve(spec, command=())
     return attrs.evolve(service, task_template=attrs.evolve(service.task_template, container_spec=spec))

@@ -89,8 +89,10 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
         if code := await run_container(context, service, request, around):
             raise FailedWith("", code)
         return
-    command = (*(arguments.get(ENTRYPOINT) or ()), *command)
-    with context.machine.prepare_one_off(service, command, around, context.place.environment) as program:
+    replacement = arguments.get(ENTRYPOINT)
+    entrypoint = _entrypoint_of_process(service, project) if replacement is None else ()
+    command = (*(replacement or ()), *command)
+    with context.machine.prepare_one_off(service, entrypoint, command, around, context.place.environment) as program:
         for text in program.notes:
             context.out.show(Note(text))
         environment = {**program.env, **env_overrides(arguments, context)}
@@ -99,6 +101,14 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
         code = await context.machine.run_program(program.argv, environment, grace_s, directory=directory)
     if code:
         raise FailedWith("", code)
+
+
+def _entrypoint_of_process(service: ServiceSpec, project: LoadedProject) -> tuple[str, ...]:
+    """Return the file's `entrypoint`, unless a manual change has replaced it. A spec has only the whole command."""
+    from swarmtui.project.compose.service import written_entrypoint
+
+    words = written_entrypoint(project.file.tables, service.name) if project.file is not None else ()
+    return words if service.task_template.container_spec.args[: len(words)] == words else ()
 
 
 def env_overrides(arguments: Arguments, context: Context) -> dict[str, str]:

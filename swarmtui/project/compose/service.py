@@ -6,6 +6,7 @@ Every key of the Compose specification is either applied or reported as ignored.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from typing import Any
 
 import attrs
 
@@ -133,6 +134,12 @@ def _read_process(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
         table.problems.skipped.add(table.at("volumes") + ".target")
     skip_container_options(table)
     return attrs.evolve(spec, mounts=named)
+
+
+def written_entrypoint(tables: Mapping[str, Any], name: str) -> tuple[str, ...]:
+    """Return the `entrypoint` of a process from a valid project's `tables`, or () if it has none."""
+    table = Table(tables.get("services", {}).get(name, {}), name, SERVICE_KEYS, Problems())
+    return table.read("entrypoint", read_program, tuple[str, ...]())
 
 
 def _mentions_a_volume(spec: ContainerSpec) -> bool:

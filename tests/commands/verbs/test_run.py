@@ -94,3 +94,41 @@ async def test_run_keeps_manual_changes_unless_the_file_overrides_them(
     assert output_file.read_text() == "yellow\n"
     await run_command(f"run other {command}")
     assert (tmp_path / "said").read_text() == "blue\n"
+
+
+def write_service(base: Path, *lines: str) -> None:
+    (base / "cluster.toml").write_text("\n".join(("[services.web]", 'working_dir = "app"', *lines)))
+
+
+@pytest.mark.parametrize(
+    ("words", "said"),
+    [
+        ("web -- sh -c 'echo $WRAPPED > said'", "web\n"),
+        ("--entrypoint '' web -- sh -c 'echo $WRAPPED > said'", "\n"),
+        ("--entrypoint 'sh -c' web -- 'echo $WRAPPED > said'", "\n"),
+    ],
+)
+async def test_run_keeps_the_entrypoint_unless_it_is_replaced(run_command, output_file, tmp_path, words, said):
+    write_service(tmp_path, 'entrypoint = ["env", "WRAPPED={{.Service.Name}}"]', 'command = "no-such-program"')
+    await run_command(f"run {words}")
+    assert output_file.read_text() == said
+
+
+async def test_run_is_the_first_slot_in_templates_and_variables(run_command, output_file, tmp_path):
+    write_service(tmp_path, 'command = "true"', 'environment.SLOT = "{{.Task.Slot}} {{add 10 .Task.Slot}}"')
+    await run_command("run web -- sh -c 'echo $SLOT $SWARMTUI_SLOT > said'")
+    assert output_file.read_text() == "1 11 1\n"
+
+
+async def test_another_command_gets_the_volume_and_port_of_the_services_command(run_command, output_file, tmp_path):
+    write_service(tmp_path, "command = ['no-such-program', '{{.Volume \"data\"}}', '{{.Task.Port}}']")
+    await run_command("run web -- sh -c 'test $PORT -gt 0 && cd $SWARMTUI_VOLUME_DATA && pwd > $OLDPWD/said'")
+    assert output_file.read_text() == f"{tmp_path}/.swarmtui/volumes/data\n"
+
+
+@pytest.mark.parametrize("order", [1, -1])
+async def test_port_is_the_one_that_leads_to_a_tasks_own_port(run_command, output_file, tmp_path, order):
+    auto, fixed = free_port(), free_port()
+    write_service(tmp_path, 'command = "true"', f"ports = {[f'{auto}:auto', f'{fixed}:{fixed}'][::order]}")
+    await run_command("run web -- sh -c 'echo $PORT > said'")
+    assert output_file.read_text() == f"{auto}\n"
