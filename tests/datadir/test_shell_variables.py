@@ -7,7 +7,15 @@ from pathlib import Path
 import pytest
 
 from swarmtui.agent.task.programs import changed_program
-from swarmtui.datadir.markers.shell_variables import FILE_NAME, save_shell_variables, with_saved_shell
+from swarmtui.datadir.markers.shell_variables import (
+    FILE_NAME,
+    WITHHELD_NAME,
+    record_withheld_names,
+    release_withheld_names,
+    save_shell_variables,
+    with_saved_shell,
+    withheld_names,
+)
 
 
 def program(directory: Path, name: str) -> str:
@@ -55,3 +63,17 @@ def test_a_program_that_a_virtualenv_shadows_is_detected(
     found = program(venv, "python3")
     assert changed_program(command, str(system), f"{venv}:{system}") == (found if is_other else "")
     assert changed_program(command, f"{venv}:{system}", f"{venv}:/nowhere:{system}") == ""
+
+
+def test_a_variable_is_withheld_while_any_file_or_stack_has_its_secret(tmp_path: Path) -> None:
+    project, other = tmp_path / "compose.yaml", tmp_path / "other.yaml"
+    record_withheld_names(tmp_path, {"OWN", "SHARED"}, project)
+    record_withheld_names(tmp_path, {"SHARED"}, project, "shop")
+    record_withheld_names(tmp_path, {"OTHER"}, other)
+    (tmp_path / WITHHELD_NAME / "FROM_0_7").touch()
+    assert withheld_names(tmp_path) == {"OWN", "SHARED", "OTHER", "FROM_0_7"}
+    record_withheld_names(tmp_path, (), project)
+    release_withheld_names(tmp_path, "sho")
+    assert withheld_names(tmp_path) == {"SHARED", "OTHER", "FROM_0_7"}
+    release_withheld_names(tmp_path, "shop")
+    assert withheld_names(tmp_path) == {"OTHER", "FROM_0_7"}

@@ -52,6 +52,7 @@ class TaskEnvironment(Struct, frozen=True):
     node: NodeEntry
     directory: Path  # the node's directory, .swarmtui/nodes/NAME
     shell_variables: Mapping[str, str]
+    withheld: frozenset[str] = frozenset()  # the variables of secrets that no `up` may have recorded yet
 
     @property
     def state_directory(self) -> Path:
@@ -121,7 +122,7 @@ def make_program(
 
     shell = _inheritable_variables(with_saved_shell(env.state_directory, env.shell_variables))
     dotenv = _read_default_env(env.env_file, shell)
-    hidden = {SECRETS_VARIABLE, *withheld_names(env.state_directory)}
+    hidden = {SECRETS_VARIABLE, *env.withheld, *withheld_names(env.state_directory)}
     environ = {key: value for key, value in {**shell, **dotenv.variables}.items() if key not in hidden}
     secrets = private.with_name(SECRETS_NAME)
     if container.secrets or container.configs:

@@ -85,7 +85,6 @@ async def store_values(
         return
     from swarmtui.client.secrets import reference_binder
 
-    withhold_secret_variables(context.cluster.directory, sources)
     stored, changed = BoundServices({}, []), []
     own = [source for source in sources_used_by(services.values(), sources) if not source.external]
     lacking = {(source.kind, source.name) for source in own}
@@ -125,10 +124,10 @@ def read_task_files(
     return files
 
 
-def withhold_secret_variables(directory: Path, sources: Sequence[ValueSource]) -> None:
-    """Keep the environment variables that hold secrets from being inherited by the cluster's processes."""
+def withhold_secret_variables(directory: Path, sources: Sequence[ValueSource], file: Path, stack: str = "") -> None:
+    """Keep the variables that hold the secrets of `file` from being inherited by the cluster's processes."""
     try:
-        record_withheld_names(directory, secret_variables(sources))
+        record_withheld_names(directory, secret_variables(sources), file, stack)
     except OSError as error:
         raise CommandFailed(f"cannot write to {directory}: {error.strerror or error}") from None
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.commands.deploy.apply_file import apply_file, find_orphans
+from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
 from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, read_project_texts
 from swarmtui.commands.deploy.data_rules import record_data_rules
 from swarmtui.commands.deploy.network_check import find_network_problem, with_cluster_networks
@@ -93,6 +94,7 @@ async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -
     for note in file.notes:
         context.out.show(Note(note))
     file = await with_built_images(context, file, directory, rebuild=False)
+    withhold_secret_variables(cluster.directory, file.sources, paths[0], stack)
     if directory != project:
         moved = {name: rebase_paths(spec, directory, project) for name, spec in file.services.items()}
         file = attrs.evolve(file, services=moved)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from functools import partial
 
 from swarmtui.commands.deploy.apply_secrets import collect_rejection, value_store
@@ -14,6 +15,7 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.stop_start import wait_until_stopped
+from swarmtui.datadir.markers.shell_variables import release_withheld_names
 from swarmtui.objects.operations import Remove, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import KINDS
@@ -63,6 +65,9 @@ async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:
         with collect_rejection(refused):  # a service outside the stack may use the secret or config
             await value_store(context, kind).remove(name)
             context.out.show(Line(f"removed {kind} {name}"))
+    if not refused:
+        with suppress(OSError):  # the variables then stay withheld
+            release_withheld_names(context.cluster.directory, stack)
     others = (await fetch(context, "service", consistent=True)).services if networks else ()
     for network in networks:
         if user := service_using(network, others, context.cluster.manifest):

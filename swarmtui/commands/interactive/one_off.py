@@ -54,12 +54,14 @@ class Project:
     manifest: Manifest | None
     addresses: Mapping[str, str]
     files: Sequence[tuple[TaskFile, bytes]] = attrs.field(default=(), repr=False)  # the service's secrets and configs
+    secret_variables: frozenset[str] = frozenset()  # the variables that hold the project's secrets
 
     def task_environment(self, shell: Mapping[str, str]) -> TaskEnvironment:
         """Return the environment that a task would have on the first node."""
         manifest = self.manifest or _placeholder_manifest(self.file)
         node = manifest.nodes[0]
-        return TaskEnvironment(manifest, node, Layout(self.base / DIRECTORY_NAME).node(node.name).directory, shell)
+        directory = Layout(self.base / DIRECTORY_NAME).node(node.name).directory
+        return TaskEnvironment(manifest, node, directory, shell, self.secret_variables)
 
 
 def command_as_user(user: str, command: Sequence[str]) -> tuple[str, ...]:

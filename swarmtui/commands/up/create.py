@@ -77,6 +77,8 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
     update_run_marker(directory, for_run=options.for_run, is_new=not is_running)
     if project.file is not None:
         record_data_rules(directory, project.file)
+        if project.first_path is not None:  # before the host starts, because stored services start at once
+            withhold_secret_variables(directory, project.file.sources, project.first_path)
     engines = []
     if project.has_containers:
         with suppress(NoEngine):
@@ -120,8 +122,6 @@ def _create_cluster(context: Context, project: LoadedProject) -> None:
     context.interrupted = "the cluster was created but is not running; start it with: swarmtui up"
     if created is not None:
         context.out.show(Line(f"created cluster {_describe_cluster(created)}{_describe_source_backup(project)}"))
-        # Withhold secret variables now, because restored services start at once.
-        withhold_secret_variables(project.directory, (project.file or file).sources)
         _warn_of_lost_secrets(context, project)
         prune_records(context.wall())
         return

@@ -36,6 +36,7 @@ from swarmtui.objects.addresses import published_addresses
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.parsing.tables import typo_hint
+from swarmtui.project.compose.secrets import secret_variables
 from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:
@@ -76,9 +77,10 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
     manifest = (
         context.machine.manifest(project.directory) if project.cluster_exists and project.copied is None else None
     )
-    files = read_task_files(context, service, project.file.sources if project.file is not None else ())
+    sources = project.file.sources if project.file is not None else ()
+    files, withheld = read_task_files(context, service, sources), frozenset(secret_variables(sources))
     specs = described | {one.name: one.spec for one in there.values()}
-    around = Project(project.base, file, manifest, published_addresses(specs.values()), files)
+    around = Project(project.base, file, manifest, published_addresses(specs.values()), files, withheld)
     if service.task_template.is_container:
         from swarmtui.commands.interactive.one_off_container import Request
         from swarmtui.commands.machine.container_commands import run_container

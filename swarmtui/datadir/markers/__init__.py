@@ -11,7 +11,7 @@ left_out         left-out, in-project  up                     the starting host,
 for_run          for-run               run                    run                     at the next up
 exited           exited                a foreground up        host, agents, ps, logs  at down, or the next start
 shell_variables  shell.json            up                     agents, run             at the next up
-                 withheld/NAME         up                     agents, run, up         never
+                 withheld/NAME         up, stack deploy       agents, run, up         once no file has the secret
 synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops
 recreate         recreate/SERVICE      agents, --force        agents                  at the next forced update
                  renewed-volumes/…     agents, after up -V    agents                  at the next up -V

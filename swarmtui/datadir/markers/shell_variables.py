@@ -3,7 +3,8 @@
 `up` writes them to the cluster's directory, and each task reads them when it starts. They are not replicated. All other
 shell variables come from the `up` that started the cluster.
 
-Variables that are the source of a secret are withheld from tasks. Each is recorded as an empty file in `withheld/`.
+Variables that are the source of a secret are withheld from tasks. Each has a file in `withheld/`, with a line
+for each project file or stack that declares such a secret. A file from 0.7.0 is empty.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 
 NAMES = ("PATH", "VIRTUAL_ENV")
@@ -47,11 +48,45 @@ def with_saved_shell(directory: Path, environment: Mapping[str, str]) -> dict[st
     return found
 
 
-def record_withheld_names(directory: Path, names: Iterable[str]) -> None:
-    """Keep future tasks from inheriting these variables from the shell or `.env`. Raises OSError."""
-    for name in filter(_WORD.fullmatch, set(names) - withheld_names(directory)):
-        (directory / WITHHELD_NAME).mkdir(mode=0o700, exist_ok=True)
-        (directory / WITHHELD_NAME / name).touch(mode=0o600)
+def record_withheld_names(directory: Path, names: Collection[str], file: Path, stack: str = "") -> None:
+    """Keep future tasks from inheriting these variables from the shell or `.env`. Raises OSError.
+
+    They replace the variables that were recorded for this project `file` and `stack`.
+    """
+    owner = f"{stack} {json.dumps(os.path.relpath(file, directory.parent))}"
+    for name in filter(_WORD.fullmatch, names):
+        path = directory / WITHHELD_NAME / name
+        path.parent.mkdir(mode=0o700, exist_ok=True)
+        if owner not in (owners := _read_owners(path)):
+            _write_owners(path, [*owners, owner])
+    _release(directory, withheld_names(directory).difference(names), owner.__eq__)
+
+
+def release_withheld_names(directory: Path, stack: str) -> None:
+    """Stop withholding variables for a stack that was removed. Raises OSError."""
+    _release(directory, withheld_names(directory), lambda owner: owner.startswith(f"{stack} "))
+
+
+def _release(directory: Path, names: Collection[str], is_released: Callable[[str], bool]) -> None:
+    for path in (directory / WITHHELD_NAME / name for name in names):
+        owners = _read_owners(path)
+        if any(map(is_released, owners)):
+            _write_owners(path, [owner for owner in owners if not is_released(owner)])
+
+
+def _read_owners(path: Path) -> list[str]:
+    try:
+        return path.read_text("utf-8", "replace").splitlines()
+    except FileNotFoundError:
+        return []
+
+
+def _write_owners(path: Path, owners: list[str]) -> None:
+    if owners:
+        path.touch(mode=0o600)
+        path.write_text("\n".join(owners), "utf-8")
+    else:
+        path.unlink(missing_ok=True)
 
 
 def withheld_names(directory: Path) -> set[str]:

@@ -132,3 +132,22 @@ async def test_port_is_the_one_that_leads_to_a_tasks_own_port(run_command, outpu
     write_service(tmp_path, 'command = "true"', f"ports = {[f'{auto}:auto', f'{fixed}:{fixed}'][::order]}")
     await run_command("run web -- sh -c 'echo $PORT > said'")
     assert output_file.read_text() == f"{auto}\n"
+
+
+async def test_run_does_not_inherit_the_variable_of_a_secret(run_command, output_file, tmp_path):
+    write_service(tmp_path, 'command = "true"', "[secrets.token]", 'environment = "TOKEN"')
+    (tmp_path / ".env").write_text("TOKEN=hunter2\n")
+    await run_command("run web -- sh -c 'echo [$TOKEN] > said'")
+    assert output_file.read_text() == "[]\n"
+
+
+async def test_a_variable_is_inherited_again_once_its_secret_is_gone(
+    run_command, output_file, tmp_path, autojump_clock
+):
+    write_service(tmp_path, 'command = "true"', "[secrets.token]", 'environment = "SHELL_SAYS"')
+    await run_command("up -d")
+    write_service(tmp_path, 'command = "true"')
+    for said in ("[]\n", "[hello]\n"):
+        await run_command("run web -- sh -c 'echo [$SHELL_SAYS] > said'")
+        assert output_file.read_text() == said
+        await run_command("up -d")
