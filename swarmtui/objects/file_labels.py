@@ -7,6 +7,7 @@ from swarmtui.objects.stacks import stack_of
 
 FILE_LABEL = "swarmtui.file"  # the digest of the service's definition in the file
 DEPLOYED_LABEL = "swarmtui.deployed"  # marks a service deployed from a file outside the project, without a stack
+NO_DOT_ENV_LABEL = "swarmtui.no-dot-env"  # marks a process that does not read `.env`, as after --env-file
 
 
 def is_from_project(service: Service) -> bool:

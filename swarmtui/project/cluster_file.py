@@ -144,7 +144,7 @@ def parse_project(
     """
     problems = Problems()
     reader = ProjectReader(environment, read_file, problems)
-    surroundings = ServiceInputs(environment, read_file, for_all or {})
+    surroundings = ServiceInputs(environment, read_file, for_all)
     root, services, read = Located({}, Source("")), ProjectServices(), None
     with problems.collecting():
         root = reader.read(files)

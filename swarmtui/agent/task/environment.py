@@ -28,6 +28,7 @@ from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.agent.task.volumes import Volumes, writable_volumes
 from swarmtui.datadir.markers.shell_variables import with_saved_shell, withheld_names
 from swarmtui.objects.addresses import first_address
+from swarmtui.objects.file_labels import NO_DOT_ENV_LABEL
 from swarmtui.objects.health import Kind, enabled_health_check
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
@@ -121,7 +122,7 @@ def make_program(
         return expand_templates(text, task, env.node, port, volume)
 
     shell = _inheritable_variables(with_saved_shell(env.state_directory, env.shell_variables))
-    dotenv = _read_default_env(env.env_file, shell)
+    dotenv = EnvFile({}) if NO_DOT_ENV_LABEL in container.labels else _read_default_env(env.env_file, shell)
     hidden = {SECRETS_VARIABLE, *env.withheld, *withheld_names(env.state_directory)}
     environ = {key: value for key, value in {**shell, **dotenv.variables}.items() if key not in hidden}
     secrets = private.with_name(SECRETS_NAME)

@@ -83,7 +83,7 @@ def read_project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell
         for path in paths
     ]
     profiles = (*choice.profiles, *filter(None, environment.get("COMPOSE_PROFILES", "").split(",")))
-    return ProjectTexts(files, ServiceInputs(environment, read_file, named or {}), profiles, notes, read)
+    return ProjectTexts(files, ServiceInputs(environment, read_file, named), profiles, notes, read)
 
 
 def read_project_files(

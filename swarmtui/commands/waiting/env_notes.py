@@ -12,6 +12,7 @@ from pathlib import Path
 
 import psutil
 
+from swarmtui.objects.file_labels import NO_DOT_ENV_LABEL
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.parsing.env_file import read_env_file
@@ -42,6 +43,8 @@ def outdated_env_notes(
     named = read_env_file(text).variables.keys()
     lines = []
     for service in services:
+        if NO_DOT_ENV_LABEL in service.spec.task_template.container_spec.labels:
+            continue
         own = {entry.partition("=")[0] for entry in service.spec.task_template.container_spec.env}
         names: set[str] = set()
         for task in tasks[service.id]:

@@ -10,6 +10,7 @@ from typing import Any
 
 import attrs
 
+from swarmtui.objects.file_labels import NO_DOT_ENV_LABEL
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.health import checks_task_port, needs_task_port
 from swarmtui.objects.image_label import image_label
@@ -62,12 +63,13 @@ ReadFile = Callable[[str], str]
 class ServiceInputs:
     """The variables, files, secrets and configs that a service may refer to.
 
-    `for_all` holds variables that every service receives. `notes` collects warnings, as an ordered set.
+    `for_all` holds the variables that every service receives instead of those of `.env`, if that was replaced.
+    `notes` collects warnings, as an ordered set.
     """
 
     environment: Mapping[str, str]
     read_file: ReadFile | None = None
-    for_all: Mapping[str, str] = {}
+    for_all: Mapping[str, str] | None = None
     notes: dict[str, None] = attrs.field(factory=dict, eq=False)
     sources: tuple[ValueSource, ...] = ()
 
@@ -133,6 +135,8 @@ def _read_process(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
     if any(not one.read_only for one in named) and not _mentions_a_volume(spec):
         table.problems.skipped.add(table.at("volumes") + ".target")
     skip_container_options(table)
+    if surroundings.for_all is not None:
+        spec = attrs.evolve(spec, labels={**spec.labels, NO_DOT_ENV_LABEL: "true"})
     return attrs.evolve(spec, mounts=named)
 
 
@@ -233,7 +237,7 @@ def _as_env_entries(variables: Mapping[str, str]) -> tuple[str, ...]:
 def read_env_files(table: Table, surroundings: ServiceInputs) -> dict[str, str]:
     """Read a service's env files. As in Compose, a value may refer to its `environment` and to earlier files."""
     value = table.raw("env_file", [])
-    variables = dict(surroundings.for_all)
+    variables = dict(surroundings.for_all or {})
     own = as_pairs(list(_read_environment(table, surroundings))) if value else {}
     surroundings = attrs.evolve(surroundings, environment={**own, **surroundings.environment})
     for item in value if isinstance(value, list) else [value]:

@@ -56,7 +56,8 @@ def _env_file_variables(name: str, table: Table, own: Located, translation: Tran
             translation.notes.append(f"{name}: {key} from env_file is left out: it contains a secret")
             del variables[key]
         elif key not in own.table() and dockers.get(key) != value:
-            reason = Reason.VARIABLES if translation.surroundings.for_all.get(key) == value else Reason.ENV_FILE
+            for_all = translation.surroundings.for_all or {}
+            reason = Reason.VARIABLES if for_all.get(key) == value else Reason.ENV_FILE
             translation.conversions.append(Conversion(name, f"environment.{key}", reason))
     return variables
 

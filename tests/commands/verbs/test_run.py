@@ -151,3 +151,21 @@ async def test_a_variable_is_inherited_again_once_its_secret_is_gone(
         await run_command("run web -- sh -c 'echo [$SHELL_SAYS] > said'")
         assert output_file.read_text() == said
         await run_command("up -d")
+
+
+@pytest.mark.parametrize(
+    ("option", "shell", "said"),
+    [
+        ("", {}, "dev 1\n"),
+        ("--env-file test.env", {}, "test\n"),
+        ("", {"COMPOSE_ENV_FILES": "test.env"}, "test\n"),
+        ("", {"COMPOSE_DISABLE_ENV_FILE": "1"}, "\n"),
+    ],
+)
+async def test_a_replaced_dotenv_is_not_inherited(run_command, output_file, tmp_path, option, shell, said):
+    (tmp_path / "compose.yaml").write_text("services: {web: {command: [sh, -c, 'echo $$DB $$ONLY_DEV > app/said']}}")
+    (tmp_path / ".env").write_text("DB=dev\nONLY_DEV=1\n")
+    (tmp_path / "test.env").write_text("DB=test\n")
+    run_command.environment |= shell
+    await run_command(f"run {option} web")
+    assert output_file.read_text() == said
