@@ -83,6 +83,11 @@ class Values(Generic[V]):
                 return new
         raise self._contention_error(name)
 
+    async def is_staged(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> bool:
+        """Whether this is already the newest value, so that `stage` would change nothing."""
+        generations, _ = await self._read_generations(name)
+        return bool(generations) and _has_same_content(generations[-1], self._new_record(name, data, labels or {}))
+
     async def roll_out(self, name: str) -> Sequence[Service]:
         """Start a rolling update of the services that use an older value, and return them."""
         return await self._store_and_roll_out((await self.inspect(name)).name, None)

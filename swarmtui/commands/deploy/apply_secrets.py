@@ -6,8 +6,8 @@ are updated. A service whose spec and secret both changed therefore gets one rol
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
-from contextlib import asynccontextmanager, contextmanager
+from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
+from contextlib import asynccontextmanager, contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -86,7 +86,7 @@ async def store_values(
     from swarmtui.client.secrets import reference_binder
 
     stored, changed = BoundServices({}, []), []
-    own = [source for source in sources_used_by(services.values(), sources) if not source.external]
+    own = _own_sources(services.values(), sources)
     lacking = {(source.kind, source.name) for source in own}
     for source in own:
         with collect_rejection(stored.refused), read_value(source) as value:
@@ -106,6 +106,19 @@ async def store_values(
     for source in changed:
         for service in await value_store(context, source.kind).roll_out(source.name):
             context.out.show(Line(f"updated {service.name}"))
+
+
+async def has_changed_values(context: Context, services: Iterable[ServiceSpec], sources: Sequence[ValueSource]) -> bool:
+    """Whether `store_values` would store a new value for these services. It keeps those that it cannot read."""
+    for source in _own_sources(services, sources):
+        with suppress(CommandFailed), read_value(source) as value:
+            if not await value_store(context, source.kind).is_staged(source.name, value, labels=source.labels):
+                return True
+    return False
+
+
+def _own_sources(services: Iterable[ServiceSpec], sources: Sequence[ValueSource]) -> list[ValueSource]:
+    return [source for source in sources_used_by(services, sources) if not source.external]
 
 
 def read_task_files(

@@ -17,6 +17,7 @@ import attrs
 import trio
 
 from swarmtui.commands.deploy.apply_file import is_written_from_file
+from swarmtui.commands.deploy.apply_secrets import has_changed_values
 from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
@@ -135,13 +136,16 @@ class _Dependencies:
         return True
 
     async def _any_differs_from_file(self, services: list[Service]) -> bool:
-        """Whether `up` would update one of the services, because its settings or its built image have changed."""
+        """Whether `up` would update one of the services, because its settings, secrets or image have changed."""
         if self._options.build or self._options.pull:
             return True
         assert self._project.file is not None
         file = attrs.evolve(self._project.file, services={one.name: self._services[one.name] for one in services})
         wanted = (await provide_images(self._context, file, self._project.env_file.parent, self._options)).services
-        return not all(is_written_from_file(wanted[one.name], one.spec) for one in services)
+        if not all(is_written_from_file(wanted[one.name], one.spec) for one in services):
+            return True
+        async with self._context.machine.connect(self._directory) as cluster:
+            return await has_changed_values(attrs.evolve(self._context, found=cluster), wanted.values(), file.sources)
 
     async def start(self) -> None:
         names = tuple(one.service for one in self._direct)

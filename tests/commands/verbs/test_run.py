@@ -8,8 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from swarmtui.client.secrets import Values
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.machine.machine import ThisMachine
+from swarmtui.objects.records import Config
 from tests.commands.fake_machine import FakeMachine
 from tests.ports import free_port
 
@@ -169,3 +171,18 @@ async def test_a_replaced_dotenv_is_not_inherited(run_command, output_file, tmp_
     run_command.environment |= shell
     await run_command(f"run {option} web")
     assert output_file.read_text() == said
+
+
+async def test_run_updates_a_dependency_whose_config_has_changed(
+    run_command, machine, output_file, tmp_path, autojump_clock
+):
+    machine.after_connect = lambda cluster: setattr(cluster, "configs", Values(cluster, Config))
+    db = ("[services.db]", 'command = "true"', 'configs = ["site"]', "[configs.site]", 'file = "site"')
+    write_service(tmp_path, 'command = "true"', 'depends_on = ["db"]', *db)
+    (tmp_path / "site").write_text("old")
+    await run_command("up -d")
+    assert (await run_command("run web")).items == []
+    (tmp_path / "site").write_text("new")
+    await run_command("run web")
+    (reference,) = machine.cluster.service("db").spec.task_template.container_spec.configs
+    assert machine.cluster.store.get(Config, reference.id).data == b"new"
