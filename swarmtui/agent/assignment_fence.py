@@ -17,6 +17,7 @@ from swarmtui.storage.files import replace_file
 from swarmtui.util.threads import run_in_thread
 
 STATE_BYTES_MAX = 4096
+STATE_MODE = 0o644  # a task that runs as another user reads it too
 
 
 class DamagedState(Exception):
@@ -75,6 +76,7 @@ def _load(path: Path) -> tuple[int, int]:
 
 def _store(path: Path, term: int, index: int) -> None:
     try:
-        replace_file(path, json.dumps({"term": term, "index": index}).encode())
+        text = json.dumps({"term": term, "index": index})
+        replace_file(path, text.encode(), set_access=lambda new: new.chmod(STATE_MODE))
     except OSError as error:
         raise DamagedState(f"{path} cannot be written: {error}") from None

@@ -7,6 +7,7 @@ directory_identity           whether the directory was moved or copied; director
 cluster_records, removal     what is remembered of a cluster when the directory is deleted, and deleting it
 volume_lock                  keeps `down --volumes` from deleting what a `run` is using
 credentials, certificates    loading and renewing certificates
+task_copies                  the copies of private files for tasks that run as another user
 secrets_keys                 the key that encrypts secrets
 members                      whether a manager was removed from the cluster
 temporary_clusters           the clusters that `swarmtui.start` runs for a project

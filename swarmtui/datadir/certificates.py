@@ -17,6 +17,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.task_copies import refresh_copies
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.files import replace_file
@@ -66,6 +67,8 @@ def renew_certificates(layout: Layout, manifest: Manifest, now: float, on_error:
                 on_error(f"the certificate of {holder} cannot be renewed: {path}: {error.strerror or error}")
             else:
                 renewed.append(holder)
+                if role is PeerRole.TASK:
+                    refresh_copies(path, path.parent)
     return renewed
 
 

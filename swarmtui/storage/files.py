@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import errno
 import os
+from collections.abc import Callable
 from pathlib import Path
 from typing import Protocol
 
@@ -180,8 +181,15 @@ class RealFiles:
 REAL: FileOps = RealFiles()
 
 
-def replace_file(path: Path, data: bytes, files: FileOps = REAL, *, durable: bool = True) -> None:
-    """Replace a small file atomically. Only its owner can read it.
+def replace_file(
+    path: Path,
+    data: bytes,
+    files: FileOps = REAL,
+    *,
+    durable: bool = True,
+    set_access: Callable[[Path], None] = lambda new: None,
+) -> None:
+    """Replace a small file atomically. Only its owner can read it, unless `set_access` changes the new file.
 
     Without `durable`, a power loss may leave the old content or none.
     """
@@ -193,6 +201,7 @@ def replace_file(path: Path, data: bytes, files: FileOps = REAL, *, durable: boo
             file.sync()
     finally:
         file.close()
+    set_access(temporary)
     files.rename(temporary, path)
     if durable:
         files.sync_directory(path.parent)

@@ -54,7 +54,7 @@ class ProcessExecutor:
         try:
             directory = TaskDirectory(self._tasks, task.id)
             output = directory.make_with_output()
-            make_task_credentials(self._env, directory.private)
+            make_task_credentials(self._env, directory.private, task.spec.container_spec.user)
             stop_signal = signals.Signals[check_signal(task.spec.container_spec.stop_signal)]
         except ValueError as error:
             raise TaskRejected(str(error)) from None

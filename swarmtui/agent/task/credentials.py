@@ -5,7 +5,8 @@
     TASK_DIR/cluster/ca/ca.pem       the cluster's CA certificate
 
 The certificate has the role `task`, which may only read and write `kv` (`wire.rights`). Partitioning the node also cuts
-its tasks' connections. These functions block; callers run them in a thread.
+its tasks' connections. For a task that runs as another user, the links lead to its own copies (`datadir.task_copies`).
+These functions block; callers run them in a thread.
 """
 
 from __future__ import annotations
@@ -14,6 +15,8 @@ import os
 from pathlib import Path
 
 from swarmtui.agent.task.environment import CREDENTIALS_NAME, TaskEnvironment
+from swarmtui.agent.task.other_user import allow_traversal, task_account
+from swarmtui.datadir.task_copies import copy_for_user
 from swarmtui.objects.codec import encode_json
 from swarmtui.storage.files import replace_file
 
@@ -26,17 +29,23 @@ def credentials_directory(private: Path) -> Path:
     return private / CREDENTIALS_NAME
 
 
-def make_task_credentials(env: TaskEnvironment, private: Path) -> None:
+def make_task_credentials(env: TaskEnvironment, private: Path, user: str = "") -> None:
     """Create or refresh the credentials directory. It is not synced, since no task survives a reboot. Raises OSError.
 
     The certificate is omitted if the node has none. A cluster from an older version gets one at its next `up`.
+    Raises TaskRejected if the task's `user` does not exist.
     """
+    originals = [env.state_directory / MANIFEST_NAME, env.directory / CERTIFICATE_NAME]
+    if (account := task_account(user)) is not None and account.uid != os.geteuid():
+        originals = [copy_for_user(one, private.parent, account.uid) if one.is_file() else one for one in originals]
+        allow_traversal((env.state_directory, env.directory.parent, env.directory))  # to SWARMTUI_NODE_STATE
+    manifest, certificate = originals
     task_credentials = credentials_directory(private)
     for directory in (task_credentials, task_credentials / "ca"):
         directory.mkdir(mode=0o700, exist_ok=True)
-    if not _make_relative_link(task_credentials / MANIFEST_NAME, env.state_directory / MANIFEST_NAME):
+    if not _make_relative_link(task_credentials / MANIFEST_NAME, manifest):
         replace_file(task_credentials / MANIFEST_NAME, encode_json(env.manifest).encode(), durable=False)
-    _make_relative_link(task_credentials / CERTIFICATE_NAME, env.directory / CERTIFICATE_NAME)
+    _make_relative_link(task_credentials / CERTIFICATE_NAME, certificate)
     authority = env.directory / AUTHORITY_NAME
     if authority.is_file():
         replace_file(task_credentials / "ca" / AUTHORITY_NAME, authority.read_bytes(), durable=False)

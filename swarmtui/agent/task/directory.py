@@ -3,6 +3,7 @@
     status.json     the status that must survive a restart of the node: STARTING or a terminal state
     private/        the task's own directory, mode 0700 (SWARMTUI_TASK_DIR)
     secrets/        the task's secrets and configs, while it runs (SWARMTUI_SECRETS)
+    cluster.json, task.pem    only for a task that runs as another user (`datadir.task_copies`)
 
 The task's `output.jsonl` goes to the cluster's output directory (`datadir.output_directory`). It is stored here only if
 that is not writable, or if the task ran under 0.6.0 or earlier. These functions block; callers run them in a thread.

@@ -18,9 +18,9 @@ import attrs
 from msgspec import Struct
 
 from swarmtui.agent.task.executor import TaskRejected
-from swarmtui.agent.task.other_user import account_variables, can_switch_user, chown_volumes, find_account, run_as
+from swarmtui.agent.task.other_user import account_variables, chown_volumes, hand_over, run_as, task_account
 from swarmtui.agent.task.programs import runs_swarmtui_module
-from swarmtui.agent.task.secret_files import SECRETS_NAME, chown_secrets, with_real_paths
+from swarmtui.agent.task.secret_files import SECRETS_NAME, with_real_paths
 from swarmtui.agent.task.shell_lines import expand_words
 from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.agent.task.sweep import MARK, mark_for
@@ -108,7 +108,7 @@ def make_program(
     if args is None and not container.args:
         raise TaskRejected("the service has no command")
 
-    account = find_account(container.user) if container.user and can_switch_user() else None
+    account = task_account(container.user)
     volumes = Volumes(env.state_directory, container.labels)
     try:
         own = volumes.make(container)
@@ -128,8 +128,9 @@ def make_program(
     secrets = private.with_name(SECRETS_NAME)
     if container.secrets or container.configs:
         environ[SECRETS_VARIABLE] = str(secrets)
-        if account is not None:
-            chown_secrets(account, secrets, env.state_directory)
+    if account is not None:
+        for directory in (private, secrets):
+            hand_over(account, directory, env.state_directory)
     environ.update(_swarmtui_variables(task, env, port, private, addresses) | volume_variables)
     environ.update(account_variables(account) if account is not None else {})
     for entry in container.env:

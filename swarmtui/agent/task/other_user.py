@@ -50,6 +50,11 @@ def can_switch_user() -> bool:
     return os.geteuid() == 0
 
 
+def task_account(user: str) -> Account | None:
+    """Return the account of a service's `user`, or None if it has none or that is ignored. Raises TaskRejected."""
+    return find_account(user) if user and can_switch_user() else None
+
+
 def run_as(account: Account, argv: Iterable[str]) -> tuple[str, ...]:
     """Wrap `argv` in a command that runs it as `account`, unless that is the current user. Raises TaskRejected."""
     if account.uid == os.geteuid():
@@ -71,6 +76,14 @@ def chown_volumes(volumes: Iterable[Path], account: Account) -> None:
         allow_traversal((volume.parent, volume.parent.parent))
         if volume.stat().st_uid != account.uid and not any(volume.iterdir()):
             os.chown(volume, account.uid, account.gid)
+
+
+def hand_over(account: Account, directory: Path, ancestor: Path) -> None:
+    """Make `account` the owner of `directory`, and let it traverse the path from `ancestor` down. Raises OSError."""
+    if account.uid != os.geteuid() and directory.is_dir():
+        for path in (*directory.rglob("*"), directory):
+            os.chown(path, account.uid, account.gid, follow_symlinks=False)
+        allow_traversal({directory.parent, *(above for above in directory.parents if above.is_relative_to(ancestor))})
 
 
 def allow_traversal(directories: Iterable[Path]) -> None:

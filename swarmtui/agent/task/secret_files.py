@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from swarmtui.agent.task.other_user import Account, allow_traversal, can_switch_user
+from swarmtui.agent.task.other_user import can_switch_user
 from swarmtui.objects.secret_references import CONFIG, PRIVATE_MODE, SECRETS_DIRECTORY, TaskFile, task_files
 from swarmtui.objects.specs import ContainerSpec
 
@@ -50,14 +50,6 @@ def with_real_paths(value: str, spec: ContainerSpec, directory: Path) -> str:
             return str(directory / file.name)
     names = "|".join(re.escape(file.name) for file in files)
     return re.sub(rf"(?<![\w.~-]){SECRETS_DIRECTORY}(?=(/({names})?)?(?![\w./-]))", lambda _: str(directory), value)
-
-
-def chown_secrets(account: Account, directory: Path, ancestor: Path) -> None:
-    """Make `account` the owner of `directory`, and let it traverse the path from `ancestor` down. Raises OSError."""
-    if account.uid != os.geteuid() and directory.is_dir():
-        for path in (*directory.rglob("*"), directory):
-            os.chown(path, account.uid, account.gid, follow_symlinks=False)
-        allow_traversal({directory.parent, *(above for above in directory.parents if above.is_relative_to(ancestor))})
 
 
 def container_mounts(spec: ContainerSpec, directory: Path, user: str) -> list[dict[str, Any]]:

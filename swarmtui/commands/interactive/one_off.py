@@ -19,7 +19,7 @@ from swarmtui.agent.task.credentials import make_task_credentials
 from swarmtui.agent.task.directory import PRIVATE_NAME
 from swarmtui.agent.task.environment import Program, TaskEnvironment, make_program
 from swarmtui.agent.task.executor import TaskRejected
-from swarmtui.agent.task.other_user import can_switch_user, find_account, run_as
+from swarmtui.agent.task.other_user import run_as, task_account
 from swarmtui.agent.task.ports import Ports, fixed_task_port, is_free
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.agent.task.sweep import MARK
@@ -67,7 +67,7 @@ class Project:
 def command_as_user(user: str, command: Sequence[str]) -> tuple[str, ...]:
     """Wrap a command to run as `user`, if this process may switch users. Raises CannotRun."""
     try:
-        return run_as(find_account(user), command) if user and can_switch_user() else tuple(command)
+        return run_as(account, command) if (account := task_account(user)) else tuple(command)
     except TaskRejected as error:
         raise CannotRun(str(error)) from None
 
@@ -87,7 +87,7 @@ def prepare_one_off(
         write_files(private.with_name(SECRETS_NAME), project.files)
         task = attrs.evolve(one_off_task(_without_health_check(service)), ports=service.endpoint_spec.ports)
         if project.manifest is not None:
-            make_task_credentials(env, private)
+            make_task_credentials(env, private, task.spec.container_spec.user)
         port = _choose_port(service, env.manifest)
         program = make_program(task, env, port, private, project.addresses, entrypoint if command else None)
         left_out = {MARK, *(() if project.manifest is not None else CLUSTER_VARIABLES)}

@@ -28,6 +28,7 @@ from swarmtui.datadir.manifest_file import encode_manifest
 from swarmtui.datadir.markers.home import record_home
 from swarmtui.datadir.output_directory import remove_output
 from swarmtui.datadir.secrets_keys import share_key
+from swarmtui.datadir.task_copies import refresh_copies
 from swarmtui.host.provision.create import CreationFailed, free_port, write_node
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
@@ -144,6 +145,8 @@ def read_node_entry(layout: NodeLayout) -> NodeEntry | None:
 
 def write_manifest(layout: Layout, manifest: Manifest) -> None:
     replace_file(layout.manifest, encode_manifest(manifest))
+    for node in manifest.nodes:
+        refresh_copies(layout.manifest, layout.node(node.name).directory)
 
 
 # -------------------------------------------------------------------------------------------------------------- helpers

@@ -5,13 +5,27 @@ from __future__ import annotations
 import os
 import stat
 import subprocess
+import tempfile
 from pathlib import Path
 
+import attrs
 import pytest
+import trio
 
+from swarmtui.agent.assignment_fence import AssignmentFence
 from swarmtui.agent.launcher.client import LauncherLink
+from swarmtui.agent.task.credentials import make_task_credentials
+from swarmtui.agent.task.directory import TaskDirectory
+from swarmtui.agent.task.environment import make_program
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.other_user import Account, account_variables, chown_volumes, find_account, run_as
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.task_copies import refresh_copies
+from swarmtui.host.provision.node_directories import write_manifest
+from swarmtui.objects.specs import ContainerSpec, TaskSpec
+from swarmtui.storage.files import replace_file
+from tests.agent.fakes import make_task
+from tests.agent.task.test_environment import task_environment
 
 is_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can become somebody else")
 
@@ -32,8 +46,6 @@ def test_users_are_parsed_in_dockers_notation() -> None:
 
 @is_root
 def test_the_program_runs_as_the_user_and_can_access_only_its_volume() -> None:
-    import tempfile
-
     with tempfile.TemporaryDirectory(dir="/var/tmp") as name:
         cluster = Path(name)
         volume = cluster / "volumes" / "data"
@@ -59,3 +71,31 @@ async def test_the_user_can_open_its_streams_by_name(link: LauncherLink, tmp_pat
     argv = run_as(nobody, ["/bin/sh", "-ec", ": </dev/stdin; echo a >/dev/stdout; echo b >/dev/stderr"])
     child = await link.spawn("t", list(argv), {}, "/", str(tmp_path), entry, owner=nobody.uid)
     assert (await child.wait()).status == 0
+
+
+@is_root
+async def test_the_user_can_use_its_directory_and_the_current_credentials() -> None:
+    line = "touch $SWARMTUI_TASK_DIR/file; cd $SWARMTUI_CLUSTER; cat task.pem cluster.json $SWARMTUI_NODE_STATE"
+    task = make_task("t1", spec=TaskSpec(ContainerSpec(args=("/bin/sh", "-ec", line), user="nobody")))
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as name:
+        env = task_environment(Path(name))
+        env.base.chmod(0o755)
+        layout, certificate = Layout(env.state_directory), env.directory / "task.pem"
+        for private in (layout.directory, layout.nodes, env.directory):
+            private.chmod(0o700)
+        write_manifest(layout, env.manifest)
+        replace_file(certificate, b"first")
+        fence, directory = AssignmentFence(env.node_state_path), TaskDirectory(env.directory / "tasks", task.id)
+        directory.make()
+        make_task_credentials(env, directory.private, "nobody")
+        program = make_program(task, env, 0, directory.private, {})
+
+        write_manifest(layout, attrs.evolve(env.manifest, name="changed"))
+        replace_file(certificate, b"renewed")
+        refresh_copies(certificate, env.directory)
+        await fence.advance(7, 1)
+        said = (await trio.run_process(program.argv, env=program.env, capture_stdout=True)).stdout.decode()
+        assert said.startswith("renewed")
+        assert '"changed"' in said
+        assert '"term": 7' in said
+        assert stat.S_IMODE((directory.path / "task.pem").stat().st_mode) == 0o600

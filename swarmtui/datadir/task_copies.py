@@ -1,0 +1,26 @@
+"""Copies of the cluster's private files for a task that runs as another user, who cannot read the originals.
+
+A copy has the original's name and is in the task's directory, `nodes/NAME/tasks/ID/`. It belongs to the task's user.
+"""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from pathlib import Path
+
+from swarmtui.storage.files import replace_file
+
+
+def copy_for_user(original: Path, task_directory: Path, uid: int) -> Path:
+    """Create or replace the task's copy, and return its path. Raises OSError."""
+    copy = task_directory / original.name
+    replace_file(copy, original.read_bytes(), durable=False, set_access=lambda new: os.chown(new, uid, -1))
+    return copy
+
+
+def refresh_copies(original: Path, node_directory: Path) -> None:
+    """Update the copies that a node's tasks have of a file that was just replaced."""
+    for copy in node_directory.glob(f"tasks/*/{original.name}"):
+        with suppress(OSError):  # the task may have just been removed
+            copy_for_user(original, copy.parent, copy.stat().st_uid)
