@@ -15,7 +15,6 @@ from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.secret_references import without_values
-from swarmtui.objects.specs import Placement
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.templates import labels_for_templates
 from swarmtui.objects.updates import is_rolling_back
@@ -152,8 +151,3 @@ def task_name(task: Task, node: Node | None = None) -> str:
     if task.slot:
         return task.name
     return f"{task.service_name} on {node.name if node is not None else task.node_id}"
-
-
-def current_placement(service: Service | None, task: Task) -> Placement:
-    """Return the service's current placement rules, or the task's own if the service is gone."""
-    return service.spec.task_template.placement if service is not None else task.spec.placement

@@ -3,6 +3,9 @@
 A task on an active node is marked REJECTED if the node no longer meets its constraints or has no room for its
 reservations. The newest tasks are evicted first; swarmkit picks arbitrarily. The orchestrator then shuts the task down
 and replaces it according to the restart policy.
+
+Unlike in swarmkit, a task that fails only the constraints of a newer spec is left to the update, which may be waiting
+or paused.
 """
 
 from __future__ import annotations
@@ -11,11 +14,12 @@ from typing import ClassVar
 
 from swarmtui.manager.nodes import ENDS_MAX, end_task
 from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler, get_cluster
-from swarmtui.manager.tasks import creation_order, current_placement, task_name
+from swarmtui.manager.tasks import creation_order, task_name
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.operations import Advance, Require
 from swarmtui.objects.records import Node, Service, Task, TaskStatus
 from swarmtui.objects.states import Availability, TaskState
+from swarmtui.objects.updates import has_open_update
 from swarmtui.store import Change
 
 DOES_NOT_FIT = "its node no longer satisfies the placement constraints"
@@ -66,7 +70,7 @@ class Enforcer(Reconciler):
             if task.service_id not in services:
                 services[task.service_id] = self.store.get(Service, task.service_id)
             reserved = task.spec.resources.reservations
-            if not meets_placement(node, current_placement(services[task.service_id], task)):
+            if not _may_stay(task, services[task.service_id], node):
                 victims.append((task, DOES_NOT_FIT))
             elif (reserved.nano_cpus and nano_cpus + reserved.nano_cpus > total.nano_cpus) or (
                 reserved.memory_bytes and memory_bytes + reserved.memory_bytes > total.memory_bytes
@@ -76,6 +80,19 @@ class Enforcer(Reconciler):
                 nano_cpus += reserved.nano_cpus
                 memory_bytes += reserved.memory_bytes
         return victims
+
+
+def _may_stay(task: Task, service: Service | None, node: Node) -> bool:
+    """Whether the node meets the service's constraints or, until an update has replaced the task, the earlier ones."""
+    if service is None:
+        return meets_placement(node, task.spec.placement)
+    specs = [service.spec.task_template]
+    # If the service changed after the node did, the leader may not have begun the update yet.
+    if has_open_update(service) or service.spec_version > node.spec_version:
+        specs.append(task.spec)
+        if service.previous_spec is not None and task.service_spec_version != service.spec_version:
+            specs.append(service.previous_spec.task_template)  # an earlier update may have kept the task
+    return any(meets_placement(node, spec.placement) for spec in specs)
 
 
 def _is_placed_and_live(task: Task) -> bool:

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import attrs
 import pytest
 
 from swarmtui.manager.nodes import Orphaner
 from swarmtui.manager.orchestrator.enforcer import Enforcer
 from swarmtui.manager.reconciler import Moment, Reconciler
 from swarmtui.objects import codec
-from swarmtui.objects.operations import Advance, Remove, Transaction, Update
-from swarmtui.objects.records import Node, Service, Task, TaskStatus
-from swarmtui.objects.specs import Placement
+from swarmtui.objects.operations import Advance, Remove, Transaction
+from swarmtui.objects.records import Node, Task, TaskStatus
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.transactions import encode_transactions
 from tests.manager.minicluster import MiniCluster
@@ -21,13 +19,14 @@ from tests.manager.minicluster import MiniCluster
 def test_a_task_that_has_just_completed_is_neither_rejected_nor_orphaned(
     cluster: MiniCluster, loop: type[Reconciler]
 ) -> None:
-    cluster.service("web", 1)
+    cluster.service("web", 1, constraints=("node.labels.zone == a",))
     cluster.run(1.0)
     store = cluster.store
-    (task,), (service,) = cluster.running(), store.all(Service)
-    nowhere = attrs.evolve(task.spec, placement=Placement(("node.labels.zone == z",)))
-    moved = attrs.evolve(service, spec=attrs.evolve(service.spec, task_template=nowhere))
-    cluster.apply(Update(moved, version=service.version) if loop is Enforcer else Remove(Node.TABLE, task.node_id))
+    (task,) = cluster.running()
+    if loop is Enforcer:
+        cluster.edit_node(task.node_id, labels={})
+    else:
+        cluster.apply(Remove(Node.TABLE, task.node_id))
     decision = loop(store, str).decide(task.node_id, Moment(0.0, 0.0))
     cluster.apply(Advance(task.id, TaskStatus(TaskState.COMPLETE, exit_code=0)))
     store.apply(store.index + 1, store.term, encode_transactions([codec.encode(Transaction(decision.operations))], 0.0))
