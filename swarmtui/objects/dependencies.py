@@ -48,7 +48,7 @@ def seconds_until_met(dependency: Dependency, lookup: RecordLookup) -> float:
         return 0.0
     own = [task for task in lookup.tasks(service.id) if matches_spec(task, service, lookup.node(task.node_id))]
     own = [task for task in own if not predates_start(task, service)]
-    if not dependency.required and any(_has_failed(task) for task in own):
+    if not dependency.required and any(map(_has_failed, _last_attempts(own))):
         return 0.0
     match dependency.condition:
         case Condition.STARTED:
@@ -114,6 +114,12 @@ def why_not_running(task: Task, lookup: RecordLookup) -> str:
 def waits_for_volume(task: Task) -> bool:
     """Whether the task is waiting for an older task to release a volume. The task's error has the details."""
     return task.status.state is TaskState.READY and task.desired_state is TaskState.RUNNING and bool(task.status.error)
+
+
+def _last_attempts(tasks: Iterable[Task]) -> Iterable[Task]:
+    """Return each slot's newest task that is over. A failure before that one says nothing about the next."""
+    over = (task for task in tasks if task.status.state.is_terminal or task.desired_state > TaskState.RUNNING)
+    return {task.name: task for task in sorted(over, key=lambda task: task.spec_version)}.values()
 
 
 def _has_failed(task: Task) -> bool:

@@ -113,6 +113,20 @@ def test_an_optional_dependency_counts_as_met_once_it_fails() -> None:
     )
 
 
+@pytest.mark.parametrize(
+    ("history", "expected"),
+    [
+        ((TaskState.SHUTDOWN, TaskState.FAILED), 0),
+        ((TaskState.FAILED, TaskState.SHUTDOWN), math.inf),  # it recovered, and `down` stopped it
+        ((TaskState.FAILED, TaskState.RUNNING), math.inf),  # it recovered, and was lost with its node
+    ],
+)
+def test_only_the_last_attempt_of_an_optional_dependency_counts(history: Any, expected: float) -> None:
+    over = [task(state, spec_version=age, desired_state=TaskState.SHUTDOWN) for age, state in enumerate(history)]
+    known = lookup(db(), task(TaskState.STARTING, spec_version=9), *reversed(over))
+    assert seconds_until_met(Dependency("db", HEALTHY, required=False), known) == expected
+
+
 def test_a_waiting_task_gets_a_readable_reason() -> None:
     missing = unmet_dependencies(
         (Dependency("db", HEALTHY), Dependency("migrate", COMPLETED)), lookup(db(), task(TaskState.READY))
