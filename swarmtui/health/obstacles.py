@@ -40,7 +40,7 @@ def find_obstacle(service: Service, view: Records, now: float) -> Obstacle | Non
         own = list(lookup.tasks(needed.id))
         trouble = diagnose_service(needed, own, compute_convergence(needed, own, view.nodes), now)
         if trouble is not None:
-            return Obstacle(unmet_dependencies(service.spec.depends_on, lookup), trouble)
+            return Obstacle(unmet_dependencies(service.awaited, lookup), trouble)
     return None
 
 
@@ -48,7 +48,7 @@ def unmet_services(service: Service, lookup: RecordLookup) -> list[Service]:
     """Return the services that a new task would wait for, directly or indirectly."""
     found = [service]
     for dependent in found:  # the list grows during the loop
-        for dependency in unmet_dependencies(dependent.spec.depends_on, lookup):
+        for dependency in unmet_dependencies(dependent.awaited, lookup):
             if (other := lookup.service(dependency.service)) is not None and other not in found:
                 found.append(other)
     return found[1:]

@@ -73,7 +73,7 @@ def unmet_dependencies(depends_on: Iterable[Dependency], lookup: RecordLookup) -
             service = lookup.service(dependency.service)
             if service is not None and not service.wants_none and not service.schedule:
                 named = {one.service for one in needed}
-                needed += [one for one in service.spec.depends_on if one.service not in named]
+                needed += [one for one in service.awaited if one.service not in named]
     return tuple(missing)
 
 
@@ -102,7 +102,7 @@ def why_not_running(task: Task, lookup: RecordLookup) -> str:
     """Return what a task is waiting for, such as `waits for db to be healthy`, or "" if there is nothing to report."""
     if task.desired_state is TaskState.READY and task.status.state <= TaskState.READY:
         service = lookup.service(task.service_name)
-        missing = unmet_dependencies(service.spec.depends_on, lookup) if service is not None else ()
+        missing = unmet_dependencies(service.awaited, lookup) if service is not None else ()
         return describe_waiting(missing) if missing else ""
     if waits_for_volume(task):
         return task.status.error

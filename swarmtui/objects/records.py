@@ -15,6 +15,7 @@ import msgspec
 from swarmtui.objects.membership import member_id
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import (
+    Dependency,
     JobMode,
     NodeSpec,
     PortConfig,
@@ -185,10 +186,16 @@ class Service(_Object):
     previous_image_id: str = ""  # the pinned image of `previous_spec`
     container_token: str = ""  # a stopped container is reused only while this is unchanged (`objects.renewal`)
     volumes_token: str = ""  # part of the names of its anonymous volumes
+    skipped_dependencies: tuple[str, ...] = ()  # those that `up --no-deps` left out; until the next `up` or `stop`
 
     @property
     def name(self) -> str:
         return self.spec.name
+
+    @property
+    def awaited(self) -> tuple[Dependency, ...]:
+        """The dependencies that its new tasks wait for."""
+        return tuple(one for one in self.spec.depends_on if one.service not in self.skipped_dependencies)
 
     @property
     def mode(self) -> ServiceMode:

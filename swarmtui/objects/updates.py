@@ -253,7 +253,7 @@ def apply_start(service: Service, spec: ServiceSpec | None = None) -> Service:
 
 
 def apply_stop(service: Service) -> Service:
-    return attrs.evolve(with_pending_status(service), run_state=RunState.STOPPED)
+    return attrs.evolve(with_pending_status(service), run_state=RunState.STOPPED, skipped_dependencies=())
 
 
 def with_hold(service: Service) -> Service:

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
-import attrs
-
 from swarmtui.objects.dependencies import dependency_graph
 from swarmtui.objects.specs import ServiceSpec
 
@@ -13,9 +11,9 @@ from swarmtui.objects.specs import ServiceSpec
 def select_services(
     services: Mapping[str, ServiceSpec], names: Collection[str], no_deps: bool = False
 ) -> dict[str, ServiceSpec]:
-    """Return the named services and their dependencies. With `no_deps`, dependencies are neither added nor awaited."""
+    """Return the named services and their dependencies. With `no_deps`, return only the named ones."""
     if no_deps:
-        return {name: attrs.evolve(services[name], depends_on=()) for name in services if name in names}
+        return {name: spec for name, spec in services.items() if name in names}
     depends_on = dependency_graph(services.values())
     wanted: set[str] = set()
     reached = list(names)

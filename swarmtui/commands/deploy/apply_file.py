@@ -56,6 +56,7 @@ class Change:
     `wanted` is the spec to write, `file` the spec in the file, and `before` the stored service, if any. `reverted_keys`
     lists the manual changes that this write undoes. If the write restarts exited tasks without a rolling update,
     `reviving` holds all of the service's tasks. `renewal` applies only if the write replaces or starts every task.
+    `skipped` names the dependencies that the service does not wait for.
     """
 
     wanted: ServiceSpec
@@ -64,6 +65,7 @@ class Change:
     reverted_keys: tuple[str, ...] = ()
     reviving: tuple[Task, ...] = ()
     renewal: Renewal = NO_RENEWAL
+    skipped: tuple[str, ...] = ()
 
     @property
     def ports(self) -> set[tuple[int, str]]:
@@ -76,8 +78,8 @@ class Change:
         """The store operation for this change. It resumes a paused update, unless only the replica count changes."""
         before = self.before
         if before is None:
-            return Create(Service(id=new_id(), spec=self.wanted, file_spec=self.file))
-        service = attrs.evolve(before, file_spec=self.file)
+            return Create(Service(id=new_id(), spec=self.wanted, file_spec=self.file, skipped_dependencies=self.skipped))
+        service = attrs.evolve(before, file_spec=self.file, skipped_dependencies=self.skipped)
         if before.run_state is RunState.LEFT_OUT:
             service = attrs.evolve(service, run_state=RunState.RUNNING)
         if self.reviving:
@@ -146,7 +148,12 @@ def _last_applied_spec(service: Service, file: ServiceSpec) -> ServiceSpec:
 
 
 def plan_change(
-    service: Service, file: ServiceSpec, *, reset: bool = False, ended_tasks: Sequence[Task] | None = None
+    service: Service,
+    file: ServiceSpec,
+    *,
+    reset: bool = False,
+    ended_tasks: Sequence[Task] | None = None,
+    skipped: tuple[str, ...] = (),
 ) -> Change | None:
     """Return the change that the file requires of an existing service, or None.
 
@@ -165,9 +172,9 @@ def plan_change(
     is_forced = ended_tasks is not None and not reviving
     wanted = _with_file_digest(file, with_forced_update(spec) if is_forced else spec)
     starts = bool(reviving) or service.run_state is RunState.LEFT_OUT
-    if wanted == service.spec and service.file_spec == file and not starts:
+    if wanted == service.spec and service.file_spec == file and service.skipped_dependencies == skipped and not starts:
         return None
-    return Change(wanted, file, service, reverted_keys, reviving)
+    return Change(wanted, file, service, reverted_keys, reviving, skipped=skipped)
 
 
 def _can_start_without_update(service: Service, tasks: Sequence[Task]) -> bool:
@@ -207,11 +214,13 @@ def plan_changes(
     reset: Collection[str] = (),
     stack: str = "",
     renewal: Renewal = NO_RENEWAL,
+    no_deps: bool = False,
 ) -> Changes:
     """Compute the writes that make the cluster match the file.
 
     `others` are services in the file that were not selected. Services in `ended` have exited for good and are started
-    again, as Compose's `up` does. Services in `reset` lose their manual changes.
+    again, as Compose's `up` does. Services in `reset` lose their manual changes. With `no_deps`, the services wait only
+    for each other.
     """
     existing = {service.name: service for service in services}
     create: list[Change] = []
@@ -223,8 +232,9 @@ def plan_changes(
         file, service = wanted[name], existing.get(name)
         # Create a service after any update of its dependencies, or their old tasks would satisfy `depends_on`.
         new = update if {one.service for one in file.depends_on} & {one.file.name for one in update} else create
+        skipped = tuple(one.service for one in file.depends_on if no_deps and one.service not in wanted)
         if service is None:
-            new.append(Change(with_digest_label(file), file))
+            new.append(Change(with_digest_label(file), file, skipped=skipped))
         elif (owner := stack_of(service.spec.labels)) != stack_of(file.labels):
             stack_text = f"the stack {owner}" if owner else "no stack"
             refused.append(f"{name}: a service with that name already exists and belongs to {stack_text}")
@@ -232,7 +242,7 @@ def plan_changes(
             refused.append(
                 f"{name}: cannot change the mode of a service; remove it first with: swarmtui service rm {name}"
             )
-        elif change := plan_change(service, file, reset=name in reset, ended_tasks=ended.get(name)):
+        elif change := plan_change(service, file, reset=name in reset, ended_tasks=ended.get(name), skipped=skipped):
             (new if service.run_state is RunState.LEFT_OUT else update).append(attrs.evolve(change, renewal=renewal))
     orphans = [service.name for service in find_orphans(existing.values(), {*wanted, *others}, stack)]
     return Changes((*create, *update), tuple(refused), tuple(orphans))
@@ -340,6 +350,7 @@ async def apply_file(
     *,
     rerun: bool = True,
     renewal: Renewal = NO_RENEWAL,
+    no_deps: bool = False,
 ) -> int:
     """Apply the file's secrets, configs and services, and return how many were rejected.
 
@@ -349,7 +360,9 @@ async def apply_file(
         for text in stored.refused:
             context.out.show(Failure(text))
         others = (*file.others, *file.services)
-        refused = await apply_services(context, stored.services, others, reset, stack, rerun=rerun, renewal=renewal)
+        refused = await apply_services(
+            context, stored.services, others, reset, stack, rerun=rerun, renewal=renewal, no_deps=no_deps
+        )
         return len(stored.refused) + refused
 
 
@@ -362,6 +375,7 @@ async def apply_services(
     *,
     rerun: bool = True,
     renewal: Renewal = NO_RENEWAL,
+    no_deps: bool = False,
 ) -> int:
     """Write the changed services, report each one, and return how many were rejected.
 
@@ -378,7 +392,7 @@ async def apply_services(
         kept = set() if rerun else _completed_services(tables)
         ended = {name: tasks for name, tasks in ended_service_tasks(tables).items() if name not in kept}
         changes = plan_changes(
-            wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack, renewal=renewal
+            wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack, renewal=renewal, no_deps=no_deps
         )
         if changes == refused_for:
             break  # the cluster has not changed, so a retry would be rejected too

@@ -139,7 +139,9 @@ async def _write_services(context: Context, deployment: Deployment, file: Cluste
     if project.is_packaged:
         refused = await apply_with_free_port(context, file.services, options.reset)
     else:
-        refused = await apply_file(context, file, options.reset, rerun=not project.is_restore, renewal=renewal)
+        refused = await apply_file(
+            context, file, options.reset, rerun=not project.is_restore, renewal=renewal, no_deps=options.no_deps
+        )
     for name, replicas in options.scale:  # also overrides a count that was set by hand
         await change_spec(context, name, partial(scaled_spec, replicas=replicas))
     await recreate(context, marked, renewal)

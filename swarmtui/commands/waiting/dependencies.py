@@ -59,7 +59,7 @@ def unfinished_one_shots(dependents: Iterable[Service], lookup: RecordLookup) ->
 
     This includes dependents that are already running, because Compose's `up` also waits for a rerun of a migration.
     """
-    dependencies = (one for service in dependents if not service.wants_none for one in service.spec.depends_on)
+    dependencies = (one for service in dependents if not service.wants_none for one in service.awaited)
     on_completion = (one for one in dependencies if one.condition is Condition.COMPLETED)
     return {one.service for one in on_completion if seconds_until_met(one, lookup) > 0}
 

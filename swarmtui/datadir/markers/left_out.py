@@ -59,8 +59,8 @@ def transactions_to_hold(directory: Path, services: Collection[Service]) -> list
 
 
 def _may_be_outdated(service: Service, digests: Collection[str]) -> bool:
-    """Whether the service's entry in the file has changed, or it has a pinned image, whose name may have moved."""
-    return service.spec.labels[FILE_LABEL] not in digests or bool(service.image_id)
+    """Whether its entry in the file has changed, its pinned image's name may have moved, or `--no-deps` applies."""
+    return service.spec.labels[FILE_LABEL] not in digests or bool(service.image_id or service.skipped_dependencies)
 
 
 def _unwanted_services(directory: Path, services: Collection[Service]) -> list[Service]:

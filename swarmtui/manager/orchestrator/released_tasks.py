@@ -51,7 +51,7 @@ class Releaser(Reconciler):
                     self._recheck_dependents(task.service_name)
             case Service() as service:
                 self._recheck_dependents(service.name)
-                if isinstance(change.before, Service) and change.before.spec.depends_on != service.spec.depends_on:
+                if isinstance(change.before, Service) and change.before.awaited != service.awaited:
                     self.mark_dirty(task.id for task in self.store.tasks(service_id=service.id) if _is_waiting(task))
             case Node() as node:
                 was_down = isinstance(change.before, Node) and is_down(change.before)
@@ -120,10 +120,10 @@ class Releaser(Reconciler):
         """Whether an unmet dependency blocks the task. If so, arrange to recheck it when a dependency changes."""
         service = self.store.get(Service, task.service_id)
         blocked_s, known = 0.0, self._dependency_lookup(moment)
-        missing = unmet_dependencies(service.spec.depends_on, known) if service is not None else ()
+        missing = unmet_dependencies(service.awaited, known) if service is not None else ()
         if service is not None and missing:
             blocked_s = max(seconds_until_met(dependency, known) for dependency in missing)
-            for dependency in (*service.spec.depends_on, *missing):
+            for dependency in (*service.awaited, *missing):
                 self._blocked_by.setdefault(dependency.service, {})[task.id] = None
         if 0 < blocked_s < math.inf:
             self.requeue_at(task.id, moment.now + blocked_s)

@@ -118,11 +118,24 @@ async def test_an_unknown_profile_causes_a_note(run_command, empty, tmp_path, pr
     ]
 
 
-async def test_no_deps_removes_the_dependencies(run_command, empty, tmp_path, autojump_clock):
+async def test_no_deps_keeps_the_dependencies_but_neither_starts_nor_awaits_them(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "compose.yaml").write_text(COMPOSE)
     await run_command("up -d --no-deps web")
     (web,) = empty.created[0].services.values()
-    assert (web.name, web.depends_on) == ("web", ())
+    assert (web.name, [one.service for one in web.depends_on]) == ("web", ["db"])
+    assert (empty.cluster.service("web").spec.depends_on, empty.cluster.service("web").awaited) == (web.depends_on, ())
+
+
+@pytest.mark.parametrize("words", ["up -d", "up -d --no-deps db web"])
+async def test_no_deps_is_not_a_version_of_the_service(run_command, empty, tmp_path, autojump_clock, words):
+    (tmp_path / "compose.yaml").write_text(COMPOSE)
+    await run_command("up -d")
+    first = empty.cluster.service("web").spec
+    (tmp_path / "compose.yaml").write_text(COMPOSE.replace("serve,", "serve2,"))
+    assert "updated web" in lines(await run_command("up -d --no-deps web"))
+    assert "updated web" not in lines(await run_command(words))
+    web = empty.cluster.service("web")
+    assert (web.previous_spec, web.awaited) == (first, first.depends_on)
 
 
 @pytest.mark.parametrize(

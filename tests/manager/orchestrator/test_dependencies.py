@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import attrs
 import pytest
 
+from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import Dependency, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import DependencyCondition, RestartCondition, TaskState, UpdateOrder
@@ -136,3 +138,14 @@ def test_a_migration_that_completed_earlier_does_not_let_a_task_start_before_the
     cluster.respec("db", force=1, health=True)
     cluster.service("web", depends_on=(Dependency("migrate", COMPLETED),))
     assert started_after(cluster) == pytest.approx(3.0, abs=0.3)
+
+
+def test_a_task_stops_waiting_for_a_dependency_that_is_skipped() -> None:
+    cluster = MiniCluster()
+    cluster.programs["db"] = Program(starts_s=500.0)
+    cluster.service("db", health=True)
+    web = cluster.service("web", depends_on=(Dependency("db", HEALTHY),))
+    cluster.run(2.0)
+    assert held(cluster)
+    cluster.apply(Update(attrs.evolve(web, skipped_dependencies=("db",)), version=web.version))
+    assert started_after(cluster) < 0.1
