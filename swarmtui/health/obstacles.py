@@ -8,7 +8,7 @@ from typing import Protocol
 from msgspec import Struct
 
 from swarmtui.health.convergence import compute_convergence
-from swarmtui.health.troubles import Trouble, diagnose_service
+from swarmtui.health.troubles import Kind, Trouble, diagnose_service
 from swarmtui.objects.dependencies import RecordLookup, describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import Dependency
@@ -37,11 +37,18 @@ def find_obstacle(service: Service, view: Records, now: float) -> Obstacle | Non
     """Return the dependency that keeps new tasks of the service from starting, unless it only needs more time."""
     lookup = make_lookup(view.services, view.tasks, view.nodes, now)
     for needed in unmet_services(service, lookup):
-        own = list(lookup.tasks(needed.id))
-        trouble = diagnose_service(needed, own, compute_convergence(needed, own, view.nodes), now)
-        if trouble is not None:
+        if trouble := diagnose_unmet(needed, lookup, view.nodes):
             return Obstacle(unmet_dependencies(service.awaited, lookup), trouble)
     return None
+
+
+def diagnose_unmet(service: Service, lookup: RecordLookup, nodes: Sequence[Node]) -> Trouble | None:
+    """Return the trouble of a service that others are waiting for. If it is stopped, they wait for it to complete."""
+    name = service.name
+    if service.stopped:
+        return Trouble(name, Kind.FAILED, f"{name} is stopped and has not completed", f"run it with: swarmtui start {name}")
+    own = list(lookup.tasks(service.id))
+    return diagnose_service(service, own, compute_convergence(service, own, nodes), lookup.wall)
 
 
 def unmet_services(service: Service, lookup: RecordLookup) -> list[Service]:

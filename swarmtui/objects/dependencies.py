@@ -5,7 +5,7 @@
     service_completed_successfully    all of its tasks have completed
 
 Only tasks of the current spec count, so during an update dependents wait for the new tasks. A dependency that does not
-exist, wants no tasks or runs on a schedule counts as met.
+exist, wants no tasks or runs on a schedule counts as met. But stopping a required one does not complete it.
 """
 
 from __future__ import annotations
@@ -20,7 +20,8 @@ from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_un
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.specs import Dependency, ReplicatedMode, ServiceSpec
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.specs import Dependency, ReplicatedMode, ServiceSpec, replicas_of
 from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
 
 Condition = DependencyCondition
@@ -44,7 +45,7 @@ class RecordLookup(Struct, frozen=True):
 def seconds_until_met(dependency: Dependency, lookup: RecordLookup) -> float:
     """Return the seconds until the dependency is met: 0 if it is met now, infinity if time alone will not meet it."""
     service = lookup.service(dependency.service)
-    if service is None or service.wants_none or service.schedule:
+    if service is None or _is_waived(dependency, service):
         return 0.0
     own = [task for task in lookup.tasks(service.id) if matches_spec(task, service, lookup.node(task.node_id))]
     own = [task for task in own if not predates_start(task, service)]
@@ -57,6 +58,13 @@ def seconds_until_met(dependency: Dependency, lookup: RecordLookup) -> float:
             return min((_seconds_until_healthy(task, lookup) for task in own), default=math.inf)
         case Condition.COMPLETED:
             return 0.0 if _is_complete(service, own) else math.inf
+
+
+def _is_waived(dependency: Dependency, service: Service) -> bool:
+    if service.schedule or replicas_of(service.mode) == 0:
+        return True
+    must_complete = dependency.required and dependency.condition is Condition.COMPLETED
+    return service.stopped and not (must_complete and service.run_state is RunState.STOPPED)
 
 
 def unmet_dependencies(depends_on: Iterable[Dependency], lookup: RecordLookup) -> tuple[Dependency, ...]:

@@ -19,6 +19,7 @@ from swarmtui.objects.dependencies import (
     why_not_running,
 )
 from swarmtui.objects.records import NODE_WAS_RESTARTED, Node, NodeStatus, Service, Task, TaskStatus
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import (
     ContainerSpec,
     Dependency,
@@ -103,6 +104,23 @@ def test_a_job_of_several_tasks_is_complete_when_all_are() -> None:
 def test_a_missing_or_scaled_to_0_dependency_counts_as_met() -> None:
     assert seconds_until_met(Dependency("db", HEALTHY), lookup(None)) == 0
     assert seconds_until_met(Dependency("db", HEALTHY), lookup(db(0))) == 0
+
+
+@pytest.mark.parametrize(
+    ("dependency", "run_state", "state", "expected"),
+    [
+        (Dependency("db", COMPLETED), RunState.STOPPED, TaskState.SHUTDOWN, math.inf),
+        (Dependency("db", COMPLETED), RunState.STOPPED, TaskState.FAILED, math.inf),
+        (Dependency("db", COMPLETED), RunState.STOPPED, TaskState.COMPLETE, 0),
+        (Dependency("db", COMPLETED), RunState.LEFT_OUT, TaskState.SHUTDOWN, 0),
+        (Dependency("db", COMPLETED, required=False), RunState.STOPPED, TaskState.SHUTDOWN, 0),
+        (Dependency("db", HEALTHY), RunState.STOPPED, TaskState.SHUTDOWN, 0),  # the user may run it by hand
+    ],
+)
+def test_a_stopped_dependency_counts_as_met_unless_it_must_complete(
+    dependency: Dependency, run_state: RunState, state: TaskState, expected: float
+) -> None:
+    assert seconds_until_met(dependency, lookup(attrs.evolve(db(), run_state=run_state), task(state))) == expected
 
 
 def test_an_optional_dependency_counts_as_met_once_it_fails() -> None:

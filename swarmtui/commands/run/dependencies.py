@@ -33,6 +33,7 @@ from swarmtui.commands.waiting.polling import POLL_S, STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.datadir.markers.for_run import run_marker
 from swarmtui.health.convergence import compute_convergence
+from swarmtui.health.obstacles import diagnose_unmet
 from swarmtui.health.troubles import diagnose_service
 from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Service
@@ -181,7 +182,10 @@ class _Dependencies:
         """Return why one of the dependencies cannot become ready, or "" if all still can."""
         names, tasks = self._all_dependency_names(dependencies), tables.tasks_by_service()
         missing = {one.service for one in self._unmet_dependencies(tables)}
+        lookup = make_lookup(tables.services, tables.tasks, tables.nodes, self._context.wall())
         for service in (one for one in tables.services if one.name in names):
+            if service.name in missing and service.stopped:
+                return str(diagnose_unmet(service, lookup, tables.nodes))
             standing = compute_convergence(service, tasks[service.id], tables.nodes)
             if trouble := diagnose_service(service, tasks[service.id], standing, self._context.wall()):
                 return str(trouble)

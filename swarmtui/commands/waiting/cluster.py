@@ -41,6 +41,7 @@ from swarmtui.commands.waiting.startup import (
 )
 from swarmtui.datadir.markers.shell_variables import withheld_names
 from swarmtui.health.convergence import Convergence, compute_convergence
+from swarmtui.health.obstacles import diagnose_unmet
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.troubles import (
     Kind,
@@ -195,7 +196,9 @@ class HealthWait:
         lost_nodes = tuple(filter(None, away.values()))
         troubles = self._find_troubles(states, tables, report)
         nodes = nodes_line(len(status.nodes) - len(unready), len(lost_nodes), len(status.nodes))
-        if fatal := tuple(filter(self._is_fatal, troubles)):
+        stopped = (one.service for one in every if one.must_complete and one.service.stopped)
+        incomplete = filter(None, (diagnose_unmet(one, known, tables.nodes) for one in stopped))
+        if fatal := (*filter(self._is_fatal, troubles), *incomplete):
             self._show_progress(nodes, states, fatal)
             return HealthOutcome(lost_nodes, fatal)
         waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not away.get(name)])

@@ -9,9 +9,8 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Progress
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
-from swarmtui.health.convergence import compute_convergence
-from swarmtui.health.obstacles import unmet_services
-from swarmtui.health.troubles import Kind, diagnose_service
+from swarmtui.health.obstacles import diagnose_unmet, unmet_services
+from swarmtui.health.troubles import Kind
 from swarmtui.objects.crashing import EXITS_MIN
 from swarmtui.objects.dependencies import (
     Condition,
@@ -78,8 +77,7 @@ def _unmet_dependencies(service: Service, lookup: RecordLookup) -> list[Service]
 
 def _raise_if_failed(services: Iterable[Service], tables: Tables, lookup: RecordLookup) -> None:
     for service in services:
-        own = list(lookup.tasks(service.id))
-        trouble = diagnose_service(service, own, compute_convergence(service, own, tables.nodes), lookup.wall)
+        trouble = diagnose_unmet(service, lookup, tables.nodes)
         if trouble is not None and trouble.kind in _FATAL:
             raise CommandFailed(str(trouble))
 

@@ -21,12 +21,15 @@ from swarmtui.objects.states import TaskState
 async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> None:
     """Wait until the job completes. For a scheduled job, wait only for a run that the user has just started.
 
-    Raises CommandFailed if tasks have failed for good, are in a crash loop, or cannot start.
+    Raises CommandFailed if tasks have failed for good, are in a crash loop, or cannot start, or if the job is stopped
+    meanwhile.
     """
-    poller = Poller()
+    poller, was_stopped = Poller(), service.stopped
     async for _ in poller:
         service, tables = await _fetch_job(context, service)
         name, status, run = service.name, job_status_of(service), run_progress(service, tables.tasks)
+        if service.stopped and not (was_stopped or run.is_complete):
+            raise CommandFailed(f"{name} was stopped before it completed", advice=f"run it with: swarmtui start {name}")
         if service.stopped:
             context.out.show(Note(f"{name} is stopped; start it with: swarmtui start {name}"))
             return

@@ -13,9 +13,10 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, ProjectProgress
 from swarmtui.objects.dependencies import make_lookup, unmet_dependencies
 from swarmtui.objects.health import UNHEALTHY
-from swarmtui.objects.operations import Advance, Create, Remove
+from swarmtui.objects.operations import Advance, Create, Remove, Update
 from swarmtui.objects.records import Node, Service, Task, TaskStatus
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import apply_stop
 from tests.commands.fake_answers import NOW
 
 DATABASE = """
@@ -95,7 +96,7 @@ class Tasks:
             cluster.write(Create(new))
         (task,) = store.tasks(service_id=service.id)
         known = make_lookup(store.all(Service), store.all(Task), store.all(Node), NOW)
-        if task.id in self._started_at or not unmet_dependencies(service.spec.depends_on, known):
+        if task.id in self._started_at or not unmet_dependencies(service.awaited, known):
             age_s = trio.current_time() - self._started_at.setdefault(task.id, trio.current_time())
             status = self.plans.get(service.name, Plan()).status(age_s)
             if status != task.status and not task.status.state.is_terminal:
@@ -252,3 +253,20 @@ async def test_up_does_not_say_is_up_when_a_change_was_refused(run_command, task
     code, _, text = await timed(run_command, "up -d")
     assert code == 1
     assert "is running, but some changes were not applied" in text
+
+
+async def test_up_fails_if_the_migration_is_stopped(run_command, machine, tasks, autojump_clock, tmp_path, nursery):
+    (tmp_path / "cluster.toml").write_text(MIGRATION + APP + AFTER_MIGRATION)
+
+    async def stop_migration() -> None:
+        await trio.sleep(10)
+        migrate = machine.cluster.service("migrate")
+        machine.cluster.write(Update(apply_stop(migrate), version=migrate.version))
+
+    nursery.start_soon(stop_migration)
+    code, _, shown = await timed(run_command, "up -d")
+    assert (code, "migrate is stopped and has not completed; run it with: swarmtui start migrate" in shown) == (1, True)
+    await trio.sleep(5)
+    (app,) = machine.cluster.store.tasks()
+    assert app.desired_state is TaskState.READY
+    assert (await timed(run_command, "up -d --no-deps app"))[0] == 0

@@ -6,8 +6,9 @@ from functools import partial
 
 import attrs
 import pytest
+import trio
 
-from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import JobStatus, Service
 from swarmtui.objects.run_state import RunState
@@ -59,3 +60,14 @@ async def test_starting_a_scheduled_job_succeeds_even_if_its_last_run_failed(run
     await run_command("start backup")
     after = cluster.store.get(Service, job.id)
     assert (after.stopped, after.spec) == (False, job.spec)
+
+
+async def test_the_wait_for_a_job_fails_if_the_job_is_stopped(run_command, cluster, autojump_clock, nursery):
+    async def stop() -> None:
+        await trio.sleep(5)
+        await run_command("stop batch")
+
+    nursery.start_soon(stop)
+    with pytest.raises(CommandFailed, match="batch was stopped before it completed"):
+        await run_command("service create --name batch --mode replicated-job -- work")
+    await run_command("service update --env-add A=1 batch")  # it stays stopped, so there is no run to wait for
