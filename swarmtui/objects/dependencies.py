@@ -170,6 +170,14 @@ def dependency_graph(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]
     return {spec.name: tuple(one.service for one in spec.depends_on) for spec in specs}
 
 
+def starting_order(chosen: Iterable[Service], every: Iterable[Service] = ()) -> list[list[Service]]:
+    """Group the chosen services, dependencies first. `every` adds the services through which they may be linked."""
+    by_name = {service.name: service for service in chosen}
+    graph = dependency_graph(service.spec for service in (*by_name.values(), *every))
+    groups = ([by_name[name] for name in group if name in by_name] for group in topological_groups(graph, graph))
+    return [group for group in groups if group]
+
+
 def find_cycle(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
     """Return a dependency cycle that starts and ends with `name`, or [] if there is none."""
     predecessors: dict[str, str] = {}  # the predecessor of each visited service

@@ -4,19 +4,21 @@ from __future__ import annotations
 
 from swarmtui.client.changes import change_service
 from swarmtui.commands.deploy.apply_file import find_orphans
-from swarmtui.commands.deploy.stack_removal import remove_services
+from swarmtui.commands.deploy.stack_removal import remove_in_order
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.selection.identity import OTHER_FILES, Identity
 from swarmtui.commands.waiting.stop_start import wait_until_stopped
 from swarmtui.datadir.markers.left_out import mark_left_out, removed_services
+from swarmtui.objects.dependencies import starting_order
 from swarmtui.project.cluster_file import ClusterFile
 
 
 async def stop_removed_services(context: Context, tables: Tables) -> None:
     """Stop the services that were deleted from the file, to free their ports. After `down`, the host has done so."""
-    for service in removed_services(context.cluster.directory, tables.services):
+    groups = starting_order(removed_services(context.cluster.directory, tables.services), tables.services)
+    for service in (service for group in reversed(groups) for service in group):
         if not service.stopped:
             await change_service(context.cluster, service, mark_left_out)
             await wait_until_stopped(context, service, hint_command="swarmtui ps")
@@ -33,6 +35,4 @@ async def remove_orphans(context: Context, file: ClusterFile, identity: Identity
         names = ", ".join(service.name for service in orphans)
         context.out.show(Note(f"keeping {names}, because the cluster {OTHER_FILES}"))
         return
-    await remove_services(context, orphans)
-    for service in orphans:
-        await wait_until_stopped(context, service, hint_command="swarmtui ps")
+    await remove_in_order(context, orphans, services)

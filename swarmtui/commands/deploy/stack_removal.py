@@ -16,6 +16,7 @@ from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.stop_start import wait_until_stopped
 from swarmtui.datadir.markers.shell_variables import release_withheld_names
+from swarmtui.objects.dependencies import starting_order
 from swarmtui.objects.operations import Remove, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import KINDS
@@ -46,6 +47,14 @@ async def remove_services(context: Context, services: Iterable[Service]) -> None
             if any(one.id == service.id for one in (await fetch(context, "service", consistent=True)).services):
                 raise
         context.out.show(Line(f"removed {service.name}"))
+
+
+async def remove_in_order(context: Context, services: Iterable[Service], every: Iterable[Service]) -> None:
+    """Remove the services, and wait for each to stop before removing its dependencies."""
+    for group in reversed(starting_order(services, every)):
+        await remove_services(context, group)
+        for service in group:
+            await wait_until_stopped(context, service, hint_command="swarmtui ps")
 
 
 async def _remove_stack(context: Context, stack: str, *, detach: bool) -> None:

@@ -47,7 +47,7 @@ from swarmtui.commands.query.targets import (
 )
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.commands.verbs.faults import FOR
-from swarmtui.commands.waiting.all_services import for_all_services
+from swarmtui.commands.waiting.all_services import for_all_services, in_dependency_order
 from swarmtui.commands.waiting.nodes import wait_until_started
 from swarmtui.commands.waiting.services import wait_for_changed_services
 from swarmtui.commands.waiting.stop_start import (
@@ -100,7 +100,8 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
         context.out.show(Line(target.name))
 
     if words:
-        await for_each(context, words, apply_to_target, before_raising=restarts.wait)
+        ordered = words if view is None else in_dependency_order(words, action, view)
+        await for_each(context, ordered, apply_to_target, before_raising=restarts.wait)
     else:
         await for_all_services(context, action, apply_to_target, before_raising=restarts.wait)
 

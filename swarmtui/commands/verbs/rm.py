@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarmtui.commands.deploy.apply_file import ended_service_tasks, find_orphans
-from swarmtui.commands.deploy.stack_removal import remove_services
+from swarmtui.commands.deploy.stack_removal import remove_in_order
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.compose import SERVICES
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
-from swarmtui.commands.waiting.stop_start import wait_until_stopped
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:
@@ -30,9 +29,7 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
         context.out.show(Note("no stopped services"))
         return
     confirm_removal(context, arguments, (service.name for service in services))
-    await remove_services(context, services)
-    for service in services:
-        await wait_until_stopped(context, service, hint_command="swarmtui ps")
+    await remove_in_order(context, services, tables.services)
 
 
 def confirm_removal(context: Context, arguments: Arguments, services: Iterable[str]) -> None:

@@ -1,18 +1,34 @@
-"""Runs `stop`, `start` or `restart` for every service, in dependency order."""
+"""Runs `stop`, `start` or `restart` for several services, in dependency order."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 
 import trio
 
+from swarmtui.client.errors import Refused
+from swarmtui.client.targets import Names, ServiceTarget, resolve
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.views import fetch
-from swarmtui.objects.dependencies import dependency_graph, topological_groups
+from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
 from swarmtui.objects.run_state import RunState
 from swarmtui.util.errors import ExpectedError
+
+
+def in_dependency_order(words: Sequence[str], action: str, view: Names) -> list[str]:
+    """Reorder the words that name services, so that dependencies start first and stop last. The others stay in place."""
+    named = {}
+    for word in words:
+        with suppress(Refused):  # reported when its turn comes
+            if isinstance(target := resolve(word, view), ServiceTarget):
+                named[word] = target.service
+    groups = starting_order(named.values(), view.services)
+    rank = {service.id: -number if action == "stop" else number for number, group in enumerate(groups) for service in group}
+    ordered = iter(sorted((word for word in words if word in named), key=lambda word: rank[named[word].id]))
+    return [next(ordered) if word in named else word for word in words]
 
 
 async def for_all_services(

@@ -20,7 +20,7 @@ from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import wait_for_changed_services
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.counting import down_nodes
-from swarmtui.objects.dependencies import dependency_graph, topological_groups
+from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.states import TaskState
@@ -87,14 +87,11 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
 
 async def start_or_report_stopped(context: Context, names: Collection[str], by_name: bool) -> None:
     """If the user named the services (`by_name`), start the stopped ones without waiting. Otherwise report them."""
-    services = [service for service in (await fetch(context, "service")).services if service.name in names]
-    if not by_name:
-        report_stopped(context, services)
-        return
-    for service in services:
-        if service.stopped:
-            await _change_service(context, service, apply_start)
+    if by_name:
+        for service in await start_in_order(context, names):
             context.out.show(Line(f"started {service.name}"))
+    else:
+        report_stopped(context, (one for one in (await fetch(context, "service")).services if one.name in names))
 
 
 async def start_if_all_stopped(context: Context, names: Collection[str]) -> None:
@@ -106,14 +103,11 @@ async def start_if_all_stopped(context: Context, names: Collection[str]) -> None
         await start_in_order(context, names)
 
 
-async def start_in_order(context: Context, names: Collection[str]) -> None:
-    """Start the stopped services in dependency order, so that a job's dependents wait for its new run."""
-    services = {
-        one.name: one for one in (await fetch(context, "service")).services if one.name in names and one.stopped
-    }
-    for group in topological_groups(services, dependency_graph(one.spec for one in services.values())):
-        for name in group:
-            await _change_service(context, services[name], apply_start)
+async def start_in_order(context: Context, names: Collection[str]) -> list[Service]:
+    """Start and return the stopped services. Dependencies come first, because nothing waits for a stopped one."""
+    every = (await fetch(context, "service")).services
+    groups = starting_order((one for one in every if one.name in names and one.stopped), every)
+    return [await _change_service(context, service, apply_start) for group in groups for service in group]
 
 
 async def release_held_services(context: Context) -> None:

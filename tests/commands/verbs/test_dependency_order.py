@@ -1,0 +1,60 @@
+"""Services start after their dependencies and stop before them, in whatever order they are named."""
+
+from __future__ import annotations
+
+import pytest
+
+from swarmtui.objects.operations import Remove, Update
+from swarmtui.objects.records import Service
+from tests.commands.fakes import FakeCluster
+
+CHAIN = """
+[services.api]
+command = "api"
+depends_on = ["cache"]
+[services.cache]
+command = "cache"
+depends_on = ["db"]
+[services.db]
+command = "db"
+"""
+
+
+@pytest.fixture
+def written(run_command, empty, tmp_path):
+    """Return a function that runs command lines in a new project, and returns the services that the last one wrote."""
+    (tmp_path / "cluster.toml").write_text(CHAIN)
+
+    def play(cluster: FakeCluster) -> None:
+        cluster.run_services()
+        for task in cluster.store.tasks():
+            if cluster.store.get(Service, task.service_id) is None:
+                cluster.write(Remove("task", task.id))
+
+    async def run(*lines: str) -> list[str]:
+        await run_command("up -d")
+        cluster = empty.cluster
+        empty.after_connect = lambda _: setattr(cluster, "play", play)
+        cluster.play, names = play, {one.id: one.name for one in cluster.store.all(Service)}
+        for line in lines:
+            cluster.transactions.clear()
+            await run_command(line)
+        operations = [one for transaction in cluster.transactions for one in transaction.operations]
+        return [names[one.record.id if isinstance(one, Update) else one.id] for one in operations]
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("lines", "expected"),
+    [
+        (["stop db api cache"], ["api", "cache", "db"]),
+        (["stop db api"], ["api", "db"]),
+        (["rm -sf db cache"], ["cache", "db"]),
+        (["restart api db"], ["db", "api"]),
+        (["stop", "start api db cache"], ["db", "cache", "api"]),
+        (["stop", "up -d api"], ["db", "cache", "api"]),
+    ],
+)
+async def test_named_services_are_handled_in_dependency_order(written, autojump_clock, lines, expected):
+    assert await written(*lines) == expected
