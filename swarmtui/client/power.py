@@ -19,8 +19,12 @@ from swarmtui.wire.host_calls import PowerAction
 from swarmtui.wire.node_calls import Consistency, Records
 
 
-class PowerCalls(ClusterCalls, NodeCalls, Protocol):
+class ServiceCalls(ClusterCalls, Protocol):
     async def records(self, *tables: str, consistency: Consistency = ..., service_id: str = ...) -> Records: ...
+
+
+class PowerCalls(ServiceCalls, NodeCalls, Protocol):
+    pass
 
 
 async def carry_out(cluster: PowerCalls, names: Names, step: Step, spec: ServiceSpec | None = None) -> Service | None:
@@ -31,16 +35,10 @@ async def carry_out(cluster: PowerCalls, names: Names, step: Step, spec: Service
     match step:
         case Stop(service):
             return await stop_service(cluster, service)
-        case Start(service, first):
-            for dependency in first:
-                await change_service(cluster, dependency, apply_start)
-            return await change_service(
-                cluster, service, lambda now: apply_start(now, spec if now.spec == service.spec else None)
-            )
+        case Start() | Revive():
+            return await start_service(cluster, step, spec)
         case Restart(service):
             return await restart_service(cluster, service, spec)
-        case Revive(service):
-            return await revive_exited_replicas(cluster, service)
         case RestartTask(task):
             if not task.status.state.is_terminal:
                 await send_signal(cluster, task, node_names(names), "stop")
@@ -48,6 +46,18 @@ async def carry_out(cluster: PowerCalls, names: Names, step: Step, spec: Service
             for task in tasks:
                 await send_signal(cluster, task, node_names(names), action)
     return None
+
+
+async def start_service(cluster: ServiceCalls, step: Start | Revive, spec: ServiceSpec | None = None) -> Service | None:
+    if isinstance(step, Revive):
+        return await revive_exited_replicas(cluster, step.service)
+    for dependency in step.first:  # another command may have started it meanwhile
+        await change_service(cluster, dependency, lambda now: apply_start(now) if now.stopped else now)
+
+    def start(now: Service) -> Service:
+        return apply_start(now, spec if now.spec == step.service.spec else None, is_restart=step.is_restart)
+
+    return await change_service(cluster, step.service, start)
 
 
 async def stop_service(cluster: ClusterCalls, service: Service) -> Service:
@@ -60,7 +70,7 @@ async def restart_service(cluster: ClusterCalls, service: Service, spec: Service
     )
 
 
-async def revive_exited_replicas(cluster: PowerCalls, service: Service) -> Service | None:
+async def revive_exited_replicas(cluster: ServiceCalls, service: Service) -> Service | None:
     """Start the replicas that have exited for good, and return the new record. Return None if there are none."""
     records = (await cluster.records(Task.TABLE, Node.TABLE, service_id=service.id)).records
     tasks = [one for one in records if isinstance(one, Task)]

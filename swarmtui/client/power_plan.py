@@ -14,9 +14,8 @@ from swarmtui.client.errors import Refused
 from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_tasks, has_process, live_task, live_tasks
 from swarmtui.health.convergence import compute_convergence, paused_update_advice
 from swarmtui.health.obstacles import Obstacle, Records, find_obstacle
-from swarmtui.objects.dependencies import dependency_graph, topological_groups
+from swarmtui.objects.dependencies import starting_order
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.run_state import RunState
 from swarmtui.objects.updates import Phase, phase_of
 from swarmtui.project.selection import select_services
 from swarmtui.wire.host_calls import PowerAction
@@ -29,10 +28,14 @@ class Stop:
 
 @attrs.frozen
 class Start:
-    """Start a service that is stopped or has no task left. `first` are its dependencies that `up` left out."""
+    """Start a service that is stopped or has no task left. `first` are its stopped dependencies, in order.
+
+    A stopped scheduled job only resumes its schedule, unless `is_restart`.
+    """
 
     service: Service
     first: tuple[Service, ...] = ()
+    is_restart: bool = False
 
 
 @attrs.frozen
@@ -87,11 +90,10 @@ def plan_power(names: Names, target: ServiceTarget | TaskTarget, action: PowerAc
     if action == "stop":
         return Stop(service)
     if action == "start":
-        is_down = service.stopped or not current_tasks(names, service)
-        return _plan_start(names, service) if is_down else Revive(service)
+        return plan_start(names, service)
     if action == "restart":
         if service.stopped:
-            return _plan_start(names, service)
+            return Start(service, _stopped_dependencies(names, service), is_restart=True)
         refuse_unsafe_restart(names, service, now)
         return Restart(service)
     tasks = tuple(live_tasks(names, target))
@@ -118,12 +120,16 @@ def _plan_for_task(names: Names, target: TaskTarget, action: PowerAction, now: f
     return Signal(() if has_ended else (task,), action)
 
 
-def _plan_start(names: Names, service: Service) -> Start:
-    dependencies = [one.service for one in service.spec.depends_on]
+def plan_start(names: Names, service: Service) -> Start | Revive:
+    is_down = service.stopped or not current_tasks(names, service)
+    return Start(service, _stopped_dependencies(names, service)) if is_down else Revive(service)
+
+
+def _stopped_dependencies(names: Names, service: Service) -> tuple[Service, ...]:
+    dependencies = [one.service for one in service.awaited]
     needed = select_services({one.name: one.spec for one in names.services}, dependencies)
-    left_out = {one.name: one for one in names.services if one.name in needed and one.run_state is RunState.LEFT_OUT}
-    groups = topological_groups(left_out, dependency_graph(one.spec for one in left_out.values()))
-    return Start(service, tuple(left_out[name] for group in groups for name in group))
+    stopped = (one for one in names.services if one.name in needed and one.stopped)
+    return tuple(one for group in starting_order(stopped, names.services) for one in group)
 
 
 def why_no_task_runs(names: Names, target: ServiceTarget | TaskTarget, now: float) -> str:

@@ -28,7 +28,7 @@ from swarmtui.objects.specs import (
     ServiceSpec,
     TaskSpec,
 )
-from swarmtui.objects.updates import apply_start, apply_stop, with_spec
+from swarmtui.objects.updates import apply_stop, with_spec
 from swarmtui.parsing.command_text import read_program
 
 
@@ -148,8 +148,13 @@ class Services:
         )
 
     async def start(self, service: str) -> None:
-        """Start new tasks for a service that was stopped or whose tasks will not be restarted."""
-        await change_service(self._state, await self.inspect(service), apply_start)
+        """Start a stopped service and its stopped dependencies, or the replicas that will not be restarted. Running
+        tasks are left alone. Does not wait for the new tasks."""
+        from swarmtui.client.power import start_service  # loads the rules of health, which few programs need
+        from swarmtui.client.power_plan import plan_start
+
+        found = await self.inspect(service)
+        await start_service(self._state, plan_start(await self._state.names(), found))
 
     async def remove(self, service: str) -> None:
         """Remove the service immediately. Its tasks are removed once they have stopped."""

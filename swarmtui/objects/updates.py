@@ -245,9 +245,12 @@ def apply_restart(service: Service, spec: ServiceSpec | None = None) -> Service:
     return attrs.evolve(service, spec=spec, previous_spec=previous, update_status=status, restarted=not is_update)
 
 
-def apply_start(service: Service, spec: ServiceSpec | None = None) -> Service:
-    """Apply `start`: give each slot a new task, like a restart. A stopped scheduled job just resumes its schedule."""
-    if not (service.stopped and service.schedule):
+def apply_start(service: Service, spec: ServiceSpec | None = None, *, is_restart: bool = False) -> Service:
+    """Apply `start`: give each slot a new task, like a restart.
+
+    A stopped scheduled job just resumes its schedule, unless the command `is_restart`.
+    """
+    if is_restart or not (service.stopped and service.schedule):
         service = apply_restart(service, spec)
     return attrs.evolve(service, run_state=RunState.RUNNING)
 

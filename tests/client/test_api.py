@@ -75,6 +75,17 @@ async def test_a_service_stays_stopped_when_it_is_scaled(cluster):
     assert (again.stopped, again.mode.replicas) == (False, 3)
 
 
+async def test_start_replaces_no_task_of_a_running_service(cluster):
+    id = await cluster.services.create("web", command=["sleep", "1"])
+    await cluster.transact(Transaction((Create(Task(id="t1", service_id=id, service_name="web", slot=1)),)))
+    before = await cluster.services.inspect("web")
+    await cluster.services.start("web")
+    assert await cluster.services.inspect("web") == before
+    await cluster.services.stop("web")
+    await cluster.services.start("web")
+    assert not (await cluster.services.inspect("web")).stopped
+
+
 async def test_the_default_image_label_follows_the_program_and_the_spec(cluster):
 
     async def image() -> str:

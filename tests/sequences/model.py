@@ -163,6 +163,8 @@ class Project:
                 self._rerun(name, certainly=bool(names))
                 continue
             require(service.stopped or not service.broken)
+            if service.stopped:  # `start` also starts its dependencies, even if it has no replicas.
+                require(not any(self.services[need].stopped for need in service.definition.needs))
             self._resume([name])
             codes = self._resumed(name) if codes == OK else codes
         return codes

@@ -31,7 +31,7 @@ from swarmtui.commands.framework.command import (
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed, Reworded, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
-from swarmtui.commands.framework.output import Line
+from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.compose import TIMEOUT
 from swarmtui.commands.query.quorum_advice import recovery_advice
 from swarmtui.commands.query.target_effects import pause_effect, power_off_effect, restart_effect, stop_effect
@@ -94,8 +94,10 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
             return  # `restarts` shows the name, once the restart is accepted
         else:
             _reject_duration_option(arguments, target)
+            # A scheduled job runs early only if it is named.
+            own = "start" if action == "restart" and not words else action
             await stop_with_timeout(
-                context, timeout_s, partial(_apply_to_service_or_task, context, view, target, action), target.id
+                context, timeout_s, partial(_apply_to_service_or_task, context, view, target, own), target.id
             )
         context.out.show(Line(target.name))
 
@@ -144,13 +146,17 @@ async def _apply_to_service_or_task(
         raise CommandFailed(f"no such node: {target.name}")
     with as_command_errors():
         step = plan_power(view, target, action, context.wall())
+        if isinstance(step, Start) and step.first:  # this command may have started them already
+            step = plan_power(await _fetch_full_view(context), target, action, context.wall())
+        for dependency in step.first if isinstance(step, Start) else ():
+            context.out.show(Note(f"starting {dependency.name}, which {target.name} depends on"))
         spec = await spec_for_restart(context, step.service) if isinstance(step, Start) else None
         written = await carry_out(context.cluster, view, step, spec)
     match step:
         case Stop(service):
             await wait_until_stopped(context, service, hint_command=f"swarmtui service ps {service.name}")
             await warn_of_tasks_left(context, service)
-        case Start(service) if service.stopped and service.schedule:
+        case Start(service, is_restart=False) if service.stopped and service.schedule:
             pass  # a stopped scheduled job only resumes its schedule
         case Start() | Revive() if written is not None:
             await wait_for_changed_services(context, [written])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from swarmtui.commands.framework.output import Note
 from swarmtui.objects.operations import Remove, Update
 from swarmtui.objects.records import Service
 from tests.commands.fakes import FakeCluster
@@ -58,3 +59,14 @@ def written(run_command, empty, tmp_path):
 )
 async def test_named_services_are_handled_in_dependency_order(written, autojump_clock, lines, expected):
     assert await written(*lines) == expected
+
+
+@pytest.mark.parametrize("line", ["start cache", "restart cache"])
+async def test_starting_a_service_starts_its_stopped_dependencies(written, run_command, autojump_clock, line):
+    assert await written("stop", line) == ["db", "cache"]
+    assert Note("starting db, which cache depends on") in run_command.out.items
+
+
+@pytest.mark.parametrize("line", ["start", "restart"])
+async def test_each_stopped_service_is_started_once(written, autojump_clock, line):
+    assert await written("stop", line) == ["db", "cache", "api"]

@@ -9,6 +9,7 @@ import pytest
 import trio
 
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.objects.jobs import is_run_requested
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import JobStatus, Service
 from swarmtui.objects.run_state import RunState
@@ -71,3 +72,15 @@ async def test_the_wait_for_a_job_fails_if_the_job_is_stopped(run_command, clust
     with pytest.raises(CommandFailed, match="batch was stopped before it completed"):
         await run_command("service create --name batch --mode replicated-job -- work")
     await run_command("service update --env-add A=1 batch")  # it stays stopped, so there is no run to wait for
+
+
+@pytest.mark.parametrize(("line", "runs"), [("restart backup", True), ("restart", False), ("start backup", False)])
+async def test_a_stopped_scheduled_job_runs_only_if_it_is_restarted_by_name(
+    run_command, cluster, autojump_clock, line, runs
+):
+    await run_command("service create -d --name backup --schedule @daily -- work")
+    await run_command("stop backup")
+    with trio.move_on_after(5) as waiting:  # no leader starts the run here
+        await run_command(line)
+    job = cluster.service("backup")
+    assert (job.stopped, is_run_requested(job), waiting.cancelled_caught) == (False, runs, runs)
