@@ -21,14 +21,14 @@ from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import service_references
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.updates import apply_restart
+from swarmtui.objects.updates import apply_recreate
 
 
 async def restart_service(context: Context, name: str, *, has_new_image: bool) -> Service:
     """Request a restart for `watch` without waiting. A paused update is retried, because the files have changed."""
 
     def change(service: Service) -> Service:
-        return apply_restart(attrs.evolve(service, image_id="") if has_new_image else service)
+        return apply_recreate(attrs.evolve(service, image_id="") if has_new_image else service)
 
     return await change_service(context.cluster, find_service(name, (await fetch(context, "service")).services), change)
 

@@ -17,7 +17,7 @@ from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.records import Service
 from swarmtui.objects.renewal import NO_RENEWAL, Renewal
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.updates import apply_restart, with_newer_image
+from swarmtui.objects.updates import apply_recreate, with_newer_image
 
 
 def renewal_for(options: UpOptions, services: Collection[str], *, was_running: bool) -> Renewal:
@@ -67,4 +67,4 @@ async def _newer_images(context: Context, services: Sequence[Service]) -> dict[s
 def _with_new_tasks(newer_image: str | None, service: Service) -> Service:
     if newer_image:
         return with_newer_image(service, newer_image, service.spec)
-    return service if service.schedule else apply_restart(service)  # A scheduled job waits for its next run.
+    return apply_recreate(service)

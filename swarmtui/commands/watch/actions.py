@@ -149,7 +149,8 @@ async def _rebuild_and_restart(
                 await build_image(context, name, build, base)
                 await record_synced_files(context, name, kept, replace=True)
         service = await restart_service(context, name, has_new_image=is_built)
-        outcome = f"{name} stays stopped" if service.stopped else f"restarted {name}"
+        outcome = f"{name} waits for its next run" if service.schedule else f"restarted {name}"
+        outcome = f"{name} stays stopped" if service.stopped else outcome
         context.out.show(Line(f"{outcome}: {_describe_files(files, base)} changed"))
 
 

@@ -58,6 +58,17 @@ async def test_a_stopped_service_is_not_reported_as_restarted(
     assert Line("web stays stopped: src/app.py changed") in (await run_command("watch web")).items
 
 
+async def test_a_scheduled_job_does_not_run_when_its_files_change(run_command, cluster, tmp_path, monkeypatch):
+    (tmp_path / "cluster.toml").write_text(FILE)
+    (tmp_path / "src").mkdir()
+    monkeypatch.setattr(
+        watching, "follow_changes", lambda paths, on_changes, _: on_changes([tmp_path / "src" / "app.py"])
+    )
+    await run_command("service create -d --name web --schedule @daily -- web")
+    assert Line("web waits for its next run: src/app.py changed") in (await run_command("watch web")).items
+    assert force_update_count(cluster, "web") == 0
+
+
 async def test_a_service_is_restarted_when_its_files_have_changed(run_command, cluster, tmp_path):
     cluster.play = FakeCluster.run_services
     (tmp_path / "cluster.toml").write_text(FILE)
