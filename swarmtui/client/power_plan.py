@@ -15,6 +15,7 @@ from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_ta
 from swarmtui.health.convergence import compute_convergence, paused_update_advice
 from swarmtui.health.obstacles import Obstacle, Records, find_obstacle
 from swarmtui.objects.dependencies import starting_order
+from swarmtui.objects.matching import is_paused_halfway
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.updates import Phase, phase_of
 from swarmtui.project.selection import select_services
@@ -156,11 +157,9 @@ def refuse_if_kept_down(names: Records, service: Service, now: float) -> None:
 
 def _refuse_if_update_paused(names: Names, service: Service) -> None:
     """Refuse while an update is paused halfway, because a restart would give every task the spec that failed."""
-    if service.restarted or phase_of(service) not in (Phase.PAUSED, Phase.ROLLBACK_PAUSED):
-        return
     tasks = [task for task in names.tasks if task.service_id == service.id]
-    standing = compute_convergence(service, tasks, names.nodes)
-    if standing.outdated or standing.kept:
+    if is_paused_halfway(service, tasks, {node.id: node for node in names.nodes}.get):
+        standing = compute_convergence(service, tasks, names.nodes)
         raise Refused(
             "update",
             f"cannot restart {service.name}: its update is paused, and the tasks that still run the "

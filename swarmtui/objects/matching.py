@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 import attrs
 
@@ -10,7 +10,7 @@ from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.jobs import is_of_current_run
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import apply_resume
+from swarmtui.objects.updates import Phase, apply_resume, phase_of
 
 
 def matches_spec(task: Task, service: Service, node: Node | None = None) -> bool:
@@ -41,6 +41,14 @@ def with_slots_revived(service: Service, service_tasks: Sequence[Task]) -> Servi
     if all(matches_spec(task, service) for task in service_tasks if task.desired_state <= TaskState.RUNNING):
         service = apply_resume(service)
     return attrs.evolve(service, revived=max([service.revived, *(task.version for task in service_tasks)]))
+
+
+def is_paused_halfway(service: Service, service_tasks: Iterable[Task], node: Callable[[str], Node | None]) -> bool:
+    """Whether an update is paused while old tasks still run. A restart would give them the version that failed."""
+    if service.restarted or phase_of(service) not in (Phase.PAUSED, Phase.ROLLBACK_PAUSED):
+        return False
+    running = (task for task in service_tasks if task.status.state is task.desired_state is TaskState.RUNNING)
+    return not all(matches_spec(task, service, node(task.node_id)) for task in running)
 
 
 def predates_start(task: Task, service: Service) -> bool:

@@ -91,7 +91,7 @@ class Restarts:
         if written:
             await wait_for_changed_services(self._context, written)
             services = (await fetch(self._context, "service")).services
-            await wait_for_services(self._context, _restarted_dependents(written, services))
+            await wait_for_services(self._context, _restarted_dependents(written, services), until_updated=True)
 
     async def _wait_for_rerun_one_shots(self, names: Sequence[str]) -> None:
         """Wait for the migrations that these services need, because one that has just failed may fail again."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Generator, Iterable
+from functools import partial
 from itertools import chain, count
 from typing import ClassVar
 
@@ -28,7 +29,7 @@ from swarmtui.manager.reconciler import (
 )
 from swarmtui.manager.sizes import tasks_per_transaction
 from swarmtui.manager.tasks import has_ended, is_runnable, set_all_desired, set_desired, slot_key, slot_tasks
-from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.matching import is_paused_halfway, matches_spec
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Require, Update
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.run_state import RunState
@@ -143,12 +144,13 @@ class Orchestrator(Reconciler):
     def _restart_dependents(self, service: Service) -> list[Operation]:
         """Return the updates that restart this service's dependents, if their dependency has `restart` set.
 
-        A dependent is skipped if all its tasks are already outdated or waiting.
+        A dependent is skipped if all its tasks are already outdated or waiting, or if its update is paused halfway.
         """
         return [
             Update(apply_restart(other), version=other.version)
             for other in self.store.all(Service)
             if any(one.restart and one.service == service.name for one in other.spec.depends_on)
+            and not is_paused_halfway(other, self.store.tasks(service_id=other.id), partial(self.store.get, Node))
             and any(
                 task.desired_state is TaskState.RUNNING
                 and not has_ended(task)

@@ -233,3 +233,19 @@ async def test_a_migration_that_still_runs_is_not_called_converged(run_command, 
     shown = str(await run_command("restart db"))
     assert "db is running, and has not completed yet" in shown
     assert "converged" not in shown
+
+
+async def test_restart_waits_for_the_update_that_a_dependent_tries_again(run_command, cluster, autojump_clock, nursery):
+    await create_web_after_db(run_command, cluster, DependencyCondition.STARTED)
+    web = cluster.service("web")
+    spec = attrs.evolve(web.spec, depends_on=(Dependency("db", restart=True),))
+    cluster.write(Update(attrs.evolve(web, spec=spec), version=web.version))
+    set_state(cluster, UpdateState.UPDATING, "")
+
+    async def fail_during_the_monitor_period() -> None:
+        await trio.sleep(10)
+        set_state(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
+
+    nursery.start_soon(fail_during_the_monitor_period)
+    with pytest.raises(CommandFailed, match="web: update paused"):
+        await run_command("restart db")

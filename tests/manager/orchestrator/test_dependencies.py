@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.objects.operations import Update
-from swarmtui.objects.records import Task
+from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import Dependency, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import DependencyCondition, RestartCondition, TaskState, UpdateOrder
 from tests.manager.minicluster import MiniCluster, Program
@@ -149,3 +149,20 @@ def test_a_task_stops_waiting_for_a_dependency_that_is_skipped() -> None:
     assert held(cluster)
     cluster.apply(Update(attrs.evolve(web, skipped_dependencies=("db",)), version=web.version))
     assert started_after(cluster) < 0.1
+
+
+def test_restarting_a_dependency_does_not_spread_a_version_whose_update_is_paused() -> None:
+    cluster = MiniCluster()
+    needs, no_delay = (Dependency("db", restart=True),), RestartPolicy(delay_ns=0)
+    cluster.service("db")
+    cluster.service("web", 3, depends_on=needs, restart=no_delay)
+    cluster.run(2.0)
+    cluster.programs["web bad"] = Program(ends=0.5, code=1)
+    cluster.respec("web", 3, args=("bad",), depends_on=needs, restart=no_delay)
+    cluster.run(5.0)
+    cluster.run_until(lambda: len(cluster.running()) == 3)
+    paused = cluster.store.get(Service, "id-web")
+    assert paused.update_status.state.is_paused
+    cluster.respec("db", force=1)
+    cluster.run(5.0)
+    assert cluster.store.get(Service, "id-web") == paused
