@@ -21,6 +21,7 @@ from swarmtui.commands.waiting.all_services import for_all_services
 from swarmtui.commands.waiting.stop_start import stop_service
 from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
 from swarmtui.datadir.markers.image_engines import image_engines
+from swarmtui.health.convergence import compute_convergence
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.util.errors import ExpectedError
 
@@ -47,12 +48,14 @@ async def stop_with_options(context: Context, directory: Path, facts: DownFacts,
 
 
 async def _stop_services(context: Context, timeout_s: float) -> None:
-    """Stop all services except jobs, which would run again when the cluster starts."""
-    services = {one.id: one for one in (await fetch(context, "service", consistent=True)).services if not one.is_job}
+    """Stop the services, except jobs and those with a finished replica, which would run again at the next start."""
+    await fetch(context, "service", consistent=True)  # without a quorum, fail once and not for each service
 
     async def stop(id: str) -> None:
-        if id in services:
-            await stop_with_timeout(context, timeout_s, partial(stop_service, context, services[id]), id)
+        tables = await fetch(context, "service", "task", "node", service_id=id)
+        for service in (one for one in tables.services if one.id == id and not one.is_job):
+            if not compute_convergence(service, tables.tasks, tables.nodes).ended:
+                await stop_with_timeout(context, timeout_s, partial(stop_service, context, service), id)
 
     await for_all_services(context, "stop", stop)
 
