@@ -69,7 +69,8 @@ def services_to_restart(now: State) -> list[str]:
         is_limited = bool(service.spec.task_template.restart_policy.max_attempts)
         return any(one.restarted and (is_limited or not one.by_user) for one in exits)
 
-    return [one.name for one in now.services if not (one.stopped or one.is_job) and has_crashed(one)]
+    restartable = (one for one in now.services if not (one.stopped or one.is_job or _has_completed_script(one, now)))
+    return [one.name for one in restartable if has_crashed(one)]
 
 
 def _is_down(service: Service, state: State) -> bool:
@@ -79,10 +80,18 @@ def _is_down(service: Service, state: State) -> bool:
     convergence = compute_convergence(service, tasks, state.nodes)
     if convergence.failures or service.is_job or not convergence.ended:
         return bool(convergence.failures)
-    # It exited with code 0. A script, such as a migration, must not run again unless it was interrupted.
+    return not _has_completed_script(service, state)
+
+
+def _has_completed_script(service: Service, state: State) -> bool:
+    """Whether a script, such as a migration, has exited with code 0 and was not interrupted. It must not run again."""
+    tasks = [task for task in state.tasks if task.service_id == service.id]
+    convergence = compute_convergence(service, tasks, state.nodes)
+    if convergence.ended == len(convergence.failures):
+        return False
     is_server = service.spec.endpoint_spec.ports or enabled_health_check(service.spec.task_template.container_spec)
     newest = {task.name: task for task in sorted(tasks, key=lambda task: task.spec_version)}
-    return bool(is_server) or any(task.status.ended_by_user for task in newest.values())
+    return not is_server and not any(task.status.ended_by_user for task in newest.values())
 
 
 def heal_quietly(cluster: BlockingCluster) -> None:

@@ -58,6 +58,12 @@ def test_a_service_is_restarted_if_its_crashes_would_count_in_the_next_test(
     assert services_to_restart(State([web], [RUNNING], NODES)) == []
 
 
+def test_a_script_that_completed_after_a_failure_is_not_restarted() -> None:
+    failed = attrs.evolve(ended(TaskState.FAILED), id="failed", spec_version=1)
+    completed = attrs.evolve(ended(TaskState.COMPLETE), spec_version=2)
+    assert services_to_restart(State([WEB], [RUNNING, failed, completed], NODES)) == []
+
+
 FIRST = State([WEB], [RUNNING], NODES, node_pids=frozenset({10, 11}))
 
 
