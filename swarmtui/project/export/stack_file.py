@@ -83,7 +83,7 @@ def build_swarm_file(
     with problems.collecting():
         root = reader.read(files)
         variables = [one.value for secret in _section(root, "secrets").values() if (one := secret.get("environment"))]
-        awaited, secret_variables = set(_awaited_services(root)), set(map(str, variables))
+        awaited, secret_variables = set(_awaited_services(root, profiles)), set(map(str, variables))
         translation = Translation(
             reader, problems, surroundings, directory, shell, awaited, secret_variables, to_deploy
         )
@@ -114,8 +114,8 @@ def _section(root: Located, key: str) -> dict[str, Located]:
     return (root.get(key) or root.with_value({})).table()
 
 
-def _awaited_services(root: Located) -> Iterator[str]:
-    for service in _section(root, "services").values():
+def _awaited_services(root: Located, profiles: Collection[str]) -> Iterator[str]:
+    for service in (one for one in _section(root, "services").values() if is_in_active_profile(one, profiles)):
         for name, options in _section(service, "depends_on").items():
             if (condition := options.get("condition")) and "completed_successfully" in str(condition.value):
                 yield name

@@ -197,3 +197,11 @@ def test_an_invalid_value_is_refused_with_its_line(keys):
 
 def test_strings_that_yaml_1_1_would_misread_are_quoted():
     assert as_yaml({"on": ["no", "22:22", "box:1", 1]}) == '"on":\n  - "no"\n  - "22:22"\n  - box:1\n  - 1\n'
+
+
+@pytest.mark.parametrize(("profiles", "condition"), [((), "any"), (("x",), "on-failure")])
+def test_only_an_active_service_changes_the_restart_policy_of_one_that_it_awaits(profiles, condition) -> None:
+    waiting = "{image: box, profiles: [x], depends_on: {a: {condition: service_completed_successfully}}}"
+    files = [FileText("compose.yaml", f"services: {{a: {{image: box, restart: always}}, b: {waiting}}}")]
+    a = build_swarm_file(files, INPUTS, name="shop", directory="/project", profiles=profiles).tables["services"]["a"]
+    assert a.get("deploy", {}).get("restart_policy", {}).get("condition", "any") == condition
