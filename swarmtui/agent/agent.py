@@ -208,7 +208,7 @@ class Agent:
         """Stop all tasks gracefully and concurrently, start no more, and tell the leader that this node is leaving."""
         self._stopping = True
         for runner in self._runners.values():
-            runner.set_desired_state(TaskState.SHUTDOWN)
+            runner.stop_with_node()
         while self._runners:
             await self._runner_ended.wait()
         async with trio.open_nursery() as nursery:
@@ -372,6 +372,7 @@ class Agent:
         self._reports.put(task.id, status)
         self._leader_session.wake()
         is_amended = (status.passed_monitor, status.paused_at) != (before.passed_monitor, before.paused_at)
+        is_amended |= status.cause == TaskCause.NODE_STOPPING
         if status.state is TaskState.READY and status.error:
             self._narrate("task", f"{self._display_name(task)} on {self._node.name} {status.error}", object=task.id)
         if (status.state is TaskState.RUNNING and not is_amended) or status.state.is_terminal:

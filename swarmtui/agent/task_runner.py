@@ -109,6 +109,12 @@ class TaskRunner:
             self._desired = desired
             self._wake()
 
+    def stop_with_node(self) -> None:
+        """Stop the task, and first report that it will end. The leader still wants it, so cannot tell otherwise."""
+        if TaskState.STARTING <= self.status.state <= TaskState.RUNNING and not self.status.error:
+            self._amend_status(cause=TaskCause.NODE_STOPPING.value, detail="")
+        self.set_desired_state(TaskState.SHUTDOWN)
+
     async def apply_action(self, action: TaskAction) -> None:
         """Apply a user's action to the task. Raises TaskFailed if it is not running."""
         if self._workload is None or self._nursery is None:

@@ -15,14 +15,14 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 
 from msgspec import Struct
 
-from swarmtui.objects.causes import was_lost_in_restart
+from swarmtui.objects.causes import cause_of, was_lost_in_restart
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import Dependency, ReplicatedMode, ServiceSpec, replicas_of
-from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
+from swarmtui.objects.states import DependencyCondition, NodeState, TaskCause, TaskState
 
 Condition = DependencyCondition
 
@@ -137,7 +137,8 @@ def _has_failed(task: Task) -> bool:
 def _is_alive(task: Task, lookup: RecordLookup) -> bool:
     node = lookup.node(task.node_id)
     is_there = node is not None and node.status.state is not NodeState.DOWN
-    return is_there and task.desired_state is TaskState.RUNNING and not task.status.state.is_terminal
+    is_staying = task.desired_state is TaskState.RUNNING and cause_of(task.status) != TaskCause.NODE_STOPPING
+    return is_there and is_staying and not task.status.state.is_terminal
 
 
 def _has_started(task: Task, lookup: RecordLookup) -> bool:

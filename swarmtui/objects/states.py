@@ -163,4 +163,5 @@ class TaskCause(enum.StrEnum):
     OUTAGE = "outage"  # it is unhealthy for an outside reason, such as an unreachable engine
     NOT_STARTED = "not-started"  # it failed before its program ran
     EXITED = "exited"  # with a code other than 0: the signal, the exceeded limit or the last line of stderr
+    NODE_STOPPING = "node-stopping"  # it still runs, but its node is about to stop it
     NODE_RESTARTED = "node-restarted"

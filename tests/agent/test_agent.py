@@ -19,7 +19,7 @@ from swarmtui.agent.task.executor import Exit, TaskFailed, TaskRejected
 from swarmtui.objects import older_wording
 from swarmtui.objects.dispatch import Assignment, Beat, ReportReceived, SessionEnded, StatusReport
 from swarmtui.objects.records import NODE_WAS_RESTARTED
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import TaskCause, TaskState
 from tests.agent.fakes import NODE, EventLog, FakeConnector, FakeExecutor, FakeSession, make_task
 from tests.waiting import until
 
@@ -417,6 +417,24 @@ async def test_shutting_down_stops_all_tasks_and_tells_the_leader(tmp_path: Path
         assert w.connector.attempts == 1
     async with running_agent(tmp_path) as w:  # The status is the same after the next start.
         await w.session.until_state("t1", TaskState.SHUTDOWN)
+
+
+async def test_a_node_that_stops_reports_at_once_that_its_running_tasks_will_end(tmp_path: Path) -> None:
+    """Otherwise the replacement of a dependent that exits sooner would take them for healthy."""
+    async with running_agent(tmp_path) as w:
+        w.executor.ignores_stop = True
+        await w.session.assign(make_task("t1"))
+        await w.session.until_state("t1", TaskState.RUNNING)
+        before = w.agent.statuses["t1"]
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(w.agent.stop)
+            await until(lambda: w.executor.workloads["t1"].actions == ["start", "stop"], "it to be stopped")
+            status = w.agent.statuses["t1"]
+            assert (status.state, status.cause) == (TaskState.RUNNING, TaskCause.NODE_STOPPING)
+            assert status.timestamp > before.timestamp
+            w.executor.workloads["t1"].end(Exit(0))
+            await w.session.until_state("t1", TaskState.SHUTDOWN)
+            assert w.agent.statuses["t1"].cause == TaskCause.NONE
 
 
 async def test_a_node_that_stops_starts_no_further_task(tmp_path: Path) -> None:

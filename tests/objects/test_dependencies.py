@@ -29,7 +29,7 @@ from swarmtui.objects.specs import (
     ServiceSpec,
     TaskSpec,
 )
-from swarmtui.objects.states import DependencyCondition, NodeState, Runtime, TaskState
+from swarmtui.objects.states import DependencyCondition, NodeState, Runtime, TaskCause, TaskState
 
 STARTED, HEALTHY, COMPLETED = DependencyCondition
 CHECKED = TaskSpec(ContainerSpec(healthcheck=HealthConfig(("CMD", "true"))))
@@ -88,6 +88,13 @@ def test_a_lost_or_stopping_task_meets_no_condition() -> None:
     )
     lost = task(TaskState.FAILED, error=NODE_WAS_RESTARTED)
     assert seconds_until_met(Dependency("db", STARTED), lookup(db(), lost)) == math.inf
+
+
+@pytest.mark.parametrize("condition", [STARTED, HEALTHY])
+def test_a_task_whose_node_is_stopping_meets_no_condition(condition: Any) -> None:
+    running = task(TaskState.RUNNING)
+    leaving = attrs.evolve(running, status=attrs.evolve(running.status, cause=TaskCause.NODE_STOPPING))
+    assert seconds_until_met(Dependency("db", condition), lookup(db(), leaving)) == math.inf
 
 
 def test_tasks_of_an_older_spec_do_not_count() -> None:
