@@ -465,7 +465,6 @@ def describe_setting_differences(file: ClusterFile, manifest: Manifest) -> list[
         ("node_timeout", file.node_timeout_s, manifest.node_timeout_s),
         ("restart_delay", file.restart_delay_s, manifest.restart_delay_s),
         ("restart_delay_after_death", file.restart_delay_after_death_s, manifest.restart_delay_after_death_s),
-        ("task_history_limit", file.task_history_limit, manifest.task_history_limit),
         ("task_ports", file.task_ports, manifest.task_ports),
     )
     different = [key for key, wanted, actual in fixed if wanted != actual]

@@ -69,7 +69,7 @@ async def apply_and_wait(
         # Set up the health wait before applying the file: a service can fail while others are still being written.
         health = HealthWait(context, project.env_file, deployment.options, progress, awaited, extend_deadline)
         if file is not None:
-            read = partial(fetch, context, "node", "service", consistent=not deployment.was_running)
+            read = partial(fetch, context, "node", "service", "cluster", consistent=not deployment.was_running)
             refused = await _apply_steps(context, deployment, steps, file, await startup.retry_until_reachable(read))
         await release_held_services(context)
         applied = True
@@ -126,6 +126,11 @@ async def _apply_steps(
 def _compare_settings(context: Context, deployment: Deployment, file: ClusterFile, tables: Tables) -> int:
     for line in describe_node_differences(file, deployment.manifest, tables.nodes):
         context.out.show(Note(line))
+    # A limit that was changed by hand is not reported while the file has the one that the cluster began with.
+    limits = (deployment.manifest.task_history_limit, *(one.task_history_limit for one in tables.clusters))
+    if file.task_history_limit not in limits:
+        update = f"swarmtui docker swarm update --task-history-limit {file.task_history_limit}"
+        context.out.show(Note(f"the file's task_history_limit differs from the cluster's; run: {update}"))
     settings = describe_setting_differences(file, deployment.manifest)
     for line in settings:
         context.out.show(Failure(line))

@@ -215,6 +215,16 @@ async def test_a_different_node_count_is_only_a_note(run_command, empty, tmp_pat
     ]
 
 
+async def test_a_different_history_limit_is_a_note_until_it_is_applied(run_command, empty, tmp_path, autojump_clock):
+    write(tmp_path)
+    await run_command("up -d")
+    write(tmp_path, FILE.replace("workers = 1", "workers = 1\ntask_history_limit = 10"))
+    assert texts(await run_command("up -d"))[0].endswith("run: swarmtui docker swarm update --task-history-limit 10")
+    (settings,) = (await empty.cluster.records("cluster")).records
+    empty.cluster.write(Update(attrs.evolve(settings, task_history_limit=10), version=settings.version))
+    assert not any("differs" in text for text in texts(await run_command("up -d")))
+
+
 async def test_up_works_without_a_writable_home_and_warns(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
     empty.unregistered = "it is not found by name"
