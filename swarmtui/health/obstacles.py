@@ -46,7 +46,9 @@ def diagnose_unmet(service: Service, lookup: RecordLookup, nodes: Sequence[Node]
     """Return the trouble of a service that others are waiting for. If it is stopped, they wait for it to complete."""
     name = service.name
     if service.stopped:
-        return Trouble(name, Kind.FAILED, f"{name} is stopped and has not completed", f"run it with: swarmtui start {name}")
+        return Trouble(
+            name, Kind.FAILED, f"{name} is stopped and has not completed", f"run it with: swarmtui start {name}"
+        )
     own = list(lookup.tasks(service.id))
     return diagnose_service(service, own, compute_convergence(service, own, nodes), lookup.wall)
 

@@ -78,7 +78,9 @@ class Change:
         """The store operation for this change. It resumes a paused update, unless only the replica count changes."""
         before = self.before
         if before is None:
-            return Create(Service(id=new_id(), spec=self.wanted, file_spec=self.file, skipped_dependencies=self.skipped))
+            return Create(
+                Service(id=new_id(), spec=self.wanted, file_spec=self.file, skipped_dependencies=self.skipped)
+            )
         service = attrs.evolve(before, file_spec=self.file, skipped_dependencies=self.skipped)
         if before.run_state is RunState.LEFT_OUT:
             service = attrs.evolve(service, run_state=RunState.RUNNING)
@@ -392,7 +394,14 @@ async def apply_services(
         kept = set() if rerun else _completed_services(tables)
         ended = {name: tasks for name, tasks in ended_service_tasks(tables).items() if name not in kept}
         changes = plan_changes(
-            wanted, tables.services, others=others, ended=ended, reset=reset, stack=stack, renewal=renewal, no_deps=no_deps
+            wanted,
+            tables.services,
+            others=others,
+            ended=ended,
+            reset=reset,
+            stack=stack,
+            renewal=renewal,
+            no_deps=no_deps,
         )
         if changes == refused_for:
             break  # the cluster has not changed, so a retry would be rejected too

@@ -19,14 +19,16 @@ from swarmtui.util.errors import ExpectedError
 
 
 def in_dependency_order(words: Sequence[str], action: str, view: Names) -> list[str]:
-    """Reorder the words that name services, so that dependencies start first and stop last. The others stay in place."""
+    """Reorder the services in `words` so that dependencies start first and stop last. Others keep their place."""
     named = {}
     for word in words:
         with suppress(Refused):  # reported when its turn comes
             if isinstance(target := resolve(word, view), ServiceTarget):
                 named[word] = target.service
     groups = starting_order(named.values(), view.services)
-    rank = {service.id: -number if action == "stop" else number for number, group in enumerate(groups) for service in group}
+    rank = {
+        service.id: -number if action == "stop" else number for number, group in enumerate(groups) for service in group
+    }
     ordered = iter(sorted((word for word in words if word in named), key=lambda word: rank[named[word].id]))
     return [next(ordered) if word in named else word for word in words]
 

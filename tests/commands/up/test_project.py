@@ -118,7 +118,9 @@ async def test_an_unknown_profile_causes_a_note(run_command, empty, tmp_path, pr
     ]
 
 
-async def test_no_deps_keeps_the_dependencies_but_neither_starts_nor_awaits_them(run_command, empty, tmp_path, autojump_clock):
+async def test_no_deps_keeps_the_dependencies_but_neither_starts_nor_awaits_them(
+    run_command, empty, tmp_path, autojump_clock
+):
     (tmp_path / "compose.yaml").write_text(COMPOSE)
     await run_command("up -d --no-deps web")
     (web,) = empty.created[0].services.values()
