@@ -102,7 +102,8 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
         context.out.show(Line(target.name))
 
     if words:
-        ordered = words if view is None else in_dependency_order(words, action, view)
+        has_order = action in ("stop", *_START_ACTIONS)
+        ordered = in_dependency_order(words, action, view) if view is not None and has_order else words
         await for_each(context, ordered, apply_to_target, before_raising=restarts.wait)
     else:
         await for_all_services(context, action, apply_to_target, before_raising=restarts.wait)
