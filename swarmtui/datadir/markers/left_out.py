@@ -3,7 +3,8 @@
 A service must not start if `up` did not select it, or if it was deleted from the project's files. `up` cannot read a
 stopped cluster's state, so it writes down which services the files define. The host compares that list with the store
 and stops the unwanted services before any task starts. It also holds each service that `up` may have to update, so
-that an old version never starts on data that a newer one has opened meanwhile.
+that an old version never starts on data that a newer one has opened meanwhile, and each service whose migration `up`
+will run again.
 
 The nodes register only once the host has done so. Otherwise, after a shutdown that the log does not record, they would
 report their tasks as lost, and the leader would replace those at once.
@@ -21,6 +22,7 @@ from swarmtui.objects.file_labels import FILE_LABEL, is_from_project
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
+from swarmtui.objects.states import DependencyCondition
 from swarmtui.objects.updates import apply_stop, with_hold
 from swarmtui.storage.files import replace_file
 
@@ -54,8 +56,13 @@ def transactions_to_hold(directory: Path, services: Collection[Service]) -> list
         return []
     unwanted = {one.id for one in _unwanted_services(directory, services)}
     starting = (one for one in services if one.run_state is RunState.RUNNING and one.id not in unwanted)
-    outdated = (one for one in starting if is_from_project(one) and _may_be_outdated(one, digests))
-    return [Transaction((Update(with_hold(one), version=one.version),)) for one in outdated]
+    from_file = filter(is_from_project, starting)
+    held = (one for one in from_file if _may_be_outdated(one, digests) or _awaits_completion(one))
+    return [Transaction((Update(with_hold(one), version=one.version),)) for one in held]
+
+
+def _awaits_completion(service: Service) -> bool:
+    return any(one.condition is DependencyCondition.COMPLETED for one in service.spec.depends_on)
 
 
 def _may_be_outdated(service: Service, digests: Collection[str]) -> bool:
