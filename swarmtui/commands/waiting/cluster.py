@@ -52,10 +52,10 @@ from swarmtui.health.troubles import (
     port_troubles,
     worst_first,
 )
-from swarmtui.objects.crashing import crash_loop, list_exits
+from swarmtui.objects.crashing import TaskExit, crash_loop, list_exits, unrequested_exit
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
-from swarmtui.objects.jobs import job_status_of
+from swarmtui.objects.jobs import is_of_current_run, job_status_of
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
@@ -91,6 +91,14 @@ class _ServiceState(Struct, frozen=True):
         if self.must_complete and not (self.convergence.is_over and not self.convergence.running):
             return not self.convergence.stuck
         return not self.convergence.is_settled and self.convergence.running < self.convergence.wanted
+
+    @property
+    def exits(self) -> list[TaskExit]:
+        """The unrequested exits. Those of a job's failed run count only if other services are waiting for it."""
+        if self.service.is_job and self.must_complete and self.convergence.failures:
+            own = (task for task in self.tasks if is_of_current_run(task, self.service))
+            return [end for end in map(unrequested_exit, own) if end is not None]
+        return list_exits(self.service, self.tasks)
 
     def __str__(self) -> str:
         why = self.waits_for or explain_delay(self.service, self.tasks, self.convergence)
@@ -241,9 +249,7 @@ class HealthWait:
     ) -> tuple[Trouble, ...]:
         now = self._context.wall()
         found = [diagnose_service(one.service, one.tasks, one.convergence, now) for one in states]
-        self._exits = {
-            one.service.name: {end.task_id: end.at for end in list_exits(one.service, one.tasks)} for one in states
-        }
+        self._exits = {one.service.name: {end.task_id: end.at for end in one.exits} for one in states}
         if self._earlier_exits is None:
             self._earlier_exits = {
                 name: {task_id: at for task_id, at in ends.items() if at < self._began}

@@ -13,8 +13,9 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, ProjectProgress
 from swarmtui.objects.dependencies import make_lookup, unmet_dependencies
 from swarmtui.objects.health import UNHEALTHY
+from swarmtui.objects.jobs import job_spec_digest
 from swarmtui.objects.operations import Advance, Create, Remove, Update
-from swarmtui.objects.records import Node, Service, Task, TaskStatus
+from swarmtui.objects.records import JobStatus, Node, Service, Task, TaskStatus
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import apply_stop
 from tests.commands.fake_answers import NOW
@@ -82,12 +83,16 @@ class Tasks:
 
     def _advance(self, cluster, service: Service) -> None:
         store = cluster.store
+        if service.is_job and service.job_status is None:
+            first_run = JobStatus(iteration=1, work=job_spec_digest(service.spec))
+            cluster.write(Update(attrs.evolve(service, job_status=first_run), version=service.version))
         if not store.tasks(service_id=service.id):
             new = Task(
                 id=f"task{store.index}".ljust(25, "x"),
                 service_id=service.id,
                 service_name=service.name,
                 slot=1,
+                job_iteration=int(service.is_job),
                 node_id=cluster.manifest.nodes[0].id,
                 spec=service.spec.task_template,
                 desired_state=TaskState.READY,
@@ -270,3 +275,11 @@ async def test_up_fails_if_the_migration_is_stopped(run_command, machine, tasks,
     (app,) = machine.cluster.store.tasks()
     assert app.desired_state is TaskState.READY
     assert (await timed(run_command, "up -d --no-deps app"))[0] == 0
+
+
+async def test_up_fails_at_once_if_a_job_that_must_complete_fails(run_command, tasks, autojump_clock, tmp_path):
+    job = MIGRATION + 'deploy.mode = "replicated-job"\n'
+    (tmp_path / "cluster.toml").write_text(job + APP + AFTER_MIGRATION)
+    tasks.plans = {"migrate": Plan(exits_after_s=1, exit_code=2)}
+    code, _, shown = await timed(run_command, "up -d")
+    assert (code, "non-zero exit (2)" in shown, states(run_command, "migrate")[-1]) == (1, True, "failed")
