@@ -19,7 +19,7 @@ import attrs
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
-from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext
+from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext, copy_additional_context
 from swarmtui.commands.machine.docker_command import (
     docker_argv_for_shell,
     docker_output,
@@ -34,7 +34,7 @@ from swarmtui.objects.image_pins import BUILT_LABEL
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
-from swarmtui.project.compose.build_flags import BUILDX_EXTRAS
+from swarmtui.project.compose.build_flags import BUILDX_EXTRAS, CONTEXT_FLAG, BuildFlag
 
 BUILDKIT_VARIABLE = "DOCKER_BUILDKIT"
 # Turn off provenance records: with the containerd image store, they give every build a different image ID.
@@ -110,11 +110,16 @@ def _require_dockerfiles(builds: Mapping[str, Build], directory: Path) -> None:
 async def build_image(context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = ()) -> None:
     shell = {**STABLE_IMAGE_ID, **build.variables, **context.place.environment}
     stdin: IO[bytes] | bytes = b""
-    file_flags = await _supported_flags(context, name, build, directory, shell)
-    build, shell = _with_args_in_environment(build, shell, (*file_flags, *flags))
+    supported = await _supported_flags(context, name, build, shell)
+    words = (*(flag.as_argument(str(directory)) for flag in supported), *flags)
+    build, shell = _with_args_in_environment(build, shell, words)
     with ExitStack() as stack:
         try:
             scratch = Path(stack.enter_context(scratch_directory(directory, "build")))
+            file_flags = [
+                _without_cluster_directory(flag, directory, scratch / f"context-{number}").as_argument(str(directory))
+                for number, flag in enumerate(supported)
+            ]
             if build.dockerfile_inline:
                 build = _with_dockerfile(build, scratch / "inline" / DOCKERFILES[0])
             files = BuildContext.of(build, directory)
@@ -146,16 +151,25 @@ def _with_args_in_environment(
     return attrs.evolve(build, args={**build.args, **dict.fromkeys(by_name)}), {**shell, **by_name}
 
 
-async def _supported_flags(
-    context: Context, name: str, build: Build, directory: Path, shell: Mapping[str, str]
-) -> list[str]:
+async def _supported_flags(context: Context, name: str, build: Build, shell: Mapping[str, str]) -> list[BuildFlag]:
     """Return the build's flags, without the optional ones that the installed builder would reject."""
     dropped = {flag.name for flag in build.flags} & BUILDX_EXTRAS
     if dropped and await _has_buildkit(shell):
         dropped = set()
     if dropped:
         context.out.show(Note(f"{name}: building without {', '.join(sorted(dropped))}: docker buildx is not available"))
-    return [flag.as_argument(str(directory)) for flag in build.flags if flag.name not in dropped]
+    return [flag for flag in build.flags if flag.name not in dropped]
+
+
+def _without_cluster_directory(flag: BuildFlag, project: Path, copy: Path) -> BuildFlag:
+    """If the flag names an additional context that contains `.swarmtui/`, return one that names a filtered `copy`."""
+    if flag.name != CONTEXT_FLAG or not flag.path:
+        return flag
+    top = Path(os.path.realpath(flag.path_in(str(project))))
+    if not _contains_cluster_directory(top, project):
+        return flag
+    copy_additional_context(top, copy)
+    return BuildFlag(flag.name, flag.value, str(copy))
 
 
 def _with_dockerfile(build: Build, file: Path) -> Build:

@@ -1,13 +1,15 @@
 """Keeps `.swarmtui/` out of the build context, so that `COPY .` cannot put keys and secrets into an image.
 
 The user's files are not changed. BuildKit gets a copy of the Dockerfile, with an extended ignore file beside it. Other
-builders read only the context's own ignore file, so they get the context as a filtered archive.
+builders read only the context's own ignore file, so they get the context as a filtered archive. An additional context
+must be a directory, and only its own ignore file applies to it, so the builder gets a filtered copy.
 """
 
 from __future__ import annotations
 
 import os
 import shutil
+import stat
 import tarfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -79,6 +81,51 @@ class BuildContext:
                 yield name
             if entry.is_dir(follow_symlinks=False) and ignore.should_enter(name):
                 yield from self._walk(f"{name}/", ignore)
+
+
+def copy_additional_context(top: Path, copy: Path) -> None:
+    """Copy a directory without `.swarmtui/`. Raises OSError and ValueError.
+
+    Ignored directories are left out to save time. The builder applies the rest of the ignore file, which is copied too.
+    """
+    ignore = DockerIgnore(_read_lines(top / IGNORE_FILE))
+    _copy_tree(top, copy, "", ignore)
+    if (top / IGNORE_FILE).is_symlink() and (top / IGNORE_FILE).exists():  # the link may lead out of the copy
+        (copy / IGNORE_FILE).unlink()
+        shutil.copyfile(top / IGNORE_FILE, copy / IGNORE_FILE)
+
+
+def _copy_tree(source: Path, copy: Path, prefix: str, ignore: DockerIgnore) -> None:
+    """Copy a directory. What is unreadable becomes an unreadable empty entry, so only a build that needs it fails."""
+    try:
+        entries = [entry for entry in os.scandir(source) if entry.name != DIRECTORY_NAME]
+    except PermissionError:
+        copy.mkdir(mode=0)
+        return
+    copy.mkdir()
+    for entry in entries:
+        name = prefix + entry.name
+        if entry.is_symlink():
+            (copy / entry.name).symlink_to(os.readlink(entry))
+        elif entry.is_file():
+            _link_or_copy(Path(entry), copy / entry.name)
+        elif entry.is_dir() and not ignore.ignores_all_below(name):
+            _copy_tree(Path(entry), copy / entry.name, f"{name}/", ignore)
+    shutil.copystat(source, copy)
+    # Keep it writable: to empty a read-only directory, the cleanup would change the modes of the linked files.
+    copy.chmod(stat.S_IMODE(source.stat().st_mode) | stat.S_IRWXU)
+
+
+def _link_or_copy(source: Path, copy: Path) -> None:
+    try:
+        os.link(source, copy)
+    except FileNotFoundError:  # deleted since it was listed
+        return
+    except OSError:  # on another file system, or owned by another user
+        if os.access(source, os.R_OK):
+            shutil.copy2(source, copy)
+        else:
+            copy.touch(mode=0)
 
 
 def _with_root_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:

@@ -53,6 +53,7 @@ BUILD_FLAGS: Mapping[str, tuple[Callable[[Any], list[str]], str]] = {
         "--ulimit",
     ),
 }
+CONTEXT_FLAG = "--build-context"
 BUILDX_EXTRAS = {"--allow", "--cache-to", "--no-cache-filter", "--provenance", "--sbom"}
 
 
@@ -64,8 +65,10 @@ class BuildFlag(Struct, frozen=True):
     path: str = ""
 
     def as_argument(self, directory: str) -> str:
-        path = self.path and posixpath.join(directory, posixpath.expanduser(self.path))
-        return f"{self.name}={self.value}{path}"
+        return f"{self.name}={self.value}{self.path_in(directory)}"
+
+    def path_in(self, directory: str) -> str:
+        return self.path and posixpath.join(directory, posixpath.expanduser(self.path))
 
 
 class References(Struct):
@@ -144,8 +147,8 @@ def _context_flags(item: Located, references: References) -> Iterator[BuildFlag]
             image = references.find("service", service).get("image")
             references.services.append(service)
             tag = image.value if image else references.default_image(service)
-            yield BuildFlag("--build-context", f"{name}=docker-image://{tag}")
+            yield BuildFlag(CONTEXT_FLAG, f"{name}=docker-image://{tag}")
         elif is_url(place):
-            yield BuildFlag("--build-context", f"{name}={place}")
+            yield BuildFlag(CONTEXT_FLAG, f"{name}={place}")
         else:
-            yield BuildFlag("--build-context", f"{name}=", _project_path(place, entry))
+            yield BuildFlag(CONTEXT_FLAG, f"{name}=", _project_path(place, entry))

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.commands.images.build_context import BuildContext
+from swarmtui.commands.images.build_context import BuildContext, copy_additional_context
 from swarmtui.commands.machine.docker_command import docker_argv_for_shell
 from swarmtui.project.compose.build import Build
 
@@ -39,6 +39,21 @@ def test_the_archive_excludes_cluster_keys_and_ignored_files(tmp_path: Path, ign
     with tarfile.open(tmp_path / "archive") as tar:
         packed = {entry.name for entry in tar if entry.isfile()}
     assert packed == (FILES - set(IGNORED[ignored].split())) | {"Dockerfile", ".dockerignore"}
+
+
+@pytest.mark.parametrize(
+    ("ignored", "left_out"),
+    [("", ""), ("src/deep", "src/deep/c.py"), ("src\n!src/a.log", "src/deep/c.py"), ("src\n!**/*.p*", "")],
+)
+def test_a_copied_context_has_all_that_a_builder_may_take(tmp_path: Path, ignored: str, left_out: str) -> None:
+    top, copy = make_files(tmp_path / "top", ignored, ".swarmtui/admin.pem", "src/.swarmtui/a.pem"), tmp_path / "copy"
+    (top / "b.py").chmod(0o750)
+    (top / "keys").symlink_to(".swarmtui")
+    copy_additional_context(top, copy)
+    copied = {str(path.relative_to(copy)) for path in copy.rglob("*") if path.is_file()}
+    assert copied == (FILES - {left_out}) | {"Dockerfile", ".dockerignore"}
+    assert (copy / "b.py").stat().st_mode == (top / "b.py").stat().st_mode
+    assert (copy / "keys").readlink() == Path(".swarmtui")
 
 
 @pytest.mark.parametrize("name", [".dockerignore", "Dockerfile.dockerignore"])

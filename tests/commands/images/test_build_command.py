@@ -8,9 +8,11 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
+import pytest
+
 from swarmtui.commands.images.build import build_image
 from swarmtui.project.compose.build import Build
-from swarmtui.project.compose.build_flags import BuildFlag
+from swarmtui.project.compose.build_flags import CONTEXT_FLAG, BuildFlag
 
 
 async def build_with(script: str, project: Path, **fields: Any) -> None:
@@ -46,3 +48,25 @@ async def test_the_scratch_directory_stays_out_of_the_archive(tmp_path: Path) ->
     await build_with(f'[ "$1" = build ] && cat > {tmp_path}/archive', tmp_path)
     with tarfile.open(tmp_path / "archive") as archive:
         assert sorted(archive.getnames()) == [".dockerfile.outside", ".dockerignore", "docker"]
+
+
+@pytest.mark.parametrize(("place", "prefix"), [(".", "."), ("..", "./app"), ("../link", ".")])
+async def test_an_additional_context_lacks_the_clusters_directory(tmp_path: Path, place: str, prefix: str) -> None:
+    project = tmp_path / "top" / "app"
+    (project / "lib").mkdir(parents=True)
+    (project / "lib" / "a.py").touch()
+    (project.parent / "link").symlink_to("app")
+    script = (
+        f'for word; do case $word in --build-context=*) cd "${{word#*=*=}}" && find . > {tmp_path}/seen; esac; done'
+    )
+    await build_with(script, project, flags=(BuildFlag(CONTEXT_FLAG, "root=", place),))
+    seen = (tmp_path / "seen").read_text()
+    assert f"{prefix}/lib/a.py" in seen.split()
+    assert ".swarmtui" not in seen
+
+
+async def test_other_additional_contexts_are_not_copied(tmp_path: Path) -> None:
+    (tmp_path / "lib").mkdir()
+    flags = BuildFlag(CONTEXT_FLAG, "lib=", "lib"), BuildFlag(CONTEXT_FLAG, "db=docker-image://db")
+    await build_with(f'echo "$*" > {tmp_path}/call', tmp_path, flags=flags)
+    assert f"--build-context=lib={tmp_path}/lib --build-context=db=docker-image://db" in (tmp_path / "call").read_text()
