@@ -121,3 +121,24 @@ def test_a_file_that_cannot_be_synced_does_not_keep_the_next_container_from_star
             watch.terminate()
     project.run("service", "update", "--force", "web")
     assert project.run("exec", "web", "cat", "/taken").stdout == "text"
+
+
+def test_a_sync_deletes_nothing_in_a_directory_of_the_host(project: RealCluster) -> None:
+    for name in ("src/uploads/.keep", "src/media/.keep", "src/old", "uploads/photo", "media/photo"):
+        (project.directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (project.directory / name).touch()
+    rule = {"path": "src", "action": "sync", "target": "/app", "initial_sync": True}
+    web = box(develop={"watch": [rule]}, volumes=["uploads:/app/uploads"], volumes_from=["data"])
+    bound = {"driver_opts": {"type": "none", "o": "bind", "device": "./uploads"}}
+    compose(project, {"web": web, "data": box(volumes=["./media:/app/media"])}, volumes={"uploads": bound})
+    project.run("up", "-d")
+    with start_command(project, "watch") as watch:
+        try:
+            wait_for("the first copy", lambda: "old" in project.run("exec", "web", "ls", "/app").stdout)
+            for name in ("uploads", "media"):
+                shutil.rmtree(project.directory / "src" / name)
+            (project.directory / "src" / "old").unlink()
+            wait_for("the deletion", lambda: "old" not in project.run("exec", "web", "ls", "/app").stdout)
+        finally:
+            watch.terminate()
+    assert [os.listdir(project.directory / name) for name in ("uploads", "media")] == [["photo"], ["photo"]]

@@ -40,7 +40,7 @@ from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output, Signals
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.engine.signal_numbers import signal_number
-from swarmtui.engine.synced_archive import files_outside_binds, pack_tar
+from swarmtui.engine.synced_archive import files_to_sync, pack_tar, read_mount_points
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.util.threads import run_in_thread
@@ -241,7 +241,7 @@ class ContainerWorkload:
     async def _copy_synced_files(self) -> None:
         task = self._plan.task
         listed = load_sync_list(self._env.state_directory, task.service_name, self._plan.image_id)
-        if places := files_outside_binds(listed, task.spec.container_spec.mounts):
+        if places := listed and files_to_sync(listed, await read_mount_points(self._engine, self._id)):
             try:
                 with tempfile.TemporaryFile(dir=self._plan.directory) as archive:
                     await run_in_thread(pack_tar, places, archive)

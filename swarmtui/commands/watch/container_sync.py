@@ -16,14 +16,16 @@ import attrs
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine, exec_variables, image_id, run_docker
 from swarmtui.commands.query.targets import find_service, node_names
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.datadir.markers.synced_files import SyncedFiles, load_sync_list, save_sync_list
-from swarmtui.engine.synced_archive import files_outside_binds, pack_tar
+from swarmtui.engine.synced_archive import files_to_sync, pack_tar, read_mount_points
 from swarmtui.objects.states import TaskState
 from swarmtui.project.compose.watch import WatchRule
-from swarmtui.wire.task_calls import EnterTask
+from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 
 
 def container_paths(files: Iterable[Path], rule: WatchRule, base: Path) -> SyncedFiles:
@@ -67,9 +69,7 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
             continue  # the task has just ended
         docker = docker_argv_for_engine(found.engine, context.place.environment)
         try:
-            gone = await _copy_files(
-                context, docker, found.container, files_outside_binds(files, task.spec.container_spec.mounts)
-            )
+            gone = await _copy_files(context, docker, found.container, await _files_for_container(found, files))
         except CommandFailed:
             # Restore the old list of synced files, or the same copy would fail whenever a container starts.
             if await _is_running(context, docker, found.container):
@@ -80,6 +80,14 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
         if rule.command:
             await _run_rule_command(context, docker, found.container, rule)
     return len(tasks)
+
+
+async def _files_for_container(task: TaskSurroundings, files: SyncedFiles) -> SyncedFiles:
+    try:
+        async with connect_to_engine(task.engine) as engine:
+            return files_to_sync(files, await read_mount_points(engine, task.container))
+    except NotReached as error:
+        raise CommandFailed(str(error)) from None
 
 
 async def _copy_files(context: Context, docker: tuple[str, ...], container: str, files: SyncedFiles) -> list[str]:

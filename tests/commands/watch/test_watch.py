@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import tarfile
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 import trio
@@ -18,10 +19,8 @@ from swarmtui.commands.watch.container_sync import container_paths
 from swarmtui.commands.watch.gitignore import GitIgnore
 from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.datadir.markers.synced_files import load_sync_list, save_sync_list
-from swarmtui.engine.synced_archive import files_outside_binds, pack_tar
+from swarmtui.engine.synced_archive import files_to_sync, pack_tar, read_mount_points
 from swarmtui.objects.records import Service
-from swarmtui.objects.specs import Mount
-from swarmtui.objects.states import MountType
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule, watch_rules
@@ -193,11 +192,18 @@ def test_a_single_file_keeps_its_name_only_in_a_directory_target(tmp_path: Path,
     assert list(container_paths([tmp_path / "a.conf"], WatchRule("a.conf", target=target), tmp_path)) == [place]
 
 
-def test_nothing_is_synced_into_a_bind_or_over_one(tmp_path) -> None:
-    files = [tmp_path / "src" / name for name in ("app.py", "static", "static/own/a.css")]
-    mounts = [Mount(MountType.BIND, "./own", "/app/static/own")]
+@pytest.mark.parametrize(
+    ("kind", "options", "is_bind"),
+    [("bind", None, True), ("volume", {"o": "bind", "device": "/own"}, True), ("volume", None, False)],
+)
+async def test_nothing_is_synced_into_a_bind_or_over_any_mount(tmp_path, kind, options, is_bind) -> None:
+    files = [tmp_path / "src" / name for name in ("app.py", "static", "static/own", "static/own/a.css")]
+    engine = AsyncMock()
+    engine.inspect.return_value = {"Mounts": [{"Type": kind, "Name": "own", "Destination": "/app/static/own"}]}
+    engine.volume.return_value = {"Driver": "local", "Options": options}
     places = container_paths(files, WatchRule("./src", target="/app"), tmp_path)
-    assert files_outside_binds(places, mounts) == {"/app/app.py": str(files[0])}
+    inside = {} if is_bind else {"/app/static/own/a.css": str(files[-1])}
+    assert files_to_sync(places, await read_mount_points(engine, "web")) == {"/app/app.py": str(files[0]), **inside}
 
 
 async def test_a_single_file_is_still_watched_after_an_editor_has_replaced_it(tmp_path, monkeypatch):
