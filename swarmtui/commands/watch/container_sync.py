@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import subprocess
 import tempfile
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from pathlib import Path, PurePosixPath
 from typing import IO
 
@@ -27,6 +27,9 @@ from swarmtui.objects.states import TaskState
 from swarmtui.project.compose.watch import WatchRule
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 
+ARGUMENT_BYTES_MAX = 100_000  # per `rm`; Linux accepts at least 128 KiB for a command line and its environment
+ARGUMENT_OVERHEAD_BYTES = 9  # a pointer and a final NUL
+
 
 def container_paths(files: Iterable[Path], rule: WatchRule, base: Path) -> SyncedFiles:
     """Map container paths to local paths. As with COPY, a single file keeps its name if the target ends in a slash."""
@@ -40,6 +43,21 @@ def container_paths(files: Iterable[Path], rule: WatchRule, base: Path) -> Synce
 
 def existing_files(files: SyncedFiles) -> SyncedFiles:
     return {place: path for place, path in files.items() if os.path.lexists(path)}
+
+
+def split_arguments(words: Iterable[str]) -> Iterator[list[str]]:
+    """Yield the words in groups that each fit on a command line."""
+    group: list[str] = []
+    room = ARGUMENT_BYTES_MAX
+    for word in words:
+        size = len(os.fsencode(word)) + ARGUMENT_OVERHEAD_BYTES
+        if group and size > room:
+            yield group
+            group, room = [], ARGUMENT_BYTES_MAX
+        group.append(word)
+        room -= size
+    if group:
+        yield group
 
 
 async def record_synced_files(context: Context, name: str, files: SyncedFiles, *, replace: bool = False) -> SyncedFiles:
@@ -75,8 +93,8 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
             if await _is_running(context, docker, found.container):
                 await record_synced_files(context, name, before, replace=True)
             raise
-        if gone:  # delete after copying, so that the copy happens even if the image has no `rm`
-            await _run_command(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *gone))
+        for some in split_arguments(gone):  # after copying, so that the copy happens even if the image has no `rm`
+            await _run_command(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *some))
         if rule.command:
             await _run_rule_command(context, docker, found.container, rule)
     return len(tasks)

@@ -15,7 +15,7 @@ from swarmtui.commands.framework.output import Line
 from swarmtui.commands.watch import actions as watching
 from swarmtui.commands.watch import file_changes
 from swarmtui.commands.watch.actions import LoopDetector
-from swarmtui.commands.watch.container_sync import container_paths
+from swarmtui.commands.watch.container_sync import ARGUMENT_BYTES_MAX, container_paths, split_arguments
 from swarmtui.commands.watch.gitignore import GitIgnore
 from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.datadir.markers.synced_files import load_sync_list, save_sync_list
@@ -250,3 +250,11 @@ def test_pack_skips_directories_and_files_behind_links(tmp_path):
     assert pack_tar({f"/{name}": str(tmp_path / name) for name in names}, archive) == []
     with tarfile.open(fileobj=archive) as tar:
         assert tar.getnames() == ["link", "new/file"]
+
+
+def test_many_deletions_are_split_into_command_lines_that_fit():
+    places = [f"/app/{'ü' * 50}/{number}" for number in range(20_000)]
+    groups = list(split_arguments(places))
+    assert [place for group in groups for place in group] == places
+    assert all(len(" ".join(group).encode()) <= ARGUMENT_BYTES_MAX for group in groups)
+    assert list(split_arguments([])) == []
