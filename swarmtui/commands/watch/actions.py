@@ -22,11 +22,12 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.watch.container_sync import container_paths, existing_files, record_synced_files, sync_containers
 from swarmtui.commands.watch.file_changes import follow_changes
 from swarmtui.commands.watch.watched_directories import DirectoryFilter
-from swarmtui.commands.watch.watched_files import WatchedFiles
+from swarmtui.commands.watch.watched_files import KnownFiles, WatchedFiles
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule, watch_rules
 from swarmtui.util.errors import ExpectedError
+from swarmtui.util.threads import run_in_thread
 
 NAMES_SHOWN_MAX = 3
 LOOP_MIN = 5  # this many quick restarts suggest that the service writes the file itself
@@ -62,9 +63,15 @@ async def watch_files(
         Note(f"watching {', '.join(sorted(name for name, own in rules.items() if own))}; press Ctrl-C to stop")
     )
     loops = LoopDetector()
+    known = {(name, rule): KnownFiles() for name, own in rules.items() for rule in own}
 
-    def changed_files_for_rule(name: str, rule: WatchRule, changed: Iterable[Path]) -> list[Path]:
-        return list(WatchedFiles(rule, base, file.builds.get(name)).matching_files(changed))
+    def matching_files(name: str, rule: WatchRule, paths: Iterable[Path]) -> list[Path]:
+        return list(WatchedFiles(rule, base, file.builds.get(name)).matching_files(paths))
+
+    def changed_files_for_rule(name: str, rule: WatchRule, changed: Sequence[Path]) -> list[Path]:
+        files = matching_files(name, rule, [*changed, *known[name, rule].take_missing(changed)])
+        known[name, rule].add(files)
+        return files
 
     async def on_changes(changed: list[Path]) -> None:
         for name, own in rules.items():
@@ -79,12 +86,15 @@ async def watch_files(
                 for path in loops.record_restart(name, files, trio.current_time()):
                     context.out.show(Note(_loop_warning(name, _describe_files([path], base))))
 
-    async def initial_sync_all() -> None:
-        for name in sorted(containers & rules.keys()):
-            for rule in (rule for rule in rules[name] if rule.initial_sync):
-                await _sync_files(context, name, changed_files_for_rule(name, rule, [base / rule.path]), rule, base)
+    async def list_and_sync_all() -> None:
+        for (name, rule), files in known.items():
+            if rule.target and name in containers:
+                found = await run_in_thread(matching_files, name, rule, [base / rule.path])
+                files.add(found)
+                if rule.initial_sync:
+                    await _sync_files(context, name, found, rule, base)
 
-    await gather(partial(_watch_rule_paths, base, rules, file.builds, on_changes), initial_sync_all)
+    await gather(partial(_watch_rule_paths, base, rules, file.builds, on_changes), list_and_sync_all)
 
 
 async def _watch_rule_paths(

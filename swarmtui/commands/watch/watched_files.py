@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import re
+from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -92,6 +93,29 @@ class WatchedFiles:
             if pattern.negated and os.path.isdir(path) and not os.path.islink(path):
                 break
         return False
+
+
+class KnownFiles:
+    """The files that a rule has matched. When a directory is moved away or replaced, no event names its files."""
+
+    def __init__(self) -> None:
+        self._files: set[str] = set()
+
+    def add(self, files: Iterable[Path]) -> None:
+        self._files.update(str(file) for file in files if os.path.lexists(file))
+
+    def take_missing(self, changed: Sequence[Path]) -> set[Path]:
+        """Forget and return the files below `changed` that no longer exist, with their missing directories."""
+        self._files.difference_update(str(path) for path in changed if not os.path.lexists(path))
+        files, missing = sorted(self._files), set[Path]()
+        for top in changed:
+            # "0" is the character after "/", so these are the paths that start with the directory and a slash.
+            for path in map(Path, files[bisect_left(files, f"{top}/") : bisect_left(files, f"{top}0")]):
+                while path != top and path not in missing and not os.path.lexists(path):
+                    missing.add(path)
+                    path = path.parent
+        self._files.difference_update(map(str, missing))
+        return missing
 
 
 def _parse_rule_patterns(lines: Iterable[str]) -> tuple[Pattern, ...]:

@@ -258,3 +258,40 @@ def test_many_deletions_are_split_into_command_lines_that_fit():
     assert [place for group in groups for place in group] == places
     assert all(len(" ".join(group).encode()) <= ARGUMENT_BYTES_MAX for group in groups)
     assert list(split_arguments([])) == []
+
+
+@pytest.mark.parametrize(
+    ("include", "is_replaced", "expected"),
+    [
+        ("[]", True, "gen/new.py gen/old.py gen/same.py gen/sub gen/sub/a.py"),
+        ("['*.py']", False, "gen/old.py gen/same.py gen/sub/a.py"),
+    ],
+)
+async def test_the_files_of_a_moved_directory_are_synced_as_deleted(
+    run_command, tmp_path, monkeypatch, include, is_replaced, expected
+):
+    rule = f"{{path: src, action: sync, target: /app, initial_sync: true, ignore: '*.log', include: {include}}}"
+    (tmp_path / "compose.yaml").write_text(f"services: {{web: {{image: box, develop: {{watch: [{rule}]}}}}}}")
+    source, synced, has_synced = tmp_path / "src", [], trio.Event()
+    (source / "gen" / "sub").mkdir(parents=True)
+    for name in ("gen/old.py", "gen/same.py", "gen/a.log", "gen/sub/a.py", "gen.py"):
+        (source / name).touch()
+
+    async def sync_containers(context, name, files, rule) -> int:
+        synced.append(sorted(files))
+        has_synced.set()
+        return 1
+
+    async def follow_changes(paths, on_changes, _) -> None:
+        await has_synced.wait()
+        (source / "gen").rename(tmp_path / "moved")
+        if is_replaced:
+            (source / "gen").mkdir()
+            (source / "gen" / "same.py").touch()
+            (source / "gen" / "new.py").touch()
+        await on_changes([source / "gen"])
+
+    monkeypatch.setattr(watching, "sync_containers", sync_containers)
+    monkeypatch.setattr(watching, "follow_changes", follow_changes)
+    await run_command("watch")
+    assert synced[1:] == [[f"/app/{name}" for name in expected.split()]]
