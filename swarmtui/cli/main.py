@@ -15,11 +15,18 @@ from collections.abc import Callable, Sequence
 
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED, USAGE
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
-from swarmtui.interpreter.streams import open_missing_streams, redirect_to_null, tolerate_encoding_errors
+from swarmtui.interpreter.streams import (
+    open_missing_streams,
+    redirect_to_null,
+    reopen_outputs,
+    tolerate_encoding_errors,
+)
 
 
 def main(argv: Sequence[str] | None = None) -> int:
     open_missing_streams()
+    if (sys.stdout, sys.stderr) == (sys.__stdout__, sys.__stderr__):  # unless a caller in Python has replaced them
+        reopen_outputs(sys.stdout.encoding, sys.stdout.errors or "strict")
     try:
         parsed = parse(sys.argv[1:] if argv is None else argv)
     except UsageProblem as error:
@@ -32,6 +39,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def run_parsed(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
     """Run a parsed command or print its help, on the standard streams. See `run_command.run` for `when_done`."""
+    code = DONE
     try:
         code = _run(parsed, when_done) if parsed.help is None else _print_help(parsed.help)
         sys.stdout.flush()
@@ -43,8 +51,9 @@ def run_parsed(parsed: Parsed, when_done: Callable[[], None] | None = None) -> i
         from swarmtui.interpreter.terminal import OutputLost
 
         redirect_to_null(sys.stdout)
-        sys.stderr.write(f"swarmtui: {OutputLost.of(error)}\n")
-        return FAILED
+        if code == DONE:  # Otherwise the command has reported it, and the same output has now failed again.
+            sys.stderr.write(f"swarmtui: {OutputLost.of(error)}\n")
+        return code or FAILED
     except KeyboardInterrupt:
         return INTERRUPTED
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import errno
-import io
 import locale
 import os
 import resource
@@ -30,6 +29,7 @@ from swarmtui.host.forking.forks import close_files
 from swarmtui.interpreter.completion import print_completions
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.grammar import UsageProblem, parse
+from swarmtui.interpreter.streams import reopen_outputs
 from swarmtui.platforms.linux_calls import get_process_limit, peer_credentials
 
 REQUEST_TIMEOUT_S = 1.0
@@ -185,14 +185,7 @@ def _adopt_limits(connection: socket.socket) -> None:
 
 
 def _open_streams(encoding: str, errors: str) -> None:
-    """Reopen the standard streams in the way that the interpreter does at startup."""
-    sys.stdin = sys.__stdin__ = _open_stream(0, "rb", encoding, errors)  # type: ignore[misc]
-    sys.stdout = sys.__stdout__ = _open_stream(1, "wb", encoding, errors)  # type: ignore[misc]
-    sys.stderr = sys.__stderr__ = _open_stream(2, "wb", encoding, "backslashreplace")  # type: ignore[misc]
-
-
-def _open_stream(descriptor: int, mode: str, encoding: str, errors: str) -> io.TextIOWrapper:
-    at_once = bool(os.environ.get("PYTHONUNBUFFERED")) and descriptor > 0
-    by_line = not at_once and (descriptor == 2 or os.isatty(descriptor))
-    binary = open(descriptor, mode, 0 if at_once else -1, closefd=False)  # noqa: SIM115  (as long as the process)
-    return io.TextIOWrapper(binary, encoding, errors, newline="\n", line_buffering=by_line, write_through=at_once)
+    """Reopen the standard streams in the way that an ordinary process does at startup."""
+    stdin = open(0, encoding=encoding, errors=errors, newline="\n", closefd=False)  # noqa: SIM115  (as long as the process)
+    sys.stdin = sys.__stdin__ = stdin  # type: ignore[misc]
+    reopen_outputs(encoding, errors)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import io
 import os
+import select
 import sys
-from typing import IO
+from typing import IO, Any
 
 
 def open_missing_streams() -> None:
@@ -18,6 +20,30 @@ def open_missing_streams() -> None:
     sys.stdin = sys.stdin or open(0, encoding="utf-8", closefd=False)  # noqa: SIM115  (as long as the process)
     sys.stdout = sys.stdout or open(1, "w", encoding="utf-8", closefd=False)  # noqa: SIM115
     sys.stderr = sys.stderr or open(2, "w", encoding="utf-8", closefd=False)  # noqa: SIM115
+
+
+def reopen_outputs(encoding: str, errors: str) -> None:
+    """Reopen standard output and error so that a write either completes or raises.
+
+    They are buffered even with PYTHONUNBUFFERED, because Python's unbuffered streams drop the rest of a partial write.
+    """
+    sys.stdout = sys.__stdout__ = _open_output(1, encoding, errors)  # type: ignore[misc]
+    sys.stderr = sys.__stderr__ = _open_output(2, encoding, "backslashreplace")  # type: ignore[misc]
+
+
+def _open_output(descriptor: int, encoding: str, errors: str) -> io.TextIOWrapper:
+    file = (io.FileIO if os.get_blocking(descriptor) else _NonBlockingFile)(descriptor, "w", closefd=False)
+    by_line = descriptor == 2 or file.isatty()
+    return io.TextIOWrapper(io.BufferedWriter(file), encoding, errors, newline="\n", line_buffering=by_line)
+
+
+class _NonBlockingFile(io.FileIO):
+    """A stream that another program has made non-blocking. Writing still waits for a slow reader."""
+
+    def write(self, data: Any, /) -> int:
+        while (count := super().write(data)) is None:
+            select.select([], [self], [])
+        return count
 
 
 def redirect_to_null(stream: IO[str]) -> None:
