@@ -7,6 +7,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
+import trio
+
 from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
@@ -36,7 +38,7 @@ async def run_cp(context: Context, arguments: Arguments) -> None:
 async def copy_files(context: Context, arguments: Arguments, directory: Path) -> None:
     """Copy files to or from a task of the cluster in `directory`, which need not be running."""
     ends = [split_path(arguments.get_text(name)) for name in ("source", "destination")]
-    (source, source_path), (destination, _) = ends
+    (source, source_path), (destination, destination_path) = ends
     if bool(source) == bool(destination) or not all(path for _, path in ends):
         raise WrongUsage("expected one local path and one SERVICE:PATH")
     word = replica_name(source or destination, arguments)
@@ -44,13 +46,25 @@ async def copy_files(context: Context, arguments: Arguments, directory: Path) ->
     replicas = replicas if destination else replicas[:1]
     if source_path == STREAM and len(replicas) > 1:
         raise WrongUsage("standard input can be copied to only one replica; select it with --index")
-    for replica in replicas:
+    copied: set[trio.Path] = set()  # a second copy of a directory to the same path would end up inside the first
+    for replica in _one_per_working_directory(replicas):
         async with _task_surroundings(context, directory, replica) as found:
+            path = os.path.join(os.fsdecode(found.directory), destination_path)
+            if not found.container and await trio.Path(path).resolve() in copied:
+                continue
             command = _copy_command(context, arguments, found, ends)
             if await context.machine.run_program(command, context.place.environment, GRACE_S):
                 raise SomeFailed(1)
-        if not found.container:
-            break  # process replicas share one working directory
+            copied.add(await trio.Path(path).resolve())
+
+
+def _one_per_working_directory(replicas: list[Task]) -> list[Task]:
+    """Leave out the processes that certainly share an earlier one's directory, so that their nodes need not respond."""
+    first: dict[str, Task] = {}
+    for task in replicas:
+        directory = task.spec.container_spec.dir
+        first.setdefault(task.id if task.spec.is_container or "{{" in directory else directory, task)
+    return list(first.values())
 
 
 async def _stopped_tasks(context: Context, word: str) -> list[Task]:
