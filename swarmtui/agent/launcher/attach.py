@@ -4,10 +4,10 @@ Each client gets a single-use socket in a private directory; both are deleted as
 connection carries the frames of `frames`:
 
     --> type TEXT; eof; size [ROWS, COLUMNS]
-    <-- shown TEXT; exit STATUS (the exit code, or minus the signal)
+    <-- shown TEXT; missed; exit STATUS (the exit code, or minus the signal)
 
 TEXT is bytes decoded as Latin-1. A slow client briefly delays the task's output. A client that stops reading misses
-output instead.
+output instead, and is told so once. A task that does not read its input makes its clients wait.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ ATTACHMENTS_MAX = 100
 UNREAD_BYTES_MAX = 1024 * 1024  # output buffered per client; more is dropped
 AHEAD_BYTES_MAX = UNREAD_BYTES_MAX // 4  # with this much output unsent, the task is throttled
 SLOW_CLIENT_S = 1.0
-INPUT_BYTES_MAX = 1024 * 1024  # input buffered per task
+INPUT_BYTES_MAX = 1024 * 1024  # with this much input buffered for a task, its clients are not read
 RECEIVE_BYTES = 64 * 1024
 END_OF_INPUT = b"\x04"  # Ctrl-D, a terminal's end-of-file
 
@@ -45,6 +45,7 @@ class Attachment:
         self.frames = frames.FrameReader()
         self.unsent = b""
         self.read_at = time.monotonic()
+        self.has_missed_output = False
         self.has_exited = False  # whether the task has exited; the connection closes once `unsent` is empty
 
     def remove_socket(self) -> None:
@@ -91,11 +92,11 @@ class Attachments:
         self._register(Attachment(running, listener, path))
         return path
 
-    def serve(self, ready: set[int]) -> None:
-        """Handle the `ready` descriptors that belong to attached clients or to tasks' standard input."""
-        for descriptor in ready & self._inputs.keys():
+    def serve(self, ready: dict[int, int]) -> None:
+        """Handle the poll events of descriptors that belong to attached clients or to tasks' standard input."""
+        for descriptor in ready.keys() & self._inputs.keys():
             self._write_input(self._inputs[descriptor], b"")
-        for descriptor in ready & self._attachments.keys():
+        for descriptor in ready.keys() & self._attachments.keys():
             attachment = self._attachments[descriptor]
             try:
                 if attachment.path:
@@ -104,7 +105,7 @@ class Attachments:
                     self._flush(attachment)
                     if attachment.has_exited and not attachment.unsent:
                         self._disconnect(attachment)
-                    else:
+                    elif ready[descriptor] & ~select.POLLOUT:  # input, or a hangup with the last of the input
                         self._receive(attachment)
             except BlockingIOError:
                 continue
@@ -115,6 +116,9 @@ class Attachments:
         for attachment in self._clients_attached_to(running):
             if len(attachment.unsent) < UNREAD_BYTES_MAX:
                 self._send_frame(attachment, {"shown": data.decode("latin-1")})
+            elif not attachment.has_missed_output:
+                attachment.has_missed_output = True
+                self._send_frame(attachment, {"missed": True})
 
     def should_throttle(self, task: str, now: float) -> bool:
         """Whether to stop reading the task's output for now, so that a slow client can catch up."""
@@ -127,6 +131,10 @@ class Attachments:
 
     def send_exit(self, running: RunningTask) -> None:
         """Send the exit status to the task's clients and close its input."""
+        for attachment in self._clients_attached_to(running):
+            if attachment.path:
+                with contextlib.suppress(OSError):  # A client may have connected just now.
+                    self._accept(attachment)
         for attachment in self._clients_attached_to(running):
             attachment.has_exited = True
             self._send_frame(attachment, {"exit": running.status})
@@ -171,7 +179,12 @@ class Attachments:
             while attachment.unsent:
                 attachment.unsent = attachment.unsent[attachment.stream.send(attachment.unsent) :]
                 attachment.read_at = time.monotonic()
-        self._poll.modify(attachment.stream, select.POLLIN | (select.POLLOUT if attachment.unsent else 0))
+        self._update_poll(attachment)
+
+    def _update_poll(self, attachment: Attachment) -> None:
+        has_room = bool(attachment.path) or len(attachment.running.pending_input) < INPUT_BYTES_MAX
+        events = (select.POLLIN if has_room else select.POLLHUP) | (select.POLLOUT if attachment.unsent else 0)
+        self._poll.modify(attachment.stream, events)
 
     def _receive(self, attachment: Attachment) -> None:
         data = attachment.stream.recv(RECEIVE_BYTES)
@@ -191,13 +204,13 @@ class Attachments:
         """Write to the task's standard input, buffering what does not fit."""
         if running.input < 0:
             return
-        running.pending_input = (running.pending_input + data)[:INPUT_BYTES_MAX]
+        running.pending_input += data
         try:
             while running.pending_input:
                 running.pending_input = running.pending_input[os.write(running.input, running.pending_input) :]
         except BlockingIOError:
             pass
-        except BrokenPipeError:  # The task has closed its stdin, so the descriptor would poll as ready forever.
+        except OSError:  # The task has closed its stdin, so the descriptor would poll as ready forever.
             running.pending_input = b""
         if running.pending_input and running.input not in self._inputs:
             self._inputs[running.input] = running
@@ -205,6 +218,8 @@ class Attachments:
         elif not running.pending_input and running.input in self._inputs:
             del self._inputs[running.input]
             self._poll.unregister(running.input)
+        for attachment in self._clients_attached_to(running):
+            self._update_poll(attachment)
         if running.input_ends and not running.pending_input:
             self._close_input(running)
 
@@ -213,6 +228,7 @@ class Attachments:
         self._write_input(running, END_OF_INPUT if running.has_terminal else b"")
 
     def _close_input(self, running: RunningTask) -> None:
+        running.pending_input = b""
         if self._inputs.pop(running.input, None):
             self._poll.unregister(running.input)
         if running.input >= 0:

@@ -89,14 +89,14 @@ class Launcher:
         """Run one iteration of the event loop. Return False once the node is gone."""
         now = time.monotonic()
         throttled = self._update_polled_pipes(now)
-        ready = {descriptor for descriptor, _ in self._poll.poll(self._poll_timeout_ms(now, throttled))}
+        ready = dict(self._poll.poll(self._poll_timeout_ms(now, throttled)))
         if self._node.fileno() in ready and not self._handle_node_requests():
             return False
         if self._wakeup_fd in ready:
             with contextlib.suppress(BlockingIOError):
                 os.read(self._wakeup_fd, 4096)
             self._tasks.reap()
-        for descriptor in ready & self._pipes.keys():
+        for descriptor in ready.keys() & self._pipes.keys():
             running = self._pipes[descriptor]
             if not running.recorder.read(descriptor):
                 self._forget_pipe(descriptor)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import signal
 import sys
 from collections.abc import AsyncIterator
 from typing import Any, Protocol
@@ -22,9 +23,19 @@ from swarmtui.commands.interactive.local_terminal import (
     write_all,
 )
 
+SIGNALED = 128  # exit code after a signal: this plus the signal number
+
 
 class NotReached(Exception):
     """The task or its container engine cannot be reached. The message is meant for the user."""
+
+
+class Incomplete(Exception):
+    """Some output or the exit code of a process did not arrive. The message is meant for the user."""
+
+    def __init__(self, text: str, exit_code: int) -> None:
+        super().__init__(text)
+        self.exit_code = exit_code
 
 
 class DetachFilter:
@@ -72,7 +83,7 @@ class LauncherEndpoint:
 
 
 async def attach_terminal(path: str, *, is_terminal: bool, keys: bytes | None) -> int:
-    """Attach this terminal to a task through the launcher socket at `path`. Raises NotReached."""
+    """Attach this terminal to a task through the launcher socket at `path`. Raises NotReached and Incomplete."""
     try:
         stream = await trio.open_unix_socket(path)
     except OSError as error:
@@ -84,13 +95,14 @@ async def attach_terminal(path: str, *, is_terminal: bool, keys: bytes | None) -
 async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes | None) -> int:
     """Relay until the task exits and return its exit code as a shell would, or return 0 when `keys` are typed.
 
-    If `keys` is None, standard input is not read.
+    If `keys` is None, standard input is not read. Raises Incomplete if output was missed or no exit code arrives.
     """
     is_typed = keys is not None and os.isatty(STANDARD_INPUT)
     mode: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
     if keys is not None and is_typed:
         mode = raw_terminal() if is_terminal else line_terminal(keys[-1:])
-    status = 0
+    status: int | None = None
+    is_detached, has_missed_output = True, False
     sys.stdout.flush()
     with mode:
         async with trio.open_nursery() as nursery:
@@ -101,10 +113,18 @@ async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes |
             async for frame in task.frames():
                 if isinstance(shown := frame.get("shown"), str):
                     write_all(STANDARD_OUTPUT, shown.encode("latin-1"))
+                elif "missed" in frame:
+                    has_missed_output = True
                 elif "exit" in frame:
                     status = int(frame["exit"])
+            is_detached = False
             nursery.cancel_scope.cancel()
-    return status if status >= 0 else 128 - status
+    if status is None and not is_detached:  # A launcher kills its tasks and exits when its node dies.
+        raise Incomplete("the task was killed, because its node stopped", SIGNALED + signal.SIGKILL)
+    code = SIGNALED - status if status and status < 0 else status or 0
+    if has_missed_output:
+        raise Incomplete("some output was skipped, because it was not read in time; see: swarmtui logs", code or 1)
+    return code
 
 
 async def _receive_frames(stream: trio.SocketStream) -> AsyncIterator[dict[str, Any]]:

@@ -252,12 +252,14 @@ class ThisMachine:
         return memory_bytes_of_machine()
 
     async def attach(self, socket: str, *, is_terminal: bool, keys: bytes | None) -> int:
-        from swarmtui.commands.interactive.attach import NotReached, attach_terminal
+        from swarmtui.commands.interactive.attach import Incomplete, NotReached, attach_terminal
 
         try:
             return await attach_terminal(socket, is_terminal=is_terminal, keys=keys)
         except NotReached as error:
             raise CommandFailed(str(error)) from None
+        except Incomplete as error:
+            raise FailedWith(str(error), error.exit_code) from None
 
     def command_as_user(self, user: str, command: Sequence[str]) -> tuple[str, ...]:
         from swarmtui.commands.interactive.one_off import CannotRun, command_as_user

@@ -78,7 +78,8 @@ COMMANDS: tuple[Command, ...] = (
             "Shows the task's output, on a terminal starting with its last lines. "
             "If the service sets `stdin_open` or `tty`, your input is sent to the task, "
             "so you can use breakpoint(). The detach keys leave the task running, as does Ctrl-C if the task has "
-            "no terminal. If the task exits, its exit code is passed on."
+            "no terminal. If the task exits, its exit code is passed on. If the output is not read for a second, the "
+            "task continues; what does not fit into 1 MiB is then skipped, and the command fails when it ends."
         ),
         parameters=(DETACH_KEYS, flag("--no-stdin", "Do not attach standard input"), TARGET),
         run=run_attach,

@@ -13,9 +13,10 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.agent.launcher.attach import UNREAD_BYTES_MAX
+from swarmtui.agent.launcher.attach import INPUT_BYTES_MAX, UNREAD_BYTES_MAX
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherRefused
 from swarmtui.agent.launcher.frames import FrameReader, pack
+from tests.waiting import until
 
 pytestmark = pytest.mark.cluster
 
@@ -30,6 +31,7 @@ class Attachment:
     def __init__(self, stream: trio.SocketStream) -> None:
         self.stream, self.reader = stream, FrameReader()
         self.seen = ""
+        self.has_missed_output = False
         self.status: int | None = None
 
     async def send(self, **frame: object) -> None:
@@ -44,6 +46,7 @@ class Attachment:
                 for frame in self.reader.feed(bytes(data)):
                     assert frame is not None
                     self.seen += frame.get("shown", "")
+                    self.has_missed_output |= "missed" in frame
                     self.status = frame.get("exit", self.status)
 
 
@@ -103,6 +106,32 @@ async def test_a_stalled_or_closed_client_does_not_block_the_task(link: Launcher
         await reader.send(type="\n")
         await reader.until()
         assert reader.status == 0
+        await silent.until()
+        assert silent.has_missed_output
+
+
+async def test_a_client_waits_until_the_task_reads_its_input(link: LauncherLink, tmp_path: Path) -> None:
+    os.mkfifo(tmp_path / "go")
+    await start(link, tmp_path, "import sys; open('go').read(); print(len(sys.stdin.read()))", "pipe")
+    piece, count = "x" * 50_000, 4 * INPUT_BYTES_MAX // 50_000
+    sent = 0
+
+    async def send_all() -> None:
+        nonlocal sent
+        for _ in range(count):
+            await attachment.send(type=piece)
+            sent += 1
+        await attachment.send(eof=True)
+
+    async with attach_client(link) as attachment, trio.open_nursery() as nursery:
+        nursery.start_soon(send_all)
+        await until(lambda: sent * len(piece) >= INPUT_BYTES_MAX)
+        for _ in range(count):  # Each request gives the launcher a turn, in which it must read no more.
+            await link.enter("t", attach=False)
+        assert sent < count
+        await trio.Path(tmp_path / "go").write_text("")
+        await attachment.until()
+    assert (int(attachment.seen), attachment.has_missed_output) == (count * len(piece), False)
 
 
 async def test_an_attach_socket_is_single_use_and_bad_frames_are_harmless(link: LauncherLink, tmp_path: Path) -> None:

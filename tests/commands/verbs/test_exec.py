@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import pytest
 import trio
 
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
-from swarmtui.commands.interactive.attach import DetachFilter
+from swarmtui.commands.interactive.attach import DetachFilter, Incomplete, relay_terminal
 from swarmtui.commands.verbs.attach import parse_keys
 from swarmtui.objects.records import Task
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
@@ -133,3 +134,21 @@ def test_only_the_complete_key_sequence_detaches() -> None:
     assert not typed.is_over
     assert typed.filter_input(b"\x11rest") == b""
     assert typed.is_over
+
+
+@pytest.mark.parametrize(
+    ("sent", "text", "code"),
+    [
+        ([], "its node stopped", 137),
+        ([{"missed": True}, {"exit": 0}], "some output was skipped", 1),
+        ([{"missed": True}, {"exit": -15}], "some output was skipped", 143),
+    ],
+)
+async def test_attach_fails_if_the_exit_code_or_output_is_missing(sent, text, code):
+    async def frames():
+        for frame in sent:
+            yield frame
+
+    with pytest.raises(Incomplete, match=text) as failed:
+        await relay_terminal(SimpleNamespace(frames=frames), is_terminal=False, keys=None)
+    assert failed.value.exit_code == code
