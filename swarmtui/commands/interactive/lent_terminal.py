@@ -5,9 +5,26 @@ from __future__ import annotations
 import os
 import signal
 import termios
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 
 from swarmtui.platforms.processes import scan
+
+
+def has_controlling_terminal() -> bool:
+    """Whether a program could prompt on /dev/tty, as it can even if all standard streams are redirected."""
+    with suppress(OSError), _open_terminal():
+        return True
+    return False
+
+
+@contextmanager
+def _open_terminal() -> Iterator[int]:
+    terminal = os.open(os.ctermid(), os.O_RDWR | os.O_NONBLOCK)
+    try:
+        yield terminal
+    finally:
+        os.close(terminal)
 
 
 class SavedTerminal:
@@ -15,18 +32,19 @@ class SavedTerminal:
 
     def __init__(self) -> None:
         self._modes = None
-        with suppress(OSError, termios.error):
-            if os.tcgetpgrp(0) == os.getpgrp():
-                self._modes = termios.tcgetattr(0)
+        with suppress(OSError, termios.error), _open_terminal() as terminal:
+            if os.tcgetpgrp(terminal) == os.getpgrp():
+                self._modes = termios.tcgetattr(terminal)
 
     def restore(self) -> None:
         if self._modes is None:
             return
         before = signal.signal(signal.SIGTTOU, signal.SIG_IGN)
-        with suppress(OSError, termios.error):  # the terminal was closed
-            if not _is_other_live_group(os.tcgetpgrp(0)):  # after Ctrl-Z and bg, leave the terminal to its new owner
-                termios.tcsetattr(0, termios.TCSANOW, self._modes)
-                os.tcsetpgrp(0, os.getpgrp())
+        with suppress(OSError, termios.error), _open_terminal() as terminal:  # the terminal was closed
+            # After Ctrl-Z and bg, leave the terminal to its new owner.
+            if not _is_other_live_group(os.tcgetpgrp(terminal)):
+                termios.tcsetattr(terminal, termios.TCSANOW, self._modes)
+                os.tcsetpgrp(terminal, os.getpgrp())
         signal.signal(signal.SIGTTOU, before)
 
 

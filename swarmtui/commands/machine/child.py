@@ -4,8 +4,8 @@ The program runs under a supervisor process (`agent.launcher.program_parent`). T
 descendants on request, when its time runs out, or when this process dies, even by SIGKILL. It keeps working while this
 process or the program is suspended.
 
-In a terminal the program stays in our process group, so that Ctrl-C and Ctrl-Z reach it; elsewhere it gets its own
-group. Signals sent to this process are forwarded to it.
+In a terminal the program stays in our process group, so that it can prompt there and Ctrl-C and Ctrl-Z reach it;
+elsewhere it gets its own group. Signals sent to this process are forwarded to it.
 """
 
 from __future__ import annotations
@@ -23,11 +23,10 @@ import attrs
 import trio
 
 from swarmtui.commands.framework.errors import FailedWith
-from swarmtui.commands.interactive.lent_terminal import SavedTerminal
+from swarmtui.commands.interactive.lent_terminal import SavedTerminal, has_controlling_terminal
 from swarmtui.paths import PACKAGE_PARENT
 from swarmtui.platforms.processes import LIBRARY_PATH
 
-STANDARD_INPUT = 0
 NOT_FOUND, NOT_EXECUTABLE = 127, 126  # the exit codes that shells use
 SIGNALED = 128  # exit code after a signal: this plus the signal number
 FORWARDED = (signal.SIGTERM, signal.SIGHUP, signal.SIGINT)
@@ -51,13 +50,13 @@ async def run_program(
     `time_left_s` is polled for the remaining run time. The supervisor enforces that deadline even if this
     process is suspended or hangs. An empty `directory` means the current one.
     """
-    own_group = not os.isatty(STANDARD_INPUT)
+    own_group = not has_controlling_terminal()
     handled = [number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN]
     with trio.open_signal_receiver(*handled) as signals:
         terminal = SavedTerminal()
         program = _start_program(argv, environment, own_group, directory)
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(_forward_signals, signals, program, own_group)
+            nursery.start_soon(_forward_signals, signals, program)
             if time_left_s is not None:
                 nursery.start_soon(_send_time_left, program, time_left_s)
             try:
@@ -153,10 +152,9 @@ def _start_program(argv: Sequence[str], environment: Mapping[str, str], own_grou
     return _Program(supervisor, trio.socket.from_stdlib_socket(ours))
 
 
-async def _forward_signals(signals: AsyncIterator[int], program: _Program, own_group: bool) -> None:
+async def _forward_signals(signals: AsyncIterator[int], program: _Program) -> None:
     async for number in signals:
-        if own_group or number != signal.SIGINT:  # the terminal has already sent SIGINT to the whole group
-            program.send("signal", number)
+        program.send("signal", number)
 
 
 async def _send_time_left(program: _Program, time_left_s: Callable[[], float]) -> None:

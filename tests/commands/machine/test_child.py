@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import sys
+from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
@@ -94,14 +95,14 @@ async def test_a_signal_is_forwarded(tmp_path: Path):
     assert codes == [9]
 
 
-def start_parent(script: str, before: str = "pass", left_s: str = "None") -> subprocess.Popen[bytes]:
+def start_parent(script: str, before: str = "pass", left_s: str = "None", **options) -> subprocess.Popen[bytes]:
     """Start a Python process that runs the shell script with `run_program`."""
     program = (
         f"import signal, sys, trio; from swarmtui.commands.machine.child import run_program; {before}; "
         f"sys.exit(trio.run(run_program, ['sh', '-c', {script!r}], {ENVIRONMENT!r}, 1.0, {left_s}))"
     )
     environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[3])}
-    return subprocess.Popen([sys.executable, "-c", program], env=environment, stdin=subprocess.DEVNULL)
+    return subprocess.Popen([sys.executable, "-c", program], env=environment, stdin=subprocess.DEVNULL, **options)
 
 
 def test_the_exit_code_is_passed_on_if_sigchld_is_ignored():
@@ -178,11 +179,45 @@ async def test_a_daemon_outlives_the_program(tmp_path: Path):
     daemon.kill()
 
 
-async def test_sigterm_also_ends_the_programs_children_on_a_terminal(tmp_path: Path):
+@pytest.fixture
+def terminal() -> Iterator[tuple[int, str]]:
+    """Yield the keyboard of a new terminal, and the code that makes it a process's controlling terminal."""
+    keyboard, device = os.openpty()
+    opened = f"os.open({os.ttyname(device)!r}, os.O_RDWR)"
+    yield keyboard, f"import fcntl, os, termios; os.setsid(); fcntl.ioctl({opened}, termios.TIOCSCTTY, 0)"
+    os.close(device)
+    os.close(keyboard)
+
+
+def test_a_program_with_redirected_input_can_prompt_on_the_terminal(terminal: tuple[int, str]):
+    keyboard, use_terminal = terminal
+    os.write(keyboard, b"7\n")
+    parent = start_parent("read code < /dev/tty; exit $code", before=use_terminal)
+    try:
+        assert parent.wait(TIMEOUT_S) == 7
+    finally:
+        parent.kill()
+
+
+@pytest.mark.parametrize("is_typed", [True, False])
+async def test_an_interrupt_reaches_a_program_on_a_terminal_once(tmp_path: Path, terminal, is_typed: bool):
+    (keyboard, use_terminal), marker = terminal, tmp_path / "said"
+    traps = f"n=0; trap 'n=$((n + 1)); echo > {marker}.2' INT; trap 'exit $n' TERM"
+    parent = start_parent(f"{traps}; echo > {marker}; while :; do sleep 0.05; done", before=use_terminal)
+    try:
+        await read_when_written(marker)
+        os.write(keyboard, b"\x03") if is_typed else parent.send_signal(signal.SIGINT)
+        await read_when_written(tmp_path / "said.2")
+    finally:
+        parent.terminate()
+    assert parent.wait(TIMEOUT_S) == 1
+
+
+async def test_sigterm_also_ends_the_programs_children_on_a_terminal(tmp_path: Path, terminal: tuple[int, str]):
     """On a terminal the program has no process group of its own, so its children must be found another way."""
     marker = tmp_path / "said"
     script = f"sh -c 'echo $$ > {marker}; exec sleep 60'; echo never"
-    parent = start_parent(script, before="import os; os.isatty = lambda descriptor: True")
+    parent = start_parent(script, before=terminal[1])
     pid = int(await read_when_written(marker))
     assert os.getpgid(pid) == os.getpgid(parent.pid)
     parent.terminate()
