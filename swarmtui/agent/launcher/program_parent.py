@@ -68,7 +68,7 @@ class Supervisor:
         signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
         preexec = _make_preexec(given_mask, os.getpid())
         self._program = subprocess.Popen(
-            argv, executable=path, process_group=0 if own_group else None, preexec_fn=preexec
+            argv, executable=path, close_fds=False, process_group=0 if own_group else None, preexec_fn=preexec
         )
 
     def run(self) -> int:

@@ -137,13 +137,14 @@ def _start_program(argv: Sequence[str], environment: Mapping[str, str], own_grou
         raise FailedWith(f"{argv[0]}: no such program in PATH", NOT_FOUND)
     ours, theirs = socket.socketpair()
     with theirs:
+        theirs.set_inheritable(True)
         arguments = [LIBRARY_PATH, str(theirs.fileno()), str(int(own_group)), path, *argv]
         try:
             supervisor = subprocess.Popen(
                 [sys.executable, "-S", "-E", str(PROGRAM_PARENT), *arguments],
                 env=dict(environment),
                 cwd=directory or None,
-                pass_fds=(theirs.fileno(),),
+                close_fds=False,  # pass on the caller's descriptors, as for `<(…)`; our own are not inheritable
                 process_group=0 if own_group else None,
             )
         except OSError as error:

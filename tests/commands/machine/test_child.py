@@ -119,6 +119,14 @@ def test_a_program_runs_however_many_descriptors_are_open():
     assert start_parent("exit 7", before=many).wait(TIMEOUT_S) == 7
 
 
+def test_a_program_gets_the_callers_descriptors_and_none_of_ours(tmp_path: Path):
+    program = "import os; print(*(n for n in range(3, 999) if os.path.exists(f'/dev/fd/{n}')))"
+    with (tmp_path / "out").open("w") as out:
+        parent = start_parent(f'exec {sys.executable} -S -c "{program}"', stdout=out, pass_fds=[out.fileno()])
+        assert parent.wait(TIMEOUT_S) == 0
+        assert (tmp_path / "out").read_text() == f"{out.fileno()}\n"
+
+
 def test_the_exit_is_noticed_if_signals_are_blocked():
     before = "signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD, signal.SIGTERM})"
     assert start_parent("exit 7", before=before).wait(TIMEOUT_S) == 7
