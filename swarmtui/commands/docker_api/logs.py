@@ -10,6 +10,7 @@ import trio
 from swarmtui.commands.docker_api.messages import ApiError, Request, Send, Stream
 from swarmtui.commands.docker_api.reads import find_object, read_tables
 from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import Document, Item
 from swarmtui.commands.logs.lines import parse_tail
 from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
@@ -40,9 +41,13 @@ def _log_response(lines: _LogBuffer, kind: Kind, id: str) -> Stream:
         await send(b"")
         async with trio.open_nursery() as nursery:
             nursery.start_soon(lines.send_all, send)
-            with lines.reading:
-                await show_logs(attrs.evolve(lines.context, out=lines), arguments, (id,), (kind,), as_docker=True)
-            lines.finish()
+            try:
+                with lines.reading:
+                    await show_logs(attrs.evolve(lines.context, out=lines), arguments, (id,), (kind,), as_docker=True)
+            except SomeFailed:
+                lines.finish("a node's output could not be read")
+            else:
+                lines.finish()
 
     return Stream(f"application/vnd.docker.{'raw' if lines.is_terminal else 'multiplexed'}-stream", write)
 
@@ -81,11 +86,13 @@ class _LogBuffer:
             if not item.is_partial:
                 self._add_line(self._unfinished.pop(key))
 
-    def finish(self) -> None:
+    def finish(self, problem: str = "") -> None:
         for line in self._unfinished.values():
             self._add_line(line)
         if self.reading.cancelled_caught:
-            self._add_frame(SERVER_ERROR, b"the logs are incomplete, because the client read them too slowly\n")
+            problem = "the client read them too slowly"
+        if problem:
+            self._add_frame(SERVER_ERROR, f"the logs are incomplete, because {problem}\n".encode())
         self._is_finished = True
         self._changed.set()
 

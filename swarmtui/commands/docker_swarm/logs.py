@@ -12,7 +12,7 @@ import trio
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.effects import View
-from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.commands.framework.errors import SomeFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import LinePrinter, LogRequest
@@ -71,6 +71,7 @@ class _LogReader:
         self._tail = None if request.needs_client_side_tail or request.tail == OUTPUT_TAIL_MAX else request.tail
         self._since = request.span.since or 0.0
         self._held: list[tuple[Source, OutputLine]] = []
+        self._is_incomplete = False
 
     async def read(self, services: Sequence[Service]) -> None:
         by_id = {service.id: service for service in services}
@@ -78,6 +79,8 @@ class _LogReader:
             await for_each(self._context, list(by_id), lambda id: self._read_service(by_id[id]))
         finally:
             self._print_buffered()
+        if self._is_incomplete:
+            raise SomeFailed(TryLater.exit_code)
 
     async def _read_service(self, service: Service) -> None:
         last: defaultdict[str, deque[tuple[Source, OutputLine]]] = defaultdict(lambda: deque(maxlen=self._request.tail))
@@ -93,6 +96,7 @@ class _LogReader:
                     silence.deadline = trio.current_time() + SILENCE_S
         self._held += (found for kept in last.values() for found in kept)
         if silence.cancelled_caught:
+            self._is_incomplete = True
             self._context.out.show(
                 Note(f"{service.name}: Docker sent nothing for {SILENCE_S:g} s, so lines may be missing")
             )
@@ -132,6 +136,7 @@ class _LogReader:
             nodes = ", ".join(sorted({self._node_names.get(id, id) for id in line.node_ids}))
             problem = f"cannot read the logs on {nodes}" if nodes else line.text
             self._context.out.show(Note(f"{service.name}: " + problem))
+            self._is_incomplete |= not line.node_ids or any(self._is_wanted_on(service, id) for id in line.node_ids)
             return None
         if line.time not in self._request.span or not self._targets & {service.id, line.node_id, line.task_id}:
             return None
@@ -139,6 +144,11 @@ class _LogReader:
             await self._fetch_task(service, line)
         source = make_source(self._tasks[line.task_id], self._node_names, self._arguments)
         return source, OutputLine(line.time, "stdout" if line.stream == STDOUT else "stderr", line.text)
+
+    def _is_wanted_on(self, service: Service, node_id: str) -> bool:
+        """Whether the targets include output that the service has on this node."""
+        tasks = (task.id for task in self._tasks.values() if (task.service_id, task.node_id) == (service.id, node_id))
+        return not self._targets.isdisjoint((service.id, node_id, *tasks))
 
     async def _fetch_task(self, service: Service, line: LogLine) -> None:
         """Fetch the task that wrote the line. If Docker has deleted the task, use a placeholder without a slot."""

@@ -13,9 +13,10 @@ from collections.abc import AsyncIterator, Callable, Collection, Sequence
 import attrs
 import trio
 
-from swarmtui.client.errors import NoCluster, NoHost
+from swarmtui.client.errors import NoCluster, NoHost, Refused
 from swarmtui.commands.framework.command import Arguments, Context, flag
 from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.errors import Reworded, SomeFailed, TryLater
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import TAIL, LinePrinter, LogRequest
 from swarmtui.commands.logs.merging import LiveMerger, PastMerger, Show
@@ -67,7 +68,8 @@ async def show_logs(
 ) -> None:
     """Print the output of these targets since the cluster last started, and with -f follow it.
 
-    With `as_docker`, print all stored output, and write the tasks' standard error to standard error.
+    With `as_docker`, print all stored output, and write the tasks' standard error to standard error. Raises
+    SomeFailed at the end if a node's output could not be read.
     """
     request = LogRequest.of(arguments, context.wall(), as_docker)
     lines = LinePrinter(context, request)
@@ -77,19 +79,20 @@ async def show_logs(
     def find(now: View) -> list[Source]:
         return resolve_sources(words, now, arguments, kinds, started_at)
 
-    is_explained = False
+    notes = _MissingOutputNotes(context)
     if request.follow:
         view = await fetch_view(context, "node", "service", "task")
-        await _follow_logs(context, request, view, find(view), find, lines)
+        await _follow_logs(context, request, view, find(view), find, lines, notes)
     elif words:
         sources = find(await fetch_view(context, "node", "service", "task"))
-        is_explained = await _show_from_nodes(context, request, sources, lines.show)
+        await _show_from_nodes(context, request, sources, lines.show, notes)
     else:  # the status is needed only to resolve targets, and fetching it polls every node
         tables = await fetch(context, "node", "task")
         sources = sources_for_tasks(tables.tasks, tables.node_names, arguments, started_at)
-        is_explained = await _show_from_nodes(context, request, sources, lines.show)
+        await _show_from_nodes(context, request, sources, lines.show, notes)
     lines.finish()
-    if started_at and request.tail and not (lines.any or is_explained):
+    notes.raise_if_unread()
+    if started_at and request.tail and not (lines.any or notes.concern_running_task):
         context.out.show(Note("no output since the cluster started; for earlier output, use: logs --all"))
 
 
@@ -99,7 +102,7 @@ async def show_stored_logs(context: Context, arguments: Arguments, stream: Strea
     lines, view = LinePrinter(context, request), await fetch_view(context, "node", "service", "task")
     since = 0.0 if arguments.get_flag("all") or request.span.since is not None else started_at
     sources = resolve_sources(arguments.get_texts("targets"), view, arguments, since=since)
-    await _show_past_output(context, request, sources, lines.show, stream, math.inf)
+    await _show_past_output(request, sources, lines.show, _MissingOutputNotes(context), stream, math.inf)
     lines.finish()
 
 
@@ -112,32 +115,30 @@ async def _cluster_start_time(context: Context) -> float:
     return started_at if started_at <= context.wall() else 0.0
 
 
-async def _show_from_nodes(context: Context, request: LogRequest, sources: Sequence[Source], show: Show) -> bool:
+async def _show_from_nodes(
+    context: Context, request: LogRequest, sources: Sequence[Source], show: Show, notes: _MissingOutputNotes
+) -> None:
     paused = await paused_nodes(context.cluster)
-    skipped = {source.prefix: source.node_name for source in sources if source.task.node_id in paused}
+    skipped = [source for source in sources if source.task.node_id in paused]
     sources = [source for source in sources if source.task.node_id not in paused]
-    is_explained = await _show_past_output(
-        context, request, sources, show, context.cluster.stream, FIRST_RESPONSE_TIMEOUT_S
-    )
-    for prefix, node in skipped.items():
-        context.out.show(Note(f"{prefix}: {node} is paused, so its output is not shown"))
-    return is_explained
+    await _show_past_output(request, sources, show, notes, context.cluster.stream, FIRST_RESPONSE_TIMEOUT_S)
+    for source in {source.prefix: source for source in skipped}.values():
+        notes.report_unread(source, TryLater(f"{source.node_name} is paused, so its output is not shown"))
 
 
 async def _show_past_output(
-    context: Context, request: LogRequest, sources: Sequence[Source], show: Show, stream: Stream, timeout_s: float
-) -> bool:
-    """Print the stored output. Return whether a note said that the output of a running task is missing."""
-    past, notes = PastMerger(show, sources), _MissingOutputNotes(context)
+    request: LogRequest, sources: Sequence[Source], show: Show, notes: _MissingOutputNotes, stream: Stream, timeout_s: float
+) -> None:
+    past = PastMerger(show, sources)
 
     async def read(source: Source) -> None:
         if request.needs_client_side_tail:
             last: deque[OutputLine] = deque(maxlen=request.tail)
-            async for response in _stream_task_output(context, notes, request, source, stream):
+            async for response in _stream_task_output(notes, request, source, stream):
                 last.extend(response.lines)
             await past.hold(source, last)
         else:
-            async for response in _stream_task_output(context, notes, request, source, stream):
+            async for response in _stream_task_output(notes, request, source, stream):
                 await past.hold(source, response.lines)
         past.mark_complete(source)
 
@@ -145,11 +146,9 @@ async def _show_past_output(
         for source in sources:
             nursery.start_soon(read, source)
         for source in await past.show_all(timeout_s):
-            text = f"{source.node_name} is not responding, so its logs are not shown"
-            context.out.show(Note(f"{source.prefix}: {text}"))
+            notes.report_unread(source, TryLater(f"{source.node_name} is not responding, so its logs are not shown"))
         await notes.flush()
         nursery.cancel_scope.cancel()
-    return notes.concern_running_task
 
 
 async def _follow_logs(
@@ -159,13 +158,14 @@ async def _follow_logs(
     sources: Sequence[Source],
     find: Callable[[View], list[Source]],
     lines: LinePrinter,
+    notes: _MissingOutputNotes,
 ) -> None:
     seen = {source.task.id for source in sources}
-    past, live, notes = PastMerger(lines.show, sources), LiveMerger(lines.show), _MissingOutputNotes(context)
+    past, live = PastMerger(lines.show, sources), LiveMerger(lines.show)
     limit_s = math.inf if request.span.until is None else request.span.until - context.wall() + UNTIL_GRACE_S
 
     async def follow_one(source: Source) -> None:
-        async for response in _stream_task_output(context, notes, request, source, context.cluster.stream):
+        async for response in _stream_task_output(notes, request, source, context.cluster.stream):
             if not past.is_merging(source):
                 live.hold(source, response.lines)
                 continue
@@ -219,9 +219,22 @@ class _MissingOutputNotes:
 
     _context: Context
     concern_running_task: bool = False  # whether a note about a running task was printed
+    _unread: dict[str, ExpectedError] = attrs.field(factory=dict)  # by task ID
     _printed: set[str] = attrs.field(factory=set)
     _with_output: set[str] = attrs.field(factory=set)  # IDs of the tasks and services that have output
     _held: list[tuple[Source, str]] | None = attrs.field(factory=list)  # None once the past output has been printed
+
+    def report_unread(self, source: Source, error: ExpectedError) -> None:
+        if source.task.id not in self._unread:
+            self._unread[source.task.id] = error
+            self._context.out.show(Note(f"{source.prefix}: {error}"))
+
+    def forget_unread(self, source: Source) -> None:
+        self._unread.pop(source.task.id, None)
+
+    def raise_if_unread(self) -> None:
+        if self._unread:
+            raise SomeFailed.of(self._unread.values())
 
     def record_output(self, source: Source) -> None:
         self._with_output.update((source.task.id, source.task.service_id))
@@ -262,7 +275,7 @@ class _MissingOutputNotes:
 
 
 async def _stream_task_output(
-    context: Context, notes: _MissingOutputNotes, request: LogRequest, source: Source, stream: Stream
+    notes: _MissingOutputNotes, request: LogRequest, source: Source, stream: Stream
 ) -> AsyncIterator[OutputLines]:
     """Stream one task's lines within the time span, reporting missing output as a note.
 
@@ -270,12 +283,12 @@ async def _stream_task_output(
     """
     position = ReadPosition(source.since if request.span.since is None else request.span.since)
     tail = OUTPUT_TAIL_MAX if request.needs_client_side_tail else request.tail
-    trouble = ""
     while True:
         call = TaskOutput(source.task.id, follow=request.follow, tail=tail, since=position.time)
         try:
             async for answer in stream(source.node_name, call):
-                trouble = ""
+                if request.follow:
+                    notes.forget_unread(source)
                 lines = position.advance(answer.lines)
                 if lines:
                     notes.record_output(source)
@@ -284,9 +297,9 @@ async def _stream_task_output(
                 yield attrs.evolve(answer, lines=tuple(line for line in lines if line.time in request.span))
             return
         except ExpectedError as error:
-            if not trouble:
-                trouble = f"cannot read output: {error}"
-                context.out.show(Note(f"{source.prefix}: {trouble}"))
+            notes.report_unread(source, Reworded(error, f"cannot read output: {error}"))
+            if isinstance(error, Refused) and error.rule == "absent":
+                notes.forget_unread(source)  # The node was removed, so there is no output left to read.
             if not request.follow or not error.is_temporary:
                 return
         if position.count:

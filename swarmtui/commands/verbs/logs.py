@@ -20,7 +20,8 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("logs",),
         summary="Show the logs of all tasks, or of stacks, services, nodes or slots",
-        detail="Shows the output of every task since the cluster last started, in chronological order.",
+        detail="Shows the output of every task since the cluster last started, in chronological order. "
+        "If a node with some of it does not respond, the rest is shown and the exit code is 4.",
         parameters=(
             *LOG_OPTIONS,
             flag("-a --all", "Include output from before the cluster last started"),

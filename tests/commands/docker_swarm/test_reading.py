@@ -55,9 +55,10 @@ def test_tasks_of_a_dead_node_do_not_count_and_its_logs_are_named(shell, fake_sw
         fake_swarm.log(task, f"slot {task['Slot']}")
     fake_swarm.kill_node("n4")
     assert shell("service ls --filter name=shop_web --format {{.Replicas}}").out == "4/4\n"
-    result = shell("logs --raw shop_web")
+    result = shell("logs --raw shop_web", expect=4)
     assert result.out.splitlines() == ["slot 1", "slot 2", "slot 3"]
     assert "cannot read the logs on n4" in result.err
+    assert shell("logs --raw shop_web.1").out == "slot 1\n"
 
 
 def test_logs_of_a_stack_are_those_of_its_services(shell, fake_swarm):

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
+from contextlib import nullcontext
 from pathlib import Path
 
 import attrs
 import pytest
 import trio
 
-from swarmtui.client.errors import NoCluster, NoHost, NotReached
+from swarmtui.client.errors import NoCluster, NoHost, NotReached, Refused
 from swarmtui.commands.framework.command import Arguments, Context, Place
+from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import Document, Item, Note, Recorder
 from swarmtui.commands.logs import task_output
 from swarmtui.commands.logs.merging import HELD_LINES_MAX, REORDER_WINDOW_S
@@ -286,9 +288,11 @@ async def test_logs_does_not_wait_for_a_node_that_the_host_has_paused(run_comman
 
     streams.cluster.stream = stream
     streams.cluster.host.powers["n2"] = (Power.PAUSED, "")
-    with trio.fail_after(0.1):
-        out = await run_command("logs --raw web")
-    assert [item.text for item in out.items] == ["from n1", "web.2@n2: n2 is paused, so its output is not shown"]
+    with trio.fail_after(0.1), pytest.raises(SomeFailed) as failed:
+        await run_command("logs --raw web")
+    texts = [item.text for item in run_command.out.items]
+    assert texts == ["from n1", "web.2@n2: n2 is paused, so its output is not shown"]
+    assert failed.value.exit_code == 4
 
 
 async def test_an_unresponsive_node_is_reported_after_a_timeout(run_command, streams, autojump_clock):
@@ -303,7 +307,26 @@ async def test_an_unresponsive_node_is_reported_after_a_timeout(run_command, str
 
     streams.cluster.stream = ended
     began = trio.current_time()
-    out = await run_command("logs web")
+    with pytest.raises(SomeFailed) as failed:
+        await run_command("logs web")
+    assert failed.value.exit_code == 4
     assert trio.current_time() - began < FIRST_RESPONSE_TIMEOUT_S + 0.1
-    texts = [item.text.replace("    | ", " ") for item in out.items]
+    texts = [item.text.replace("    | ", " ") for item in run_command.out.items]
     assert texts == [*PAST[::2], "web.2@n2: n2 is not responding, so its logs are not shown"]
+
+
+@pytest.mark.parametrize("words", ["logs", "service logs web", f"logs -f --until {NOW + 2}"])
+@pytest.mark.parametrize(("error", "code"), [(NotReached("n2", "refused"), 4), (Refused("absent", "no such node"), 0)])
+async def test_logs_fails_if_existing_output_cannot_be_read(run_command, streams, autojump_clock, words, error, code):
+    async def stream(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
+        if node == "n2":
+            raise error
+        yield _response(call, NOW, "one", caught_up=True)
+
+    streams.cluster.stream = stream
+    with pytest.raises(SomeFailed, check=lambda failed: failed.exit_code == code) if code else nullcontext():
+        await run_command(words)
+    assert {item.text for item in run_command.out.items} == {
+        "web.1@n1    | one",
+        f"web.2@n2: cannot read output: {error}",
+    }
