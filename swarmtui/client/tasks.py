@@ -47,10 +47,11 @@ class TaskReads(Protocol):
 
 @attrs.frozen
 class TaskLine:
-    """One line that a task printed."""
+    """One line that a task printed. `missed` is true if the lines just before it were lost, as to log rotation."""
 
     task: Task
     line: OutputLine
+    missed: bool = False
 
 
 class Tasks:
@@ -102,13 +103,15 @@ class Tasks:
     ) -> AsyncIterator[TaskLine]:
         """Yield a task's output; with `follow`, continue until it exits. `since` is a Unix timestamp. Raises Refused or
         NotReached."""
-        found = await self.inspect(task)
+        found, missed = await self.inspect(task), False
         async for answer in self._state.connections.stream(
             _assigned_node(found), TaskOutput(found.id, follow, tail, since)
         ):
             if isinstance(answer, OutputLines):
+                missed |= bool(answer.missing)
                 for line in answer.lines:
-                    yield TaskLine(found, line)
+                    yield TaskLine(found, line, missed)
+                    missed = False
 
 
 async def send_signal(nodes: NodeCalls, task: Task, node_names: Mapping[str, str], action: SignalAction) -> None:

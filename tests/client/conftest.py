@@ -110,7 +110,7 @@ class FakeNode:
         self.events: list[Event] = []
         self.event_moved = trio.Event()
         self.connections: list[Connection] = []
-        self.output: dict[str, list[str]] = {}  # lines by task ID
+        self.output: dict[str, list[str | None]] = {}  # lines by task ID; None is a gap
         self._life: trio.CancelScope | None = None
         self._ended = trio.Event()  # set once the port is released
 
@@ -281,7 +281,8 @@ class FakeNode:
         if self.is_silent:
             await trio.sleep_forever()
         for text in self.output[call.task_id]:
-            yield OutputLines(call.task_id, (OutputLine(1.0, "stdout", text),))
+            lines = () if text is None else (OutputLine(1.0, "stdout", text),)
+            yield OutputLines(call.task_id, lines, "" if lines else "some lines were lost")
 
     async def _watch(self, call: WatchRecords):
         observing = Observers(self.entry.id, Events(self.entry.name), store=self.world.store)

@@ -138,6 +138,14 @@ async def test_a_node_is_drained_and_activated(world, cluster):
         await cluster.nodes.update("n9", availability="drain")
 
 
+async def test_the_first_line_after_a_gap_in_the_output_is_marked(world, cluster):
+    task = Task(id="t1", service_id="id of web", service_name="web", slot=1, node_id=world.nodes["n2"].entry.id)
+    world.apply(encode(Transaction((Create(task),))))
+    world.nodes["n2"].output["t1"] = ["1", None, "8", "9"]
+    lines = [(one.line.text, one.missed) async for one in cluster.tasks.output("web.1", follow=True)]
+    assert lines == [("1", False), ("8", True), ("9", False)]
+
+
 async def test_tasks_are_found_by_name_and_called_on_their_node(world, cluster):
     for id, service, slot, node in (("t1", "web", 1, "n2"), ("t2", "web", 1, "n3"), ("t3", "db", 1, "")):
         node_id = world.nodes[node].entry.id if node else ""
