@@ -181,7 +181,8 @@ class Agent:
         runner = self._runners.get(task_id)
         if runner is not None and runner.status.state >= TaskState.STARTING and directory.is_output_deleted:
             return _yield_once(OutputLines(task_id, (), "its output was deleted; restart the task to get new output"))
-        return read_output(task_id, directory.output, tail, follow, lambda: task_id in self._runners, since)
+        failure = "" if self._launcher is None else self._launcher.output_failure(task_id)
+        return read_output(task_id, directory.output, tail, follow, lambda: task_id in self._runners, since, failure)
 
     # ---- running ----
 

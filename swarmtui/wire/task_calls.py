@@ -40,6 +40,7 @@ class OutputLines:
     lines: tuple[OutputLine, ...]
     missing: str = ""  # the reason, if no output is available
     caught_up: bool = False  # this item completes the requested tail; later items are new output
+    is_loss: bool = False  # `missing` is about output that certainly existed
 
 
 class SignalTask(Struct, frozen=True):

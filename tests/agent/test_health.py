@@ -266,7 +266,9 @@ async def server(answer: bytes) -> AsyncIterator[int]:
 
 def probe(test: tuple[str, ...], port: int = 0, directory: Path = Path()) -> Callable[[], Awaitable[str]]:
     """Return a probe that treats this process as the task."""
-    return make_builtin_probe(test, ProcessPorts(port, (), TaskListeners(os.getpid(), "c/n/t1")).connect, directory)
+    return make_builtin_probe(
+        test, ProcessPorts(port, (), TaskListeners(os.getpid(), "c/n/t1")).connect, directory, None
+    )
 
 
 @pytest.mark.parametrize(
@@ -298,6 +300,24 @@ async def test_an_output_check_passes_once_the_text_is_printed(tmp_path: Path) -
         workload = await runner.prepare(task, {})
         await workload.start()
         assert await workload.probe() == "it has not printed 'ready' yet"
+        (tmp_path / "go").write_text("on\n")
+        await wait_until_healthy(workload.probe)
+        await workload.apply_action(TaskAction.KILL)
+        await workload.wait()
+
+
+@pytest.mark.cluster
+async def test_an_output_check_passes_even_if_the_output_cannot_be_stored(tmp_path: Path) -> None:
+    async with executor(tmp_path) as runner:
+        task = with_check(shell("echo begins; read line < go; echo ready; exec sleep 60"), ("OUTPUT", "ready"))
+        os.mkfifo(tmp_path / "go")
+        workload = await runner.prepare(task, {})
+        (workload._output / "output.jsonl").unlink()
+        (workload._output / "output.jsonl").mkdir()
+        await workload.start()
+        with trio.fail_after(20):
+            while not (await workload.probe()).endswith("could not be stored: Is a directory"):
+                await trio.sleep(0.01)
         (tmp_path / "go").write_text("on\n")
         await wait_until_healthy(workload.probe)
         await workload.apply_action(TaskAction.KILL)

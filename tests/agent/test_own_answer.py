@@ -7,6 +7,7 @@ import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
+from unittest.mock import Mock
 
 import attrs
 import pytest
@@ -125,7 +126,7 @@ async def test_a_containers_check_uses_only_ports_mapped_to_it(tmp_path: Path) -
         plan = ContainerPlan(
             make_task("t1", ports=(published,)), "web", {}, tmp_path, bound, HealthConfig(("HTTP", address))
         )
-        return await make_container_probe(plan, None, str)()
+        return await make_container_probe(plan, None, str, Mock())()
 
     async with server(OK) as other, server(b"HTTP/1.1 503 Busy\r\n\r\n") as own:
         bound, address = PortConfig(own, 80, publish_mode=PublishMode.HOST), f"http://localhost:{other}/"

@@ -112,7 +112,7 @@ class ContainerWorkload:
         self._stop_requested = False  # whether a stop or kill was requested
         self._interrupted = False  # whether the engine stopped the container because it was shutting down
         self._is_reported_stopped = False  # whether the task's status says that its container was stopped
-        self._probe = make_container_probe(plan, engine, lambda: self._id)
+        self._probe = make_container_probe(plan, engine, lambda: self._id, launcher)
         self._probing = trio.Lock()
 
     @property
@@ -165,7 +165,7 @@ class ContainerWorkload:
 
     async def _take_over_slot(self) -> None:
         self._plan, self._reused = await self._stopped.take_over_slot(self._engine, self._plan)
-        self._probe = make_container_probe(self._plan, self._engine, lambda: self._id)  # The ports may have changed.
+        self._probe = make_container_probe(self._plan, self._engine, lambda: self._id, self._launcher)  # for new ports
 
     async def _start_recording(self) -> Child:
         """Create the output pipes and pass their read ends to the launcher."""

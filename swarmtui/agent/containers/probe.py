@@ -10,6 +10,7 @@ from functools import partial
 import trio
 
 from swarmtui.agent.containers.request import ContainerPlan
+from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.processes.probes import Probe, make_builtin_probe
 from swarmtui.agent.task.port_probes import NotConnected, NothingListens
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
@@ -33,7 +34,9 @@ done
 """
 
 
-def make_container_probe(plan: ContainerPlan, engine: Engine, container: Callable[[], str]) -> Probe:
+def make_container_probe(
+    plan: ContainerPlan, engine: Engine, container: Callable[[], str], launcher: LauncherLink
+) -> Probe:
     """Return the function that runs the container's health check. `container` returns the container's ID."""
     match plan.check.test if plan.check is not None else ():
         case ():
@@ -43,7 +46,8 @@ def make_container_probe(plan: ContainerPlan, engine: Engine, container: Callabl
         case (Kind.COMMAND, *argv):
             return _CommandProbe(engine, container, tuple(argv)).run
         case test:
-            return make_builtin_probe(test, partial(_connect, plan), plan.output, loopback.HANG_UP_S)
+            take_unstored = partial(launcher.take_unstored_output, plan.task.id)
+            return make_builtin_probe(test, partial(_connect, plan), plan.output, take_unstored, loopback.HANG_UP_S)
 
 
 async def _connect(plan: ContainerPlan, check_port: int) -> tuple[trio.SocketStream, int]:

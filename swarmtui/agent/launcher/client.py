@@ -79,6 +79,7 @@ class Child:
 
     def __init__(self) -> None:
         self.pid = 0
+        self.output_failure = ""  # why some of its output could not be stored
         self._ended = trio.Event()
         self._exit: ProcessExit | None = None
 
@@ -214,6 +215,8 @@ class LauncherLink:
 
     def _handle_frame(self, frame: Frame) -> None:
         if "lost" in frame:
+            if child := self._children.get(frame["lost"]):
+                child.output_failure = str(frame["reason"])
             self.on_output_lost(str(frame["lost"]), str(frame["reason"]))
             return
         task = frame.get("exit")
@@ -315,6 +318,17 @@ class LauncherLink:
                 del self._children[task_id]
             raise
         return child
+
+    def output_failure(self, task_id: str) -> str:
+        """Return why some output of a running task could not be stored, or ""."""
+        return child.output_failure if (child := self._children.get(task_id)) else ""
+
+    async def take_unstored_output(self, task_id: str) -> tuple[list[str], str]:
+        """Return the new lines of JSON that could not be written to the task's output file, and `output_failure`."""
+        if failure := self.output_failure(task_id):
+            with contextlib.suppress(LauncherRefused, LauncherLost):
+                return (await self._request({"do": "unstored", "task": task_id}))["lines"].splitlines(), failure
+        return [], failure
 
     async def set_cleanup_command(self, argv: list[str]) -> None:
         """Set the command that the launcher runs when this node dies; [] clears it. A restarted launcher has none."""

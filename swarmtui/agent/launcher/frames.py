@@ -12,6 +12,8 @@ A request has its name in `do` and a number `n` that the response repeats. A fai
              Send SIGKILL, SIGSTOP or SIGCONT to all processes of the task.
     record   task, output
              Store a container's stdout and stderr from two pipes, which are passed along with the request.
+    unstored task
+             The response has `lines`: output that could not be stored, and that no earlier response had.
     finally  argv
              Set the command to run when the node dies; [] clears it.
 

@@ -191,6 +191,10 @@ class Launcher:
                     self._tasks.thaw(self._find_task(frame))
                 case "record":
                     self._record_output(_require_field(frame, "task", str), _require_field(frame, "output", str))
+                case "unstored":
+                    task = _require_field(frame, "task", str)
+                    recorders = {one.recorder for one in self._pipes.values() if one.task == task}
+                    return {"n": number, "lines": "".join(one.take_unstored() for one in recorders)}
                 case "finally":
                     self._cleanup_argv = _require_field(frame, "argv", list)
                 case "enter":

@@ -29,6 +29,7 @@ OUTPUT_BURST_BYTES = 2 * OUTPUT_BYTES_PER_S
 LINE_BYTES_MAX = 16 * 1024  # Longer lines are split, as in Docker; all pieces but the last are `partial`.
 READ_BYTES = 16 * 1024  # per read; small, so that one task cannot starve the others
 FLUSH_AFTER_S = 1.0  # how long an unfinished line, such as a prompt, waits before it is stored as `partial`
+UNSTORED_BYTES_MAX = 256 * 1024  # lines that could not be stored, kept in memory for an `output` health check
 LAST_LINE_CHARACTERS_MAX = 200
 ERROR_LINES_KEPT = 60  # stderr lines kept, enough to find the message above a stack trace
 PARTIAL = ',"partial":true'
@@ -60,6 +61,7 @@ class Recorder:
         self.is_terminal = is_terminal  # A terminal merges both streams and ends lines with CR LF.
         self.on_output: Callable[[bytes], None] | None = None  # called with all data that is read
         self.failure = ""  # why the last write failed, if it did
+        self._unstored = b""
         self._path = os.path.join(directory, OUTPUT_NAME)
         self._file_bytes_max = file_bytes_max
         self._partial = dict.fromkeys(streams.values(), b"")
@@ -80,6 +82,11 @@ class Recorder:
     def unfinished_line(self) -> bytes:
         """The output since the last newline."""
         return b"".join(self._partial.values())
+
+    def take_unstored(self) -> str:
+        """Return the first lines that could not be stored since the last call, as they would be in the file."""
+        lines, self._unstored = self._unstored, b""
+        return lines.decode()
 
     def is_throttled(self, now: float) -> bool:
         """Return whether the task has exceeded its output rate, in which case its pipes must not be read."""
@@ -166,6 +173,8 @@ class Recorder:
             self.failure = ""
         except OSError as error:  # If the disk is full or gone, the output is lost but the task keeps running.
             self.failure = os.strerror(error.errno or 0)
+            if len(self._unstored) < UNSTORED_BYTES_MAX:
+                self._unstored += data
 
     def _append(self, data: bytes) -> None:
         """Append to the file, starting a new line if a full disk cut off the previous write."""

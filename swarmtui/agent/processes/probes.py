@@ -15,7 +15,7 @@ from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, La
 from swarmtui.agent.launcher.output import OUTPUT_NAME
 from swarmtui.agent.processes.listeners import TaskListeners
 from swarmtui.agent.task.environment import Program
-from swarmtui.agent.task.output import OutputReader, TextSearch
+from swarmtui.agent.task.output import OutputReader, TextSearch, parse_line
 from swarmtui.agent.task.port_probes import Connect, NotConnected, NothingListens, check_http, check_tcp
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.objects.health import Kind
@@ -28,6 +28,8 @@ OUTPUT_LINES = 10_000  # how many past lines an `output` health check searches a
 DIRECTORY = "health"  # in the task's output directory; holds the output of the health check's command
 
 Probe = Callable[[], Awaitable[str]]
+TakeUnstored = Callable[[], Awaitable[tuple[list[str], str]]]
+"""`LauncherLink.take_unstored_output` for one task."""
 
 
 class ProcessPorts:
@@ -74,10 +76,12 @@ def make_probe(task_id: str, program: Program, ports: ProcessPorts, directory: P
         case (Kind.COMMAND, *argv):
             probe = _CommandProbe(task_id, argv, program, directory / DIRECTORY, launcher)
             return partial(ports.run_unless_port_is_taken, probe.run)
-    return make_builtin_probe(program.test, ports.connect, directory)
+    return make_builtin_probe(program.test, ports.connect, directory, partial(launcher.take_unstored_output, task_id))
 
 
-def make_builtin_probe(test: tuple[str, ...], connect: Connect, directory: Path, open_for_s: float = 0.0) -> Probe:
+def make_builtin_probe(
+    test: tuple[str, ...], connect: Connect, directory: Path, take_unstored: TakeUnstored, open_for_s: float = 0.0
+) -> Probe:
     """Return a `tcp`, `http` or `output` probe. A `tcp` probe passes if its connection stays open for `open_for_s`."""
     match test:
         case (Kind.TCP, *rest):
@@ -85,22 +89,34 @@ def make_builtin_probe(test: tuple[str, ...], connect: Connect, directory: Path,
         case (Kind.HTTP, address):
             return partial(check_http, connect, address)
         case (Kind.OUTPUT, text):
-            return _OutputProbe(directory / OUTPUT_NAME, text).run
+            return _OutputProbe(directory / OUTPUT_NAME, text, take_unstored).run
     raise ValueError(f"invalid health check {test}")
 
 
 class _OutputProbe:
-    """A health check that passes from the moment that the task has printed a given text."""
+    """A health check that passes from the moment that the task has printed a given text, even on a full disk."""
 
-    def __init__(self, path: Path, text: str) -> None:
-        self._path, self._text = path, text
+    def __init__(self, path: Path, text: str, take_unstored: TakeUnstored) -> None:
+        self._path, self._text, self._take_unstored = path, text, take_unstored
         self._reader: OutputReader | None = None
         self._search = TextSearch(text)
         self._seen = False
 
     async def run(self) -> str:
         self._seen = self._seen or await run_in_thread(self._search_new_output)
-        return "" if self._seen else f"it has not printed {self._text!r} yet"
+        if self._seen:
+            return ""
+        unstored, failure = await self._take_unstored()
+        self._seen = any(self._search.feed(line) for text in unstored if (line := parse_line(text.encode())))
+        if self._seen:
+            self._close_reader()
+            return ""
+        doubt = f", or that output could not be stored: {failure}" if failure else ""
+        return f"it has not printed {self._text!r} yet{doubt}"
+
+    def _close_reader(self) -> None:
+        if self._reader is not None:
+            self._reader.close()
 
     def _search_new_output(self) -> bool:
         if self._reader is None:

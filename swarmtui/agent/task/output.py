@@ -31,11 +31,18 @@ _decode = msgspec.json.Decoder(OutputLine).decode
 
 
 async def read_output(
-    task_id: str, directory: Path, tail: int, follow: bool, is_running: Callable[[], bool], since: float = 0.0
+    task_id: str,
+    directory: Path,
+    tail: int,
+    follow: bool,
+    is_running: Callable[[], bool],
+    since: float = 0.0,
+    failure: str = "",
 ) -> AsyncIterator[OutputLines]:
     """Yield the task's last `tail` lines in chunks, omitting those older than `since`.
 
     With `follow`, continue until the task has exited and everything is read. At least one chunk is always yielded.
+    `failure` is why some output could not be stored.
     """
     reader = OutputReader(directory / OUTPUT_NAME)
     try:
@@ -50,6 +57,8 @@ async def read_output(
         if not sent_caught_up:
             missing = "" if was_running or reader.exists else "the task has no output, or its output was deleted"
             yield OutputLines(task_id, (), missing, caught_up=True)
+        if failure:
+            yield OutputLines(task_id, (), f"some output could not be stored: {failure}", is_loss=True)
         while follow:
             was_running = is_running()  # Check before reading, so that the task's last lines are not missed.
             lines, missing = await run_in_thread(reader.read_chunk)
@@ -172,7 +181,7 @@ class OutputReader:
                 return []
             self._past_bytes -= len(data)
             *whole, self._rest = (self._rest + data).split(b"\n")
-            lines = [line for line in map(_parse, whole) if line is not None]
+            lines = [line for line in map(parse_line, whole) if line is not None]
         return lines
 
 
@@ -241,12 +250,12 @@ def _read_next_timestamp(file: BinaryIO, offset: int) -> float:
     """Return the timestamp of the first whole line at or after `offset`, without moving the file position."""
     before = file.tell()
     file.seek(offset)
-    line = next((line for data in file if (line := _parse(data)) is not None), None)
+    line = next((line for data in file if (line := parse_line(data)) is not None), None)
     file.seek(before)
     return float("inf") if line is None else line.time
 
 
-def _parse(data: bytes) -> OutputLine | None:
+def parse_line(data: bytes) -> OutputLine | None:
     try:
         return _decode(data)
     except msgspec.MsgspecError:  # The line was cut off by a crash or a full disk.

@@ -127,7 +127,12 @@ async def _show_from_nodes(
 
 
 async def _show_past_output(
-    request: LogRequest, sources: Sequence[Source], show: Show, notes: _MissingOutputNotes, stream: Stream, timeout_s: float
+    request: LogRequest,
+    sources: Sequence[Source],
+    show: Show,
+    notes: _MissingOutputNotes,
+    stream: Stream,
+    timeout_s: float,
 ) -> None:
     past = PastMerger(show, sources)
 
@@ -290,7 +295,7 @@ async def _stream_task_output(
                 if request.follow:
                     notes.forget_unread(source)
                 lines = position.advance(answer.lines)
-                if lines:
+                if lines or answer.is_loss:
                     notes.record_output(source)
                 if answer.missing:
                     await notes.report(source, answer.missing)

@@ -204,6 +204,8 @@ async def test_lost_output_is_reported_once(tmp_path: Path) -> None:
         await trio.sleep(0.2)
         messages = [text for text in events.of("task") if "lost" in text]
         assert messages == ["output of web.1 is lost on n1: Is a directory"]
+        *_, last = [answer async for answer in agent.output("t1")]
+        assert (last.missing, last.is_loss) == ("some output could not be stored: Is a directory", True)
 
 
 @linux_only("the setsid command")

@@ -231,14 +231,14 @@ def test_a_tail_parses_only_the_lines_that_it_returns(tmp_path: Path, monkeypatc
     (tmp_path / "output.jsonl").write_bytes(line * 50_000)
     (tmp_path / "output.jsonl.1").write_bytes(line * 50_000)
     parsed = 0
-    parse = output._parse
+    parse = output.parse_line
 
     def counting(data: bytes) -> object:
         nonlocal parsed
         parsed += 1
         return parse(data)
 
-    monkeypatch.setattr(output, "_parse", counting)
+    monkeypatch.setattr(output, "parse_line", counting)
     reader = OutputReader(tmp_path / "output.jsonl")
     assert len(read_available(reader, 200)) == 200
     assert parsed == 200
@@ -267,8 +267,8 @@ async def test_lines_before_since_are_neither_returned_nor_parsed(since: int, tm
     for file, first in ((".2", 0), (".1", 2000), ("", 4000)):
         lines = [f'{{"time":{n - n % 3},"stream":"stdout","text":"{n}"}}\n' for n in range(first, first + 2000)]
         (tmp_path / f"output.jsonl{file}").write_text("".join(lines))
-    parse, parsed = output._parse, []
-    monkeypatch.setattr(output, "_parse", lambda data: parsed.append(data) or parse(data))
+    parse, parsed = output.parse_line, []
+    monkeypatch.setattr(output, "parse_line", lambda data: parsed.append(data) or parse(data))
     chunks = [chunk async for chunk in read_output("t1", tmp_path, 10_000, False, lambda: False, since)]
     received = [int(line.text) for chunk in chunks for line in chunk.lines]
     assert received == [number for number in range(6000) if number - number % 3 >= since]
