@@ -34,6 +34,7 @@ from swarmtui.engine.responses import (
     read_body,
     read_chunks,
     read_lines,
+    read_link_target,
 )
 
 __all__ = ["Attachment", "Engine", "EngineAway", "EngineRefused", "Output", "Signals"]
@@ -165,6 +166,10 @@ class Engine:
         query = {"path": "/", "noOverwriteDirNonDir": "true"}
         response = await self._send("PUT", f"/containers/{id}/archive", query, archive)
         await response.aclose()
+
+    async def link_target(self, id: str, path: str) -> str:
+        async with self._open_response("HEAD", f"/containers/{id}/archive", {"path": path}) as response:
+            return read_link_target(response)
 
     async def inspect(self, id: str) -> Json:
         return await self._request("GET", f"/containers/{id}/json")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import socket
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator
@@ -67,6 +68,12 @@ def describe_error(error: Exception) -> str:
     """Return an error's message without its `[Errno N]` prefix."""
     text = str(error) or "no response"
     return text.partition("] ")[2] or text
+
+
+def read_link_target(response: httpcore.Response) -> str:
+    """Return where the path of an archive request leads, or "" if it is no symbolic link."""
+    found = (value for name, value in response.headers if name.lower() == b"x-docker-container-path-stat")
+    return str(parse_json_object(base64.urlsafe_b64decode(next(found, b""))).get("linkTarget") or "")
 
 
 async def read_chunks(response: httpcore.Response) -> AsyncIterator[bytes]:

@@ -1,15 +1,17 @@
-"""Packs the files that `watch` copies into a container."""
+"""Decides which files `watch` may copy into a container or delete there, and packs them."""
 
 from __future__ import annotations
 
 import os
+import posixpath
+from collections.abc import Iterable
 from pathlib import PurePosixPath
 from typing import IO
 
 from msgspec import Struct
 
 from swarmtui.datadir.markers.synced_files import SyncedFiles
-from swarmtui.engine.api import Engine
+from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.objects.project_paths import volume_bind_source
 from swarmtui.objects.states import MountType
 
@@ -19,6 +21,14 @@ class MountPoints(Struct, frozen=True):
 
     paths: list[PurePosixPath]
     binds: list[PurePosixPath]
+
+    def protects(self, path: PurePosixPath) -> bool:
+        """Whether the path must be left alone.
+
+        Writing inside a bind would change the host's files, and deleting a path with a mount at or below it would
+        empty that mount.
+        """
+        return any(map(path.is_relative_to, self.binds)) or any(mount.is_relative_to(path) for mount in self.paths)
 
 
 async def read_mount_points(engine: Engine, container: str) -> MountPoints:
@@ -37,17 +47,32 @@ async def read_mount_points(engine: Engine, container: str) -> MountPoints:
 
 
 def files_to_sync(files: SyncedFiles, mounts: MountPoints) -> SyncedFiles:
-    """Return the files that may be copied or deleted.
+    return {place: path for place, path in files.items() if not mounts.protects(PurePosixPath(place))}
 
-    Writing inside a bind would change the host's files, and deleting a path with a mount at or below it would empty
-    that mount.
+
+async def paths_to_delete(engine: Engine, container: str, places: Iterable[str], mounts: MountPoints) -> list[str]:
+    """Return the outermost places, without those that a symbolic link in the container leads to a protected path.
+
+    Raises EngineRefused and EngineAway.
     """
-    holders = {holder for path in mounts.paths for holder in (path, *path.parents)}
-    return {
-        place: path
-        for place, path in files.items()
-        if (inside := PurePosixPath(place)) not in holders and not any(map(inside.is_relative_to, mounts.binds))
-    }
+    resolved = {PurePosixPath("/"): PurePosixPath("/")}
+
+    async def resolve(path: PurePosixPath) -> PurePosixPath:
+        if path not in resolved:
+            parent = await resolve(path.parent)
+            try:
+                target = await engine.link_target(container, str(parent / path.name))
+            except EngineRefused:  # The path does not exist, or leads through a file.
+                target = ""
+            resolved[path] = PurePosixPath(posixpath.normpath(parent / (target or path.name)))
+        return resolved[path]
+
+    real = MountPoints([await resolve(path) for path in mounts.paths], [await resolve(path) for path in mounts.binds])
+    found: set[PurePosixPath] = set()
+    for path in sorted(map(PurePosixPath, places)):
+        if found.isdisjoint(path.parents) and not real.protects(await resolve(path.parent) / path.name):
+            found.add(path)
+    return sorted(map(str, found))
 
 
 def pack_tar(files: SyncedFiles, archive: IO[bytes]) -> list[str]:

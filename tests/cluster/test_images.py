@@ -124,7 +124,8 @@ def test_a_file_that_cannot_be_synced_does_not_keep_the_next_container_from_star
 
 
 def test_a_sync_deletes_nothing_in_a_directory_of_the_host(project: RealCluster) -> None:
-    for name in ("src/uploads/.keep", "src/media/.keep", "src/old", "uploads/photo", "media/photo"):
+    placeholders, photos = ("uploads", "media", "link/album"), ("uploads/photo", "media/photo", "media/album/photo")
+    for name in (*(f"src/{name}/.keep" for name in placeholders), "src/old", *photos):
         (project.directory / name).parent.mkdir(parents=True, exist_ok=True)
         (project.directory / name).touch()
     rule = {"path": "src", "action": "sync", "target": "/app", "initial_sync": True}
@@ -132,13 +133,15 @@ def test_a_sync_deletes_nothing_in_a_directory_of_the_host(project: RealCluster)
     bound = {"driver_opts": {"type": "none", "o": "bind", "device": "./uploads"}}
     compose(project, {"web": web, "data": box(volumes=["./media:/app/media"])}, volumes={"uploads": bound})
     project.run("up", "-d")
+    project.run("exec", "web", "sh", "-c", "busybox ln -s busybox /bin/rm && busybox ln -s media /app/link")
     with start_command(project, "watch") as watch:
         try:
             wait_for("the first copy", lambda: "old" in project.run("exec", "web", "ls", "/app").stdout)
-            for name in ("uploads", "media"):
+            for name in placeholders:
                 shutil.rmtree(project.directory / "src" / name)
             (project.directory / "src" / "old").unlink()
             wait_for("the deletion", lambda: "old" not in project.run("exec", "web", "ls", "/app").stdout)
         finally:
             watch.terminate()
-    assert [os.listdir(project.directory / name) for name in ("uploads", "media")] == [["photo"], ["photo"]]
+    assert [name for name in photos if not (project.directory / name).exists()] == []
+    assert [*project.directory.glob("uploads/.keep"), *project.directory.glob("media/.keep")] == []

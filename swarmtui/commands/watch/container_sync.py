@@ -8,7 +8,8 @@ from __future__ import annotations
 import os
 import subprocess
 import tempfile
-from collections.abc import Iterable, Iterator
+from collections.abc import AsyncIterator, Iterable, Iterator
+from contextlib import asynccontextmanager
 from pathlib import Path, PurePosixPath
 from typing import IO
 
@@ -22,10 +23,11 @@ from swarmtui.commands.machine.docker_command import docker_argv_for_engine, exe
 from swarmtui.commands.query.targets import find_service, node_names
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.datadir.markers.synced_files import SyncedFiles, load_sync_list, save_sync_list
-from swarmtui.engine.synced_archive import files_to_sync, pack_tar, read_mount_points
+from swarmtui.engine.api import Engine
+from swarmtui.engine.synced_archive import files_to_sync, pack_tar, paths_to_delete, read_mount_points
 from swarmtui.objects.states import TaskState
 from swarmtui.project.compose.watch import WatchRule
-from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
+from swarmtui.wire.task_calls import EnterTask
 
 ARGUMENT_BYTES_MAX = 100_000  # per `rm`; Linux accepts at least 128 KiB for a command line and its environment
 ARGUMENT_OVERHEAD_BYTES = 9  # a pointer and a final NUL
@@ -87,7 +89,10 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
             continue  # the task has just ended
         docker = docker_argv_for_engine(found.engine, context.place.environment)
         try:
-            gone = await _copy_files(context, docker, found.container, await _files_for_container(found, files))
+            async with _connect(found.engine) as engine:
+                mounts = await read_mount_points(engine, found.container)
+                gone = await _copy_files(context, docker, found.container, files_to_sync(files, mounts))
+                gone = gone and await paths_to_delete(engine, found.container, gone, mounts)
         except CommandFailed:
             # Restore the old list of synced files, or the same copy would fail whenever a container starts.
             if await _is_running(context, docker, found.container):
@@ -100,10 +105,11 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
     return len(tasks)
 
 
-async def _files_for_container(task: TaskSurroundings, files: SyncedFiles) -> SyncedFiles:
+@asynccontextmanager
+async def _connect(address: str) -> AsyncIterator[Engine]:
     try:
-        async with connect_to_engine(task.engine) as engine:
-            return files_to_sync(files, await read_mount_points(engine, task.container))
+        async with connect_to_engine(address) as engine:
+            yield engine
     except NotReached as error:
         raise CommandFailed(str(error)) from None
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import tarfile
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from unittest.mock import AsyncMock
 
 import pytest
@@ -19,7 +19,7 @@ from swarmtui.commands.watch.container_sync import ARGUMENT_BYTES_MAX, container
 from swarmtui.commands.watch.gitignore import GitIgnore
 from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.datadir.markers.synced_files import load_sync_list, save_sync_list
-from swarmtui.engine.synced_archive import files_to_sync, pack_tar, read_mount_points
+from swarmtui.engine.synced_archive import MountPoints, files_to_sync, pack_tar, paths_to_delete, read_mount_points
 from swarmtui.objects.records import Service
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.compose.build import Build
@@ -204,6 +204,22 @@ async def test_nothing_is_synced_into_a_bind_or_over_any_mount(tmp_path, kind, o
     places = container_paths(files, WatchRule("./src", target="/app"), tmp_path)
     inside = {} if is_bind else {"/app/static/own/a.css": str(files[-1])}
     assert files_to_sync(places, await read_mount_points(engine, "web")) == {"/app/app.py": str(files[0]), **inside}
+
+
+@pytest.mark.parametrize(
+    ("links", "gone", "expected"),
+    [
+        ({}, "/app/a /app/a/b /app/c", "/app/a /app/c"),
+        ({"/app/a": "/data"}, "/app/a/b /app/c", "/app/c"),
+        ({"/app/a": "../data"}, "/app/a /app/a/b", "/app/a"),
+        ({"/app": "/srv"}, "/app/x /app/x/own/a /app/x/old", "/app/x/old"),
+        ({"/srv": "/app"}, "/app/x /app/x/own/a /app/x/old", "/app/x/old"),
+    ],
+)
+async def test_no_deletion_reaches_a_bind_through_a_link(links: dict[str, str], gone: str, expected: str) -> None:
+    engine, binds = AsyncMock(), [PurePosixPath("/data"), PurePosixPath("/srv/x/own")]
+    engine.link_target.side_effect = lambda _, path: links.get(path, "")
+    assert await paths_to_delete(engine, "web", gone.split(), MountPoints(binds, binds)) == expected.split()
 
 
 async def test_a_single_file_is_still_watched_after_an_editor_has_replaced_it(tmp_path, monkeypatch):
