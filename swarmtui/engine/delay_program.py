@@ -33,6 +33,7 @@ NLM_F_REQUEST, NLM_F_ACK, NLM_F_CREATE = 0x1, 0x4, 0x400
 RTA_DST, RTA_OIF, RTA_PREFSRC, RT_TABLE_MAIN, RTPROT_STATIC, RT_SCOPE_LINK, RTN_UNICAST = 1, 4, 7, 254, 4, 253, 1
 IFLA_MTU, IFLA_TXQLEN = 4, 13
 HEADER, ROUTE, LINK = struct.Struct("IHHII"), struct.Struct("8BI"), struct.Struct("BxHiII")
+TCP_HEADER, TCP_SYN = struct.Struct("!HH8xBB"), 0x2  # the ports, the header's length and the flags
 
 
 def _attribute(kind: int, value: bytes | int) -> bytes:
@@ -65,12 +66,13 @@ def _find_route(family: int, peer: bytes) -> tuple[int, bytes]:
 
 
 def _tcp_ports(packet: bytes) -> tuple[int, int] | None:
-    """Return the source and destination port of an IPv4 or IPv6 packet, or None if it is not TCP."""
+    """Return the source and destination port of an IPv4 or IPv6 packet, or None unless it has TCP data or a SYN."""
     protocol, start = (packet[9], 4 * (packet[0] & 0xF)) if packet[0] >> 4 == 4 else (packet[6], 40)
-    if protocol != socket.IPPROTO_TCP or len(packet) < start + 4:
+    if protocol != socket.IPPROTO_TCP or len(packet) < start + TCP_HEADER.size:
         return None
-    source, destination = struct.unpack_from("!HH", packet, start)
-    return source, destination
+    source, destination, offset, flags = TCP_HEADER.unpack_from(packet, start)
+    has_data = len(packet) > start + 4 * (offset >> 4)
+    return (source, destination) if has_data or flags & TCP_SYN else None
 
 
 class Peer:

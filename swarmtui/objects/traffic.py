@@ -8,12 +8,11 @@ The callers outside the cluster count as a service named OUTSIDE, which is on a 
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Self
 
 import attrs
 from msgspec import Struct
-from msgspec.structs import replace
 
 from swarmtui.objects.records import Task
 
@@ -126,8 +125,22 @@ class TrafficRule:
         """Whether the rule lies between these two. An unidentified `caller` (None) is assumed to be on another side."""
         return self.side_index(target) is not None if caller is None else self.separates(caller, target)
 
+    def may_separate(self, services: Collection[str], target: Place) -> bool:
+        """Whether the rule lies between `target` and a task of these services, in any slot and on any node."""
+        if self.is_between_nodes:
+            return self.side_index(target) is not None and any(name != OUTSIDE for name in services)
+        slots = {"", *(end.slot for side in self.sides for end in side)}
+        return any(self.separates(Place("", name, slot), target) for name in services for slot in slots)
+
     def covers_direction_to(self, receiver: Place) -> bool:
         return not self.one_way or self.side_index(receiver) == 1
+
+    def refuses_calls_to(self, target: Place) -> bool:
+        return self.refuses and self.covers_direction_to(target)
+
+    def delay_for(self, target: Place, *, is_outbound: bool) -> Delay | None:
+        """Return the delay of the data that a caller across the rule sends to `target`, or else receives from it."""
+        return self.delay if not self.one_way or self.covers_direction_to(target) == is_outbound else None
 
 
 class Conditions(Struct, frozen=True):
@@ -148,13 +161,10 @@ def conditions_between(rules: Iterable[TrafficRule], caller: Place | None, targe
     for rule in rules:
         if not rule.applies_to(caller, target):
             continue
-        is_outbound = rule.covers_direction_to(target)
-        if rule.is_cut:
-            found = replace(found, is_cut=True)
-        if rule.refuses and is_outbound:
-            found = replace(found, is_refused=True)
-        if rule.delay is not None and is_outbound:
-            found = replace(found, outbound=rule.delay)
-        if rule.delay is not None and not (rule.one_way and is_outbound):
-            found = replace(found, inbound=rule.delay)
+        found = Conditions(
+            is_cut=found.is_cut or rule.is_cut,
+            outbound=rule.delay_for(target, is_outbound=True) or found.outbound,
+            inbound=rule.delay_for(target, is_outbound=False) or found.inbound,
+            is_refused=found.is_refused or rule.refuses_calls_to(target),
+        )
     return found

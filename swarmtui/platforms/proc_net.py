@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from swarmtui.platforms.sock_diag import Address
+from swarmtui.platforms.sock_diag import SENDING_EOF, Address
 
 ESTABLISHED, SYN_SENT, LISTEN = "01", "02", "0A"  # the states, as /proc/net writes them
 LOCAL, REMOTE, STATE, QUEUES, INODE = 1, 2, 3, 4, 9  # the columns
@@ -30,10 +30,11 @@ def parse_address(column: str) -> Address:
 
 
 def open_connections(pid: int) -> list[tuple[Address, Address, bool]]:
-    """Return each open connection's local and remote address, and whether it awaits an acknowledgement. Blocks."""
+    """Return each open connection's local and remote address, and whether a connect or data is waiting. Blocks."""
     found = []
     for row in (row for table in TABLES for row in read_rows(table, pid) if row[STATE] != LISTEN):
-        is_waiting = row[STATE] == SYN_SENT or int(row[QUEUES].partition(":")[0], 16) > 0
+        eof_bytes = int(int(row[STATE], 16) in SENDING_EOF)
+        is_waiting = row[STATE] == SYN_SENT or int(row[QUEUES].partition(":")[0], 16) > eof_bytes
         if is_waiting or row[STATE] == ESTABLISHED:
             found.append((parse_address(row[LOCAL]), parse_address(row[REMOTE]), is_waiting))
     return found

@@ -37,14 +37,16 @@ def set_packets_ignored(connected: _Socket, is_ignored: bool) -> None:
             connected.setsockopt(level, option, TTL_MAX if is_ignored else 0)
             connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, PROBE_S)
             connected.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, not is_ignored)
+            # Acknowledge now what has arrived, or `may_have_ignored_data` would take it for ignored data.
+            connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
 
 
-def may_have_ignored_data(connected: _Socket) -> bool:
-    """Whether the peer may have sent data, closed or given up. Only a peer in this network namespace can be seen."""
+def may_have_ignored_data(connected: _Socket, *, or_eof: bool = False) -> bool:
+    """Whether the peer may have sent data or given up. Only a peer in this network namespace can be seen."""
     if sys.platform == "linux":
         with suppress(OSError):
             peer = sock_diag.find(connected.getpeername()[:2], connected.getsockname()[:2])
-            return peer is None or peer.unacknowledged > 0
+            return peer is None or peer.unacknowledged > int(peer.is_sending_eof and not or_eof)
     return sys.platform == "linux"
 
 

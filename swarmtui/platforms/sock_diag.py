@@ -19,6 +19,7 @@ AF_NETLINK, NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY = 16, 4, 20
 NLM_F_REQUEST, NLM_F_DUMP = 0x1, 0x300
 NLMSG_ERROR, NLMSG_DONE = 2, 3
 TCP_ESTABLISHED, TCP_LISTEN = 1, 10
+SENDING_EOF = (4, 9, 11)  # FIN_WAIT1, LAST_ACK and CLOSING: an end-of-file waits for its acknowledgement
 ANY_STATE = NO_COOKIE = 0xFFFFFFFF
 REPLY_BYTES_MAX = 64 * 1024
 
@@ -37,6 +38,7 @@ class Socket(NamedTuple):
     uid: int
     inode: int
     unacknowledged: int  # the bytes that it has sent or queued, counting an end-of-file as one
+    is_sending_eof: bool
 
 
 def find(local: Address, remote: Address) -> Socket | None:
@@ -91,4 +93,5 @@ def _parse_socket(body: bytes) -> Socket:
     local_port, remote_port, local, remote = _ENDS.unpack(ends)
     size = 4 if family == socket.AF_INET else 16
     local, remote = (socket.inet_ntop(family, packed[:size]).removeprefix("::ffff:") for packed in (local, remote))
-    return Socket((local, local_port), (remote, remote_port), state == TCP_LISTEN, uid, inode, unacknowledged)
+    addresses = (local, local_port), (remote, remote_port)
+    return Socket(*addresses, state == TCP_LISTEN, uid, inode, unacknowledged, state in SENDING_EOF)

@@ -37,6 +37,9 @@ def _fault_lines(cluster: BlockingCluster, began: float, earlier_faults: int) ->
     yield from (f"{event.time - began:7.3f} s  {event.text}" for event in events)
     faults = cluster.host.faults()[earlier_faults:]
     yield from (f"{one.text}: affected {counted(one.connections, 'connection')}" for one in faults if one.connections)
+    yield from (
+        f"{one.text}: met {counted(one.unidentified, 'unidentified caller')}" for one in faults if one.unidentified
+    )
     yield from describe_misses(faults)
 
 

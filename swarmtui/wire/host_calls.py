@@ -100,6 +100,8 @@ class FaultReport:
     connections: int | None = None  # how many TCP connections it has affected so far; None if that is unknown
     idle: int = 0  # how many of those were open before a cut, and have had nothing to send since
     ended: float | None = None  # in seconds since the epoch
+    unidentified: int = 0  # further connections, whose callers may or may not have been across it
+    overridden: int = 0  # further connections, on which a cut or a later delay took precedence
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -107,6 +109,13 @@ class FaultReport:
         found = (*(bypass.text for bypass in self.bypasses), *self.gaps)
         if found or self.ended is None or self.connections != self.idle or self.traffic is None or self.nodes:
             return found
+        if self.unidentified:
+            problem = "this fault met only idle connections and" if self.idle else "this fault met only"
+            return (
+                f"{problem} callers that could not be identified; have the caller wait for a reply before it closes",
+            )
+        if self.overridden:
+            return ("another fault took precedence: a cut hides a refusal, and a later delay replaces an earlier one",)
         remedy = "" if self.traffic.names_outside else f"; if the caller is your test or shell, name it as {OUTSIDE}"
         problem = "held only connections that had nothing to send" if self.idle else "affected no connection"
         return (f"this fault {problem}{remedy}",)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.objects.traffic import Conditions, Delay, End, EndKind, Place, TrafficRule, conditions_between
+from swarmtui.objects.traffic import OUTSIDE, Conditions, Delay, End, EndKind, Place, TrafficRule, conditions_between
 
 WEB1, WEB2 = Place("n1", "web", "1"), Place("n2", "web", "2")
 DB, WORKER = Place("n1", "db", "1"), Place("n2", "worker", "1")
@@ -58,3 +58,13 @@ def test_an_unknown_caller_is_affected_by_every_fault_of_its_target() -> None:
     rules = [TrafficRule(sides("web", "db"))]
     assert conditions_between(rules, None, DB) == CUT
     assert conditions_between(rules, None, WORKER) == Conditions()
+
+
+def test_a_fault_may_separate_an_unknown_caller_only_if_one_of_its_possible_services_is_across() -> None:
+    assert TrafficRule(sides("web", "db")).may_separate({OUTSIDE, "web"}, DB)
+    assert not TrafficRule(sides("web", "db")).may_separate({OUTSIDE, "worker", "db"}, DB)
+    assert TrafficRule(sides("db.2", "db")).may_separate({"db"}, DB)
+    assert not TrafficRule((*sides("db"), ()), has_rest=True).may_separate({OUTSIDE, "db"}, DB)
+    nodes = TrafficRule(((End(EndKind.NODE, "n1"),), (End(EndKind.NODE, "n2"),)))
+    assert nodes.may_separate({OUTSIDE, "db"}, DB)
+    assert not nodes.may_separate({OUTSIDE}, DB)

@@ -199,6 +199,8 @@ async def _report_ended_faults(context: Context, before: HostReport) -> None:
 def _report_ended_fault(context: Context, fault: FaultReport) -> None:
     if fault.connections:
         context.out.show(Note(f"{fault.text} affected {_connections(fault.connections)}"))
+    if fault.unidentified:
+        context.out.show(Note(f"{fault.text} met {_connections(fault.unidentified)} of unidentified callers"))
     for warning in fault.warnings:
         context.out.show(Note(f"warning: {fault.text}: {warning}"))
 

@@ -5,17 +5,31 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Collection
 
 import trio
+from msgspec import Struct
 
 from swarmtui.host.network.containers import Container, ContainersUnknown
 from swarmtui.host.network.task_index import NoTask, TaskIndex
 from swarmtui.objects.records import Task
-from swarmtui.objects.traffic import OUTSIDE_PLACE, Place
+from swarmtui.objects.specs import TaskSpec
+from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, Place, TrafficRule
 from swarmtui.platforms.connections import HIDDEN, Ends, find_socket_owners
 from swarmtui.util.threads import run_in_thread
 
 RECENT_MAX = 32  # the number of recent callers to remember; they are searched before other processes
 
 Caller = Place | None  # None if it cannot be identified
+
+
+class Candidates(Struct, frozen=True):
+    """Who an unidentified caller may be. `services` also covers tasks that have just ended or are not known yet."""
+
+    running: tuple[Place, ...] = ()
+    services: frozenset[str] = frozenset()
+    ruled_out: frozenset[str] = frozenset()  # services whose connections arrive in another way
+
+    def may_be_across(self, rule: TrafficRule, target: Place) -> bool:
+        named = {end.name for side in rule.sides for end in side if not rule.is_between_nodes}
+        return rule.may_separate(self.services | (named - self.ruled_out), target)
 
 
 class Callers:
@@ -27,10 +41,19 @@ class Callers:
         self._index, self._containers = index, containers
         self._recent: list[int] = []  # pids, the latest caller first
 
-    def list_possible(self) -> list[Place]:
-        """Return everyone who could have opened a connection whose process is gone."""
+    def find_candidates(self, *, is_from_container: bool) -> Candidates:
+        """Return who could have opened a connection that came through a bridge, or else from this machine."""
+
+        def may_call(spec: TaskSpec) -> bool:
+            if is_from_container:
+                return spec.is_container
+            return not spec.is_container or bool(spec.container_spec.network_mode)  # it may use this machine's network
+
         index = self._index()
-        return [OUTSIDE_PLACE, *(index.places[id] for id, task in index.live.items() if not task.spec.is_container)]
+        running = [index.places[id] for id, task in index.live.items() if may_call(task.spec)]
+        services = {name for name, service in index.services.items() if may_call(service.spec.task_template)}
+        services |= {OUTSIDE, *(place.service for place in running)}
+        return Candidates((OUTSIDE_PLACE, *running), frozenset(services), frozenset(index.services.keys() - services))
 
     async def identify_processes(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
         index, sockets = self._index(), _streams_by_caller_address(streams)

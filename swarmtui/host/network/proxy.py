@@ -1,24 +1,28 @@
 """Applies the network faults between caller and target to every forwarded connection, and counts those it affects.
 
 A caller is looked up only if a fault affects the target. The lookup can fail, usually because the caller has already
-sent its data and closed. The fault is then applied anyway, so that no task's data can pass a cut.
+sent its data and closed. A fault that it may be across then holds or delays it anyway, so that no task's data can
+pass a cut. Such a connection is counted separately, because it does not prove that the fault has met its traffic.
 
 The kernel accepts a connection before its caller is known. A refusal is therefore a reset, and `connect` succeeds
 during a cut. As on a real network, the target never sees a connection that its caller gave up during the cut.
-The data of an unidentified caller is kept instead, unless every possible caller was cut off.
+The data of an unidentified caller is kept instead, unless every possible caller was cut off. Likewise it is refused or
+reset only if every possible caller would be. Otherwise a refusal holds it, and a reset leaves it alone.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
 import attrs
 import trio
+from msgspec.structs import replace
 
-from swarmtui.host.network.callers import Caller, Callers
+from swarmtui.host.network.callers import Caller, Callers, Candidates
 from swarmtui.host.network.relay import UNAFFECTED, Relay
+from swarmtui.host.network.tally import Effect, Tally
 from swarmtui.objects.records import Task
 from swarmtui.objects.traffic import Conditions, Place, TrafficRule, conditions_between
 from swarmtui.platforms.silence import has_peer_closed
@@ -33,11 +37,12 @@ class Connection:
     scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)
     is_looked_up: bool = False
     caller: Caller = None
+    candidates: Candidates = Candidates()  # who the caller may be, if the lookup has failed
     was_closed: bool = False  # whether the last lookup found that the caller had closed its socket
     was_cut_off: bool = False  # whether a cut certainly came between its caller and all targets before it reached one
     targets: Sequence[Task] = ()
     due_resets: set[int] = attrs.field(factory=set)  # the IDs of the resetting faults that began while it was open
-    counted_by: set[int] = attrs.field(factory=set)  # the IDs of the faults that have affected it
+    effects: dict[int, Effect] = attrs.field(factory=dict)  # by the ID of the fault
 
     def reset(self) -> None:
         self.relay.reset_on_close()
@@ -53,7 +58,7 @@ class Proxy:
         self._connections: set[Connection] = set()
         self._unidentified: set[Connection] = set()  # waiting for the next caller lookup
         self._lookup = trio.Lock()
-        self.affected = Counter[int]()  # the number of connections that each active fault has affected, by its ID
+        self._tally = Tally()
         self.changed = trio.Event()  # set when waiting connections should choose a target again
 
     # -------------------------------------------------------------------------------------------------------- faults
@@ -62,7 +67,7 @@ class Proxy:
         """Apply the rules to the connections with known callers. `identify_open_connections` handles the others."""
         resets = {id for id, rule in rules.items() if rule.resets and id not in self._rules}
         self._rules = rules
-        self.affected = Counter({id: self.affected[id] for id in rules})
+        self._tally.keep_only(rules)
         for connection in self._connections:
             connection.due_resets |= resets
             self._apply_rules(connection)
@@ -77,16 +82,21 @@ class Proxy:
 
     def count_blocked_connections(self, rule: TrafficRule) -> int:
         """Return the number of connections that this rule's cut is blocking."""
-        held = Counter((one.caller, self._get_place(one.targets[0])) for one in self._connections if one.relay.is_cut)
-        return sum(count for (caller, target), count in held.items() if rule.is_cut and rule.applies_to(caller, target))
+        held = (one for one in self._connections if one.relay.is_cut and rule.is_cut)
+        return sum(_may_be_across(one, rule, self._get_place(one.targets[0])) for one in held)
 
-    def count_idle_connections(self, fault_id: int) -> int:
-        """Return how many of the connections that a cut affects have had nothing to send so far."""
-        return sum(fault_id in one.counted_by and one.relay.is_idle() for one in self._connections)
+    def count_effects(self, fault_id: int) -> Counter[Effect]:
+        """Return the number of connections on which an active fault has had each effect so far."""
+        for connection in self._connections:
+            self._count_held_data(connection)
+        return self._tally.get(fault_id)
 
     def reset_held_connections(self) -> None:
+        """Drop what the faults hold, except the data of a caller that has closed and may not be across any cut."""
         for connection in self._connections:
-            if connection.relay.is_cut and not connection.relay.is_idle():
+            is_in_doubt = connection.caller is None and connection.was_closed and not connection.was_cut_off
+            if connection.relay.holds_anything() and not is_in_doubt:
+                self._count_held_data(connection)
                 connection.reset()
 
     def may_be_cut_off(self, task: Task) -> bool:
@@ -102,13 +112,17 @@ class Proxy:
     @contextmanager
     def accept(self, client: trio.SocketStream, *, is_from_container: bool = False) -> Iterator[Connection]:
         """Track a connection. The block is cancelled when the connection is reset."""
-        relay = Relay(client, lambda: self._count_delay(connection), watches_client=is_from_container)
+        relay = Relay(
+            client, lambda is_outbound: self._count_delay(connection, is_outbound), watches_client=is_from_container
+        )
         connection: Connection = Connection(relay, is_from_container)
         self._connections.add(connection)
         try:
             with connection.scope:
                 yield connection
         finally:
+            if not connection.scope.cancel_called:  # its closed sockets would seem to hold data
+                self._count_held_data(connection)
             self._connections.remove(connection)
             self._unidentified.discard(connection)
 
@@ -121,7 +135,11 @@ class Proxy:
         await self._set_targets(connection, tasks or connection.targets)
         if connection.relay.is_cut:
             connection.was_cut_off = connection.was_cut_off or self._is_certainly_cut_off(connection)
-        elif connection.relay.is_refused or (connection.was_cut_off and await self._is_abandoned(connection)):
+        elif connection.was_cut_off and await self._is_abandoned(connection):
+            connection.reset()
+        await trio.lowlevel.checkpoint_if_cancelled()
+        self._count_refusals(connection)
+        if connection.relay.is_refused:
             connection.reset()
         await trio.lowlevel.checkpoint_if_cancelled()
         if not self._rules:
@@ -141,9 +159,8 @@ class Proxy:
             self._apply_rules(connection)
 
     def _is_certainly_cut_off(self, connection: Connection) -> bool:
-        target = self._get_place(connection.targets[0])
-        callers = [connection.caller] if connection.caller else self._callers.list_possible()
-        return all(one == target or conditions_between(self._rules.values(), one, target).is_cut for one in callers)
+        cuts = [rule for rule in self._rules.values() if rule.is_cut]
+        return _is_certainly_across(connection, cuts, self._get_place(connection.targets[0]))
 
     async def _is_abandoned(self, connection: Connection) -> bool:
         """Whether the caller has closed the connection. Only a process's half-close can be told apart from that."""
@@ -171,7 +188,10 @@ class Proxy:
                 found |= await self._callers.identify_processes(streams)
             if streams := [one.relay.client for one in batch if one.is_from_container]:
                 found |= await self._callers.identify_containers(streams)
+            ways = {one.is_from_container for one in batch if not (one.caller or found.get(one.relay.client))}
+            candidates = {way: self._callers.find_candidates(is_from_container=way) for way in ways}
             for connection in batch:
+                connection.candidates = candidates.get(connection.is_from_container, connection.candidates)
                 connection.is_looked_up, connection.was_closed = True, connection.relay.client not in found
                 connection.caller = found.get(connection.relay.client) or connection.caller
                 self._apply_rules(connection)
@@ -180,36 +200,70 @@ class Proxy:
     # --------------------------------------------------------------------------------------------------------- rules
 
     def _apply_rules(self, connection: Connection) -> None:
+        self._count_held_data(connection)  # before the cut may end
         each = (self._conditions(connection, task) for task in connection.targets)
         connection.relay.set_conditions(min(each, key=_obstacles, default=UNAFFECTED))
-        for id, rule, target in self._rules_across(connection):
-            is_reset = id in connection.due_resets and rule.covers_direction_to(target)
-            is_refused = rule.refuses and rule.covers_direction_to(target) and not connection.relay.has_backend
-            if rule.is_cut or is_refused or is_reset:
-                self._count(connection, id)
-            if is_reset:
-                connection.reset()
+        for target in map(self._get_place, connection.targets):
+            for id, rule in self._rules_across(connection, target).items():
+                if rule.is_cut:
+                    self._count(connection, id, Effect.IDLE if connection.relay.has_backend else Effect.APPLIED)
+                if id in connection.due_resets and rule.covers_direction_to(target):
+                    self._count(connection, id, Effect.APPLIED)
+                    if _is_certainly_across(connection, [rule], target):
+                        self._count_held_data(connection)
+                        connection.reset()
 
-    def _count_delay(self, connection: Connection) -> None:
-        for id, rule, _ in self._rules_across(connection):
-            if rule.delay is not None:
-                self._count(connection, id)
+    def _rules_across(self, connection: Connection, target: Place) -> dict[int, TrafficRule]:
+        """Return the faults that may lie between the caller and this target, oldest first."""
+        rules = self._rules if connection.is_looked_up else {}
+        return {id: rule for id, rule in rules.items() if _may_be_across(connection, rule, target)}
 
-    def _count(self, connection: Connection, fault_id: int) -> None:
-        if fault_id not in connection.counted_by:
-            connection.counted_by.add(fault_id)
-            self.affected[fault_id] += 1
+    def _conditions(self, connection: Connection, task: Task) -> Conditions:
+        target = self._get_place(task)
+        rules = self._rules_across(connection, target).values()
+        found = conditions_between(rules, connection.caller, target)
+        refusals = [rule for rule in rules if rule.refuses_calls_to(target)]
+        if refusals and not connection.relay.has_backend and not _is_certainly_across(connection, refusals, target):
+            return replace(found, is_cut=True)
+        return found
 
-    def _rules_across(self, connection: Connection) -> Iterable[tuple[int, TrafficRule, Place]]:
-        """Return each fault that lies between the caller and one of its targets, with that target."""
-        places = map(self._get_place, connection.targets if connection.is_looked_up else ())
-        pairs = ((id, rule, place) for place in places for id, rule in self._rules.items())
-        return ((id, rule, place) for id, rule, place in pairs if rule.applies_to(connection.caller, place))
+    # ------------------------------------------------------------------------------------------------------ counting
 
-    def _conditions(self, connection: Connection, target: Task) -> Conditions:
-        if not connection.is_looked_up:
-            return UNAFFECTED
-        return conditions_between(self._rules.values(), connection.caller, self._get_place(target))
+    def _count_held_data(self, connection: Connection) -> None:
+        cuts = [id for id, effect in connection.effects.items() if effect is Effect.IDLE]
+        if cuts and connection.relay.holds_data():
+            for id in cuts:
+                self._count(connection, id, Effect.APPLIED)
+
+    def _count_refusals(self, connection: Connection) -> None:
+        for target in map(self._get_place, connection.targets if self._rules else ()):
+            rules = self._rules_across(connection, target)
+            effect = Effect.OVERRIDDEN if any(rule.is_cut for rule in rules.values()) else Effect.APPLIED
+            for id, rule in rules.items():
+                if rule.refuses_calls_to(target):
+                    self._count(connection, id, effect)
+
+    def _count_delay(self, connection: Connection, is_outbound: bool) -> None:
+        for target in map(self._get_place, connection.targets):
+            rules = self._rules_across(connection, target)
+            ids = [id for id, rule in rules.items() if rule.delay_for(target, is_outbound=is_outbound)]
+            for id in ids:
+                self._count(connection, id, Effect.APPLIED if id == ids[-1] else Effect.OVERRIDDEN)
+
+    def _count(self, connection: Connection, fault_id: int, effect: Effect) -> None:
+        self._tally.record(connection.effects, fault_id, effect if connection.caller else Effect.UNIDENTIFIED)
+
+
+def _may_be_across(connection: Connection, rule: TrafficRule, target: Place) -> bool:
+    if connection.caller is None:
+        return connection.candidates.may_be_across(rule, target)
+    return rule.separates(connection.caller, target)
+
+
+def _is_certainly_across(connection: Connection, rules: Collection[TrafficRule], target: Place) -> bool:
+    """Whether one of the rules lies between the target and each possible caller other than the target itself."""
+    callers = [connection.caller] if connection.caller else connection.candidates.running
+    return all(one == target or any(rule.separates(one, target) for rule in rules) for one in callers)
 
 
 def _obstacles(conditions: Conditions) -> tuple[bool, bool]:

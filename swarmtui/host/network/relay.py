@@ -49,19 +49,25 @@ class _Direction(Struct):
 class Relay:
     """Copies one connection's bytes. It is created before the backend is dialled, so that a cut can delay dialling.
 
-    `on_delay` is called whenever data has to wait for a delay. With `watches_client`, the client's packets keep
-    arriving during a cut until the backend is dialled, so that its end-of-file can be seen.
+    `on_delay` is called whenever data has to wait for a delay, and is told whether the client sent it. With
+    `watches_client`, the client's packets keep arriving during a cut until the backend is dialled, so that its
+    end-of-file can be seen.
     """
 
     def __init__(
-        self, client: trio.SocketStream, on_delay: Callable[[], None] = lambda: None, *, watches_client: bool = False
+        self,
+        client: trio.SocketStream,
+        on_delay: Callable[[bool], None] = lambda _: None,
+        *,
+        watches_client: bool = False,
     ) -> None:
         self.client = client
         self._on_delay, self._watches_client = on_delay, watches_client
         self._backend: trio.SocketStream | None = None
         self._conditions = UNAFFECTED
         self._is_affected = False
-        self._has_held_data = False  # during the current cut
+        self._directions: tuple[_Direction, ...] = ()
+        self._is_waiting = False  # whether data, an end-of-file or a reset waits for the end of the current cut
         self._changed = trio.Event()  # set when the conditions change or a queue shrinks
 
     @property
@@ -76,11 +82,20 @@ class Relay:
     def has_backend(self) -> bool:
         return self._backend is not None
 
-    def is_idle(self) -> bool:
-        """Whether neither peer has sent anything since the current cut began."""
-        if self._backend is None or self._has_held_data or not self.is_cut:
-            return False
-        return not any(may_have_ignored_data(stream.socket) for stream in (self.client, self._backend))
+    def holds_data(self) -> bool:
+        """Whether a cut holds back data, or the opening of the connection."""
+        if not (self.is_cut and self.has_backend):
+            return self.is_cut
+        is_queued = any(chunk.data for one in self._directions for chunk in one.queue)
+        return is_queued or any(may_have_ignored_data(one.source.socket) for one in self._directions)
+
+    def holds_anything(self) -> bool:
+        """Like `holds_data`, but an end-of-file or a reset counts too."""
+        if not (self.is_cut and self.has_backend):
+            return self.is_cut
+        return self._is_waiting or any(
+            may_have_ignored_data(one.source.socket, or_eof=True) for one in self._directions
+        )
 
     def reset_on_close(self) -> None:
         """Make both peers get a reset instead of an end-of-file when the streams are closed."""
@@ -95,7 +110,7 @@ class Relay:
         if conditions.is_cut != self.is_cut and (self.has_backend or not self._watches_client):
             self._set_packets_ignored(conditions.is_cut)
         self._conditions, self._is_affected = conditions, conditions != UNAFFECTED
-        self._has_held_data &= self.is_cut
+        self._is_waiting &= self.is_cut
         self._wake()
 
     def _set_packets_ignored(self, is_ignored: bool) -> None:
@@ -105,7 +120,7 @@ class Relay:
     async def wait_open(self) -> None:
         """Wait until there is no cut."""
         while self.is_cut:
-            self._has_held_data = True
+            self._is_waiting = True
             await self._changed.wait()
 
     async def run(self, backend: trio.SocketStream) -> None:
@@ -113,9 +128,10 @@ class Relay:
         self._backend = backend
         if self.is_cut:
             self._set_packets_ignored(True)
+        inbound, outbound = self._directions = _Direction(backend, self.client), _Direction(self.client, backend)
         async with trio.open_nursery() as deliveries, trio.open_nursery() as readers:
-            readers.start_soon(self._read, _Direction(backend, self.client), deliveries, readers.cancel_scope)
-            await self._read(_Direction(self.client, backend), deliveries, readers.cancel_scope)
+            readers.start_soon(self._read, inbound, deliveries, readers.cancel_scope)
+            await self._read(outbound, deliveries, readers.cancel_scope)
         if readers.cancel_scope.cancel_called:  # one side has reset its connection
             self.reset_on_close()
         await self.wait_open()
@@ -148,8 +164,8 @@ class Relay:
             await self.wait_open()
             chunk = direction.queue[0]
             due_at = chunk.due_at(self._conditions.outbound if is_outbound else self._conditions.inbound)
-            if due_at != chunk.read_at:
-                self._on_delay()
+            if chunk.data and due_at != chunk.read_at:
+                self._on_delay(is_outbound)
             if trio.current_time() < due_at:
                 with trio.move_on_at(due_at):
                     await self._changed.wait()

@@ -21,6 +21,7 @@ from swarmtui.host.network.callers import Callers
 from swarmtui.host.network.containers import Container, ContainersUnknown, running_containers
 from swarmtui.host.network.coverage import Coverage
 from swarmtui.host.network.proxy import Proxy
+from swarmtui.host.network.tally import Effect
 from swarmtui.host.network.task_index import TaskIndex, get_place
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.traffic import OUTSIDE_PLACE, TrafficRule
@@ -31,6 +32,7 @@ SURVEY_INTERVAL_S = 2.0
 SETTLE_TIMEOUT_S = 30.0  # a fault command returns after this even if an engine has not responded
 BYPASSES_MAX = 100  # the most direct connections recorded per fault
 LOSS_NOT_APPLIED = "loss affects only the nodes' own traffic, not that of their tasks"
+UNIDENTIFIED = "a caller could not be identified, so a fault that may not be meant for it can hold or delay its data"
 
 
 @attrs.frozen
@@ -47,6 +49,7 @@ class _Applied:
     gaps: tuple[str, ...] = ()
     affects_containers: bool = False
     doubt: str = ""  # why it seems to be meant for callers outside the cluster; void once it has affected a connection
+    has_unidentified: bool = False  # this is no miss, so only an event tells of it
 
     @property
     def warnings(self) -> list[str]:
@@ -137,12 +140,14 @@ class TaskNetwork:
             return report
         bypasses = tuple(dict.fromkeys(one.bypass for one in fault.direct))
         missed = self._containers.gaps(fault.rule) if fault.affects_containers else []
-        count = self._count_affected(report.id)
+        count, effects = self._count_affected(report.id), self.proxy.count_effects(report.id)
         return attrs.evolve(
             report,
             held=self.proxy.count_blocked_connections(fault.rule),
             connections=None if count is None else count.connections,
             idle=0 if count is None else count.idle,
+            unidentified=effects[Effect.UNIDENTIFIED],
+            overridden=effects[Effect.OVERRIDDEN],
             bypasses=bypasses,
             gaps=(*fault.gaps, *missed, *filter(None, ["" if count and count.connections else fault.doubt])),
         )
@@ -153,8 +158,9 @@ class TaskNetwork:
         direct = self._containers.count_affected(fault.rule, fault.began or -math.inf)
         is_complete = direct is not None and fault.began is not None
         direct = direct or Count()
-        idle = self.proxy.count_idle_connections(id) if fault.rule.is_cut else 0
-        count = Count(self.proxy.affected[id] + direct.connections, idle + direct.idle)
+        effects = self.proxy.count_effects(id)
+        idle = effects[Effect.IDLE]
+        count = Count(effects[Effect.APPLIED] + idle + direct.connections, idle + direct.idle)
         return count if is_complete or count.connections > count.idle else None
 
     # -------------------------------------------------------------------------------------------------- background work
@@ -205,7 +211,10 @@ class TaskNetwork:
                 gaps=tuple(gaps),
                 affects_containers=coverage.affects_containers(rule, places),
                 doubt="" if (self._count_affected(id) or Count()).connections else coverage.outside_warning(rule),
+                has_unidentified=fault.has_unidentified or self.proxy.count_effects(id)[Effect.UNIDENTIFIED] > 0,
             )
+            if self._faults[id].has_unidentified and not fault.has_unidentified:
+                self._events.emit("host", UNIDENTIFIED, data={"fault": id})
             for warning in self._faults[id].warnings:
                 if warning not in fault.warnings:
                     self._events.emit("host", f"warning: {warning}", data={"fault": id})

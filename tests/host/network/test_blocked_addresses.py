@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import struct
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
 
@@ -10,6 +11,7 @@ import pytest
 import trio
 
 from swarmtui.agent.task.executor import TaskRejected
+from swarmtui.engine import delay_program
 from swarmtui.engine.api import EngineRefused
 from swarmtui.engine.delayed_peers import DELAY_IMAGE
 from swarmtui.host.faults import InvalidFault
@@ -260,3 +262,16 @@ async def test_a_paused_container_that_cannot_be_changed_is_cut_or_healed_when_i
         assert (containers.blocked, containers.cuts.failure) == ({"db1": {".2"}}, "")
         await resume_later()
     assert (containers.blocked, containers.events, containers.refusals) == ({}, [], 2)
+
+
+@pytest.mark.parametrize(
+    "ip_header", [b"\x45" + bytes(8) + b"\x06" + bytes(10), b"\x60" + bytes(5) + b"\x06" + bytes(33)]
+)
+@pytest.mark.parametrize(
+    ("flags", "data", "counts"),
+    [(0x02, b"", True), (0x18, b"x", True), (0x10, b"", False), (0x11, b"", False), (0x04, b"", False)],
+    ids=["connect", "data", "keepalive", "close", "reset"],
+)
+def test_a_delayed_packet_counts_only_if_it_connects_or_has_data(ip_header, flags, data, counts) -> None:
+    tcp_header = struct.pack("!HH8xBB18x", 4000, 80, 8 << 4, flags)  # with 12 bytes of options
+    assert delay_program._tcp_ports(ip_header + tcp_header + data) == ((4000, 80) if counts else None)

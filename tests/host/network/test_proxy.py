@@ -23,7 +23,7 @@ from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.host import ports as ports_module
 from swarmtui.host.faults import FaultTable
 from swarmtui.objects.records import Service, Task, TaskStatus
-from swarmtui.objects.specs import PortConfig, ServiceSpec
+from swarmtui.objects.specs import ContainerSpec, PortConfig, Runtime, ServiceSpec, TaskSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.traffic import OUTSIDE, Delay, TrafficRule
 from swarmtui.platforms import connections
@@ -107,6 +107,11 @@ class Scene:
     def fault(self) -> FaultReport:
         return self.web.network.with_traffic_findings(self.table.reports()[-1])
 
+    @property
+    def miss(self) -> str:
+        """The warnings that the latest fault would have if it ended now."""
+        return " ".join(attrs.evolve(self.fault, ended=1.0).warnings)
+
     async def until_held(self, count: int) -> None:
         await until(lambda: self.fault.held == count, f"{count} connections are held", 30)
 
@@ -184,6 +189,48 @@ async def test_the_data_of_a_caller_that_may_not_have_been_cut_off_is_delivered_
     await scene.until_received(b"note")
 
 
+@pytest.mark.parametrize("effect", [{}, {"refuses": True}, {"delay": Delay(60_000.0)}], ids=["cut", "refuse", "delay"])
+async def test_an_unidentified_caller_is_reported_but_proves_nothing_and_loses_nothing(scene: Scene, effect) -> None:
+    await scene.start("app")
+    await scene.add(TrafficRule(sides("app", "web"), **effect))
+    send_and_close(scene.web.port, b"note")
+    await until(lambda: scene.fault.unidentified == 1, "the fault meets the connection", 30)
+    assert (scene.fault.connections, scene.fault.warnings, scene.received) == (0, (), [])
+    assert "could not be identified" in scene.miss
+    await scene.web.network.survey()
+    assert sum("could not be identified" in text for text in scene.web.event_texts) == 1
+    scene.web.network.proxy.reset_held_connections()
+    await scene.heal()
+    await scene.until_received(b"note")
+
+
+async def test_a_reset_spares_an_unidentified_caller_that_it_may_not_name(scene: Scene) -> None:
+    await scene.start("app")
+    await scene.add(TrafficRule(sides("app", "web"), Delay(60_000.0)))
+    send_and_close(scene.web.port, b"note")
+    await until(lambda: scene.fault.unidentified == 1, "the data is delayed", 30)
+    await scene.add(TrafficRule(sides("app", "web"), resets=True))
+    assert (scene.fault.connections, scene.fault.unidentified) == (0, 1)
+    await scene.heal()
+    await scene.until_received(b"note")
+
+
+async def test_an_unidentified_process_passes_a_fault_that_names_only_containers(scene: Scene) -> None:
+    template = TaskSpec(ContainerSpec("image"), runtime=Runtime.CONTAINER)
+    scene.web.view.services["app"] = Service(id="app", spec=ServiceSpec("app", task_template=template))
+    scene.web.network.proxy.set_rules({1: TrafficRule(sides("app", "web"))})
+    send_and_close(scene.web.port, b"note")
+    await scene.until_received(b"note")
+
+
+async def test_a_call_that_closes_at_once_is_dropped_if_every_possible_caller_is_refused(scene: Scene) -> None:
+    await scene.add(TrafficRule(sides(OUTSIDE, "web"), refuses=True))
+    send_and_close(scene.web.port, b"refused")
+    await until(lambda: scene.fault.unidentified == 1, "the fault meets the connection", 30)
+    await scene.until_no_connections()
+    assert not scene.received
+
+
 async def test_a_call_that_closes_at_once_is_dropped_if_every_possible_caller_is_cut_off(scene: Scene) -> None:
     await scene.cut(OUTSIDE, "web")
     send_and_close(scene.web.port, b"abandoned")
@@ -224,17 +271,69 @@ async def test_the_outside_is_cut_off_only_by_name(scene: Scene) -> None:
         await scene.until_received(b"unnamed", b"task", b"named")
 
 
-@pytest.mark.parametrize("action", ["send('held')", "connections[0].close()"])
-async def test_a_held_connection_is_idle_until_it_sends_or_closes(scene: Scene, action: str) -> None:
+async def test_a_held_connection_is_idle_until_it_sends(scene: Scene) -> None:
     app = await scene.start("app")
     await scene.call(app, "before")
     await scene.until_received(b"before")
     await scene.cut("app", "web")
     await until(lambda: (scene.fault.connections, scene.fault.idle) == (1, 1), "its last data is acknowledged")
-    assert "had nothing to send" in attrs.evolve(scene.fault, ended=1.0).warnings[0]
-    await app.do(action)
+    assert "had nothing to send" in scene.miss
+    await app.do("[send('x'), connections[0].close()]")
     await until(lambda: (scene.fault.connections, scene.fault.idle) == (1, 0), "it has something to send")
-    assert not attrs.evolve(scene.fault, ended=1.0).warnings
+    assert not scene.miss
+
+
+@pytest.mark.parametrize("ending", ["close", "reset", "heal"])
+async def test_a_connection_that_leaves_a_cut_without_having_sent_stays_idle(scene: Scene, ending: str) -> None:
+    app = await scene.start("app")
+    await scene.call(app, "before")
+    await scene.until_received(b"before")
+    await scene.add(TrafficRule(sides("app other", "web"), has_rest=True))
+    if ending == "close":
+        await app.do("connections[0].close()")
+    elif ending == "reset":
+        await scene.add(TrafficRule(sides("app", "web"), resets=True))
+        await scene.until_no_connections()
+        await scene.set(scene.table.undo())
+    else:
+        await scene.set(scene.table.heal_services(sides("app")[0], ()))
+    assert "had nothing to send" in scene.miss
+
+
+async def test_a_delay_does_not_count_an_end_of_file(scene: Scene) -> None:
+    app = await scene.start("app")
+    await scene.call(app, "before")
+    await scene.until_received(b"before")
+    await scene.add(TrafficRule(sides("app", "web"), Delay(1.0)))
+    await app.do("connections[0].close()")
+    await scene.until_no_connections()
+    assert "affected no connection" in scene.miss
+
+
+@pytest.mark.parametrize(("later", "is_missed"), [(("app", "web"), True), (("web", "app"), False)])
+async def test_a_delay_counts_only_where_no_later_one_replaces_it(scene: Scene, later, is_missed: bool) -> None:
+    app = await scene.start("app")
+    await scene.add(TrafficRule(sides("app", "web"), Delay(2.0)))
+    await scene.add(TrafficRule(sides(*later), Delay(1.0), one_way=True))
+    await scene.call(app, "call")
+    await scene.until_received(b"call")
+    assert scene.fault.connections == is_missed
+    await scene.set(scene.table.undo())
+    assert ("another fault took precedence" in scene.miss, scene.fault.connections) == (is_missed, not is_missed)
+
+
+@pytest.mark.parametrize("gives_up", [False, True])
+async def test_a_refusal_behind_a_cut_counts_only_if_its_caller_outlasts_the_cut(scene: Scene, gives_up: bool) -> None:
+    app = await scene.start("app")
+    await scene.add(TrafficRule(sides("app", "web"), refuses=True))
+    await scene.cut("app", "web")
+    await scene.call(app, "held")
+    await scene.until_held(1)
+    if gives_up:
+        await app.do("connections[0].close()")
+    await scene.set(scene.table.undo())
+    await scene.until_no_connections()
+    assert ("another fault took precedence" in scene.miss, scene.fault.connections) == (gives_up, not gives_up)
 
 
 async def test_a_delay_counts_each_connection_once_and_only_if_it_carries_data(scene: Scene) -> None:

@@ -2,23 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import aclosing
 
 import trio
 from msgspec import Struct
 
 from swarmtui.engine.api import Engine
-from swarmtui.engine.delayed_peers import DELAY_IMAGE, DelayHelper, open_delay_helper
+from swarmtui.engine.delayed_peers import DELAY_IMAGE, Address, DelayHelper, open_delay_helper
 from swarmtui.host.network.between_containers.peers import Sender
-from swarmtui.host.network.between_containers.seen import SeenConnections
-from swarmtui.objects.traffic import TrafficRule
+from swarmtui.host.network.between_containers.seen import Count, SeenConnections
+from swarmtui.objects.traffic import Delay, TrafficRule
 
 
 class _Running(Struct):
     sender: Sender
     helper: DelayHelper
     scope: trio.CancelScope
+    delays: Mapping[str, Delay] = {}  # by address
 
 
 class Delays:
@@ -30,7 +32,7 @@ class Delays:
         self._cluster_id = cluster_id
         self._running: dict[str, _Running] = {}  # by `Container.run`
         self._nursery: trio.Nursery | None = None
-        self.connections = SeenConnections()
+        self.connections = defaultdict[Delay | None, SeenConnections](SeenConnections)  # by the delay that applied
 
     @property
     def is_applied(self) -> bool:
@@ -40,6 +42,10 @@ class Delays:
         async with trio.open_nursery() as self._nursery:
             task_status.started()
             await trio.sleep_forever()
+
+    def count(self, rule: TrafficRule, since: float) -> Count:
+        """Count the connections across the rule that got its delay, and not that of a later rule."""
+        return self.connections[rule.delay].count(rule, since)
 
     def keep_only(self, running: Collection[str]) -> None:
         """End the helpers of the other containers, and forget those that have ended."""
@@ -57,7 +63,7 @@ class Delays:
             self._running[run] = await self._nursery.start(self._run_helper, sender)
         if (running := self._running.get(run)) is None:
             return
-        running.sender, is_needed = sender, False
+        running.sender, running.delays, is_needed = sender, wanted, False
         try:
             await running.helper.set_delays(wanted)  # even if unchanged: it then reports its connections again
             is_needed = bool(wanted)
@@ -75,4 +81,8 @@ class Delays:
             ):
                 running = _Running(sender, helper, scope)
                 task_status.started(running)
-                await helper.follow(lambda local, remote: self.connections.add(running.sender, local, remote))
+                await helper.follow(lambda local, remote: self._record(running, local, remote))
+
+    def _record(self, running: _Running, local: Address, remote: Address) -> None:
+        if (delay := running.delays.get(remote[0])) is not None:
+            self.connections[delay].add(running.sender, local, remote)

@@ -94,7 +94,7 @@ class ContainerFaults:
         """Count the connections that the rule has affected since this time on trio's clock. None means unknown."""
         if rule.is_cut:
             return self._cuts.connections.count(rule, since)
-        return self._delays.connections.count(rule, since) if rule.has_delay else Count()
+        return self._delays.count(rule, since) if rule.has_delay else Count()
 
     def gaps(self, rule: TrafficRule) -> list[str]:
         """Describe the traffic between containers that the rule has missed."""
