@@ -24,7 +24,7 @@ CONTAINERS_REMEDY = f"run the caller as a process, or in your test and name it a
 PORTS_REMEDY = 'publish the port that is called as "PORT:auto" or "PORT:OTHER", and connect to PORT'
 PROCFILE_REMEDY = (
     'put `services: {NAME: {ports: ["PORT:auto"]}}` in dev.yaml for the program that is called, '
-    "and run: swarmtui up -f Procfile -f dev.yaml"
+    "and list both files in a test's swarmtui_files, or run: swarmtui up -f Procfile -f dev.yaml"
 )
 NAMES_MAX = 6  # the most names that one message lists
 _OUTSIDE_SERVICE = Service(id=OUTSIDE, spec=ServiceSpec(OUTSIDE))  # they connect like a process that has no ports

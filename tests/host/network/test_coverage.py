@@ -50,6 +50,7 @@ def test_the_refusal_for_a_procfile_says_how_to_publish_a_port() -> None:
     template = TaskSpec(ContainerSpec(env=("PORT={{add 4999 .Task.Slot}}",)), runtime=Runtime.PROCESS)
     lines = {name: Service(id=name, spec=ServiceSpec(name, task_template=template)) for name in ("api", "web")}
     assert Coverage(lines, ()).why_refused(cut("web", "api")).endswith("swarmtui up -f Procfile -f dev.yaml")
+    assert "swarmtui_files" in Coverage(lines, ()).why_refused(cut("web", "api"))
     assert "Procfile" not in BRIDGED.why_refused(cut("client", "own"))
 
 
