@@ -203,6 +203,9 @@ def test_fresh(cluster):
 
 def test_after_fresh(cluster):
     assert (HERE / "started").read_text().split()[-1] == "none"
+    cluster.host.link("@outside", "db", delay_ms=1)
+    ask(cluster)
+    cluster.host.link("@outside", "db", cut=True)
     cluster.host.shut_down()
 """
 
@@ -210,7 +213,9 @@ def test_after_fresh(cluster):
 @pytest.mark.slow
 def test_a_cluster_that_cannot_be_reset_is_replaced(tmp_path: Path) -> None:
     run = run_pytest(tmp_path, HELPERS + REPLACED, files={"compose.yaml": project()})
-    assert (run.passed, list(run.problems)) == (5, ["test_after_scaling"])
+    assert (run.passed, list(run.problems)) == (4, ["test_after_scaling", "test_after_fresh"])
+    assert "cut @outside db: this fault" in run.problems["test_after_fresh"]
+    assert "delay" not in run.problems["test_after_fresh"]
     assert "did not recover" in run.problems["test_after_scaling"]
     assert "the data is damaged" in run.problems["test_after_scaling"]
     assert len(set(run.clusters.values())) == 5

@@ -254,7 +254,11 @@ class HostClient:
 
     async def shut_down(self) -> str:
         """Stop the cluster, like `swarmtui down`, and wait until every node has stopped. Raises Unknown if the host
-        still runs long after the tasks' grace periods."""
+        still runs long after the tasks' grace periods. Warns with FaultMissedWarning."""
+        async with self._injected.ending_all():
+            return await self._shut_down()
+
+    async def _shut_down(self) -> str:
         with suppress(Unknown):  # the tasks need longer, or the host exited before sending its answer
             return await self._run_command(host_calls.ShutDown(), DOWN_TIMEOUT_S)
         if not await wait_for_host_exit(self._directory):

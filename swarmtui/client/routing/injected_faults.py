@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import time
 import warnings
-from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import asynccontextmanager, suppress
 
 import attrs
 
@@ -43,6 +43,17 @@ class InjectedFaults:
                 self._reports[id] = found[id]
             elif known is not None:  # it ended, and the host was restarted
                 self._reports[id] = attrs.evolve(known, ended=time.time(), connections=None, idle=0)
+
+    @asynccontextmanager
+    async def ending_all(self) -> AsyncIterator[None]:
+        """Surround the host's shutdown, after which it cannot tell what the active faults have affected."""
+        with suppress(ClientError):
+            await self.refresh(scan=True)
+        yield
+        for id, report in self._reports.items():
+            if report is not None and report.ended is None:
+                self._reports[id] = attrs.evolve(report, ended=time.time(), held=0)
+        await self.warn_of_misses()
 
     async def warn_of_misses(self, *, scan: bool = False, all_end: bool = False) -> None:
         """Warn once of each miss. With `all_end`, active faults count as ended."""
