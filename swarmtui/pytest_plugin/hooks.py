@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Generator
+from contextlib import suppress
 
 import attrs
 import pytest
@@ -21,6 +22,7 @@ class _Test:
     running: Running
     began: float
     earlier_faults: int
+    has_missed: bool = False
     is_reset: bool = False
     reset_error: str = ""
 
@@ -56,6 +58,7 @@ class Hooks:
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, object, object]:
         result = yield
         if self._test is not None and not _accepts_misses(item) and (misses := _find_misses(self._test)):
+            self._test.has_missed = True
             advice = f'if that is intended, add @pytest.mark.filterwarnings("{ACCEPT_MISSES}")'
             lines = ["a fault missed, so the test may have passed without it:", *misses, advice]
             pytest.fail("\n".join(lines), pytrace=False)
@@ -64,6 +67,9 @@ class Hooks:
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
         report = yield
+        if report.when == "call" and self._test is not None and self._test.has_missed and hasattr(report, "wasxfail"):
+            report.outcome = "failed"  # the test's body passed, so this is not the failure that xfail expects
+            del report.wasxfail
         if report.failed and (test := self._test) is not None:
             report.sections.extend(report_sections(test.running.cluster, test.began, test.earlier_faults))
         return report
@@ -96,6 +102,9 @@ def _reset(test: _Test) -> None:
         test.is_reset = test.running.resetter.reset()
     except ClientError as error:
         test.reset_error = str(error)
+    with suppress(ClientError):
+        if test.running.cluster.host.faults()[test.earlier_faults :]:
+            heal_quietly(test.running.cluster)  # or a later test would be warned of a fault whose time was up
 
 
 def _read_settings(config: pytest.Config) -> Settings:

@@ -105,6 +105,8 @@ def test_it(cluster, pytestconfig):
 
 
 SHARED = """
+import time
+
 HELD = []
 
 @pytest.fixture
@@ -152,6 +154,20 @@ def test_miss(cluster):
 def test_intended_miss(cluster):
     cluster.host.link("@outside", "db", delay_ms=1)
 
+@pytest.mark.xfail(strict=True)
+def test_miss_in_an_expected_failure(cluster):
+    cluster.host.link("@outside", "db", delay_ms=1)
+
+@pytest.mark.filterwarnings("ignore::swarmtui.client.FaultMissedWarning")
+def test_intended_miss_whose_time_is_up(cluster):
+    cluster.host.link("@outside", "db", delay_ms=1, for_s=0.5)
+    while cluster.host.report(30).faults:
+        time.sleep(0.05)
+
+@pytest.mark.filterwarnings("error::swarmtui.client.FaultMissedWarning")
+def test_no_warning_of_an_earlier_miss(cluster):
+    cluster.host.heal()
+
 def test_failure(cluster):
     cluster.host.link("@outside", "db", delay_ms=2)
     ask(cluster, "before-the-kill")
@@ -171,7 +187,8 @@ def test_tests_share_a_cluster_that_is_reset_and_a_failure_shows_what_happened(t
     seed = "  seed: {command: [sh, -c, 'echo once >> seeded']}"
     files = {"test.yaml": project() + seed, "pytest.ini": "[pytest]\nswarmtui_files = test.yaml"}
     run = run_pytest(tmp_path, HELPERS + SHARED, files=files)
-    assert (run.passed, list(run.problems)) == (8, ["test_miss", "test_failure"])
+    assert (run.passed, list(run.problems)) == (10, ["test_miss", "test_miss_in_an_expected_failure", "test_failure"])
+    assert "3 failed, 10 passed" in run.output
     assert len(set(run.clusters.values())) == 1
     assert "a fault missed" in run.problems["test_miss"]
     assert "affected no connection" in run.problems["test_miss"]
