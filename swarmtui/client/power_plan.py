@@ -6,6 +6,7 @@ in what they wait for afterwards.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Literal, get_args
 
 import attrs
@@ -17,6 +18,7 @@ from swarmtui.health.obstacles import Obstacle, Records, find_obstacle
 from swarmtui.objects.dependencies import starting_order
 from swarmtui.objects.matching import is_paused_halfway
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import Phase, phase_of
 from swarmtui.project.selection import select_services
 from swarmtui.wire.host_calls import PowerAction
@@ -100,7 +102,22 @@ def plan_power(names: Names, target: ServiceTarget | TaskTarget, action: PowerAc
     tasks = tuple(live_tasks(names, target))
     if not tasks and action != "resume":
         raise Refused("task", f"{target.name} has no running task")
+    if action == "pause":
+        _refuse_if_tasks_are_coming(names, service, tasks)
     return Signal(tasks, action)
+
+
+def _refuse_if_tasks_are_coming(names: Names, service: Service, live: Sequence[Task]) -> None:
+    """Refuse to pause a service while one of its replicas is about to get a new task, which would not be paused."""
+    if service.is_job or service.stopped:
+        return
+    standing = compute_convergence(service, names.tasks, names.nodes)
+    started = {task.name for task in live if task.desired_state <= TaskState.RUNNING}
+    is_updating = phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK)
+    missing = standing.wanted - len(started) - standing.ended - standing.unplaceable
+    if not standing.is_settled and (missing > 0 or (is_updating and standing.outdated)):
+        problem = f"cannot pause {service.name}: a replica is about to get a new task, which would keep running"
+        raise Refused("task", f"{problem}; wait for it, or pause single replicas such as {live[0].name}")
 
 
 def _plan_for_task(names: Names, target: TaskTarget, action: PowerAction, now: float) -> Step:

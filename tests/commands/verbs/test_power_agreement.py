@@ -10,6 +10,7 @@ import pytest
 import trio
 
 from swarmtui.client import power
+from swarmtui.client.errors import Refused
 from swarmtui.client.targets import resolve
 from swarmtui.objects.operations import Advance, Update
 from swarmtui.objects.records import Service, Task, TaskStatus, UpdateStatus
@@ -63,6 +64,9 @@ STATES: dict[str, Callable[[FakeCluster], None]] = {
     "its dependency failed": lambda cluster: end_tasks(cluster, "db.1"),
     "being updated": lambda cluster: with_update(cluster, UpdateState.UPDATING),
     "update paused": lambda cluster: with_update(cluster, UpdateState.PAUSED),
+    "scaled up": lambda cluster: change(
+        cluster, "web", spec=attrs.evolve(cluster.service("web").spec, mode=ReplicatedMode(3))
+    ),
     "on a dead node": lambda cluster: cluster.turn_off("n1"),
 }
 
@@ -122,3 +126,16 @@ async def test_the_method_starts_the_dependencies_that_up_left_out(cluster) -> N
     await power.apply_power_action(cluster, view, resolve("web", view), "start")
     assert not cluster.service("db").stopped
     assert not cluster.service("web").stopped
+
+
+@pytest.mark.parametrize("state", ["running", "one replica failed", "update paused", "being updated", "scaled up"])
+async def test_a_service_is_paused_only_if_no_replica_is_about_to_get_a_new_task(cluster, state: str) -> None:
+    view = await prepare(cluster, state).view()
+    if state in ("being updated", "scaled up"):
+        with pytest.raises(Refused, match=r"about to get a new task.* such as web\.1"):
+            await power.apply_power_action(cluster, view, resolve("web", view), "pause")
+        await power.apply_power_action(cluster, view, resolve("web.1", view), "pause")
+    else:
+        await power.apply_power_action(cluster, view, resolve("web", view), "pause")
+    signals = [call for _, call in cluster.asked if isinstance(call, SignalTask)]
+    assert len(signals) == (2 if state in ("running", "update paused") else 1)
