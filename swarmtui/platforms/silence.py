@@ -44,6 +44,8 @@ def set_packets_ignored(connected: _Socket, is_ignored: bool) -> None:
 def may_have_ignored_data(connected: _Socket, *, or_eof: bool = False) -> bool:
     """Whether the peer may have sent data or given up. Only a peer in this network namespace can be seen."""
     if sys.platform == "linux":
+        if not or_eof and connected.fileno() >= 0 and has_peer_closed(connected):
+            return False  # all its data has arrived
         with suppress(OSError):
             peer = sock_diag.find(connected.getpeername()[:2], connected.getsockname()[:2])
             return peer is None or peer.unacknowledged > int(peer.is_sending_eof and not or_eof)

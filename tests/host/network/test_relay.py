@@ -190,3 +190,12 @@ async def test_a_keepalive_ends_a_connection_that_is_cut_and_the_server_learns_a
     assert await is_quiet(relayed.server)
     relayed.relay.set_conditions(UNAFFECTED)
     assert await read_until_reset(relayed.server) == b""
+
+
+async def test_a_cut_holds_no_data_of_a_connection_that_was_already_closing(relayed: Relayed) -> None:
+    relayed.relay.set_conditions(Conditions(inbound=Delay(60_000.0)))
+    await relayed.client.send_eof()
+    assert await read_all(relayed.server) == b""
+    await relayed.server.aclose()
+    relayed.relay.set_conditions(CUT)
+    assert not relayed.relay.holds_data()
