@@ -80,6 +80,7 @@ if TYPE_CHECKING:
         inspect = _call(Values[Secret].inspect)
         update = _call(Values[Secret].update)
         stage = _call(Values[Secret].stage)
+        is_staged = _call(Values[Secret].is_staged)
         roll_out = _call(Values[Secret].roll_out)
         remove = _call(Values[Secret].remove)
 
@@ -89,6 +90,7 @@ if TYPE_CHECKING:
         inspect = _call(Values[Config].inspect)
         update = _call(Values[Config].update)
         stage = _call(Values[Config].stage)
+        is_staged = _call(Values[Config].is_staged)
         roll_out = _call(Values[Config].roll_out)
         remove = _call(Values[Config].remove)
 
