@@ -18,7 +18,7 @@ from swarmtui.client.errors import ClientError, NoQuorum, NotReached
 from swarmtui.health.assessment import Quorum as Quorum  # the public classes are re-exported
 from swarmtui.health.assessment import QuorumAssessment, assess_quorum
 from swarmtui.health.faults import faults_of_poll
-from swarmtui.health.partitions import Cuts, cut_pairs
+from swarmtui.health.partitions import Cuts, cut_pairs, sorted_pairs
 from swarmtui.health.status import ClusterStatus as ClusterStatus
 from swarmtui.health.status import NodeStatus as NodeStatus
 from swarmtui.health.status import ServiceStatus as ServiceStatus
@@ -185,6 +185,7 @@ def _build_status(responses: _Responses, objects: Records | None, assessment: Qu
         ports=tuple(_describe_port_problem(port) for port in host.published if port.trouble)
         if host is not None
         else (),
+        cuts=sorted_pairs(cut_pairs(host.links if host else {}, {node.id: node.name for node in manifest.nodes}, 0.0)),
     )
 
 

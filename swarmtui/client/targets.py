@@ -15,13 +15,13 @@ import attrs
 from msgspec import Struct
 
 from swarmtui.client.errors import Refused
+from swarmtui.health.status import LIVE_MANAGER_STATES
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.traffic import NODE_ROLES, OUTSIDE, OUTSIDE_END, End, EndKind, Place, TrafficRule
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
-LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # what `status` shows for a voting manager that responds
 DISTINCT_PREFIX_MIN = 4  # shortest ID prefix that selects a node in a fault; `db` could match an ID by chance
 KIND_SEPARATOR = "/"  # cannot occur in a name
 

@@ -11,5 +11,6 @@ Callers bring the facts, which they get by polling, from event streams or from a
     readiness      whether a service is ready for use
     faults         the injected faults that are in force
     partitions     which managers can reach each other, now or after a partition
+    connectivity   whether writes go on, and how many failures they survive, while links are cut
     headline       all of that in a word or two
 """

@@ -6,6 +6,7 @@ A one-way cut counts as two-way, because calls need both ways.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
+from itertools import combinations, product
 
 from swarmtui.wire.node_calls import LinkFault
 
@@ -50,6 +51,10 @@ def largest_side_size(alive: Iterable[str], cuts: Cuts) -> int:
     return max((sum(1 for other in living if frozenset((one, other)) not in cuts) for one in living), default=0)
 
 
-def voters_on_side(side: Iterable[str], live_voters: Collection[str], cuts: Cuts) -> int:
-    """Return how many voters one side of a new partition could use. The existing cuts stay, because faults stack."""
-    return largest_side_size((name for name in side if name in live_voters), cuts)
+def cuts_between(sides: Iterable[Iterable[str]]) -> frozenset[frozenset[str]]:
+    """Return the links that a partition into these sides cuts."""
+    return frozenset(frozenset(pair) for one, other in combinations(sides, 2) for pair in product(one, other))
+
+
+def sorted_pairs(cuts: Cuts) -> tuple[tuple[str, ...], ...]:
+    return tuple(sorted(tuple(sorted(pair)) for pair in cuts))

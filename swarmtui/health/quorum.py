@@ -1,6 +1,7 @@
 """Computes quorum and fault tolerance for `status` and the console. Does no I/O.
 
 N voters need N // 2 + 1 for a write, and so tolerate (N - 1) // 2 failures, including those that have already happened.
+If links between them are cut, it matters which ones fail: see `health.connectivity`.
 The callers count the voters: `health.assessment` by polling them, and the console from its event streams.
 """
 
@@ -10,6 +11,7 @@ import enum
 
 from msgspec import Struct
 
+from swarmtui.health.connectivity import Connectivity
 from swarmtui.objects.membership import majority
 
 PRE_VOTE = "pre-vote"  # the one name of the state that Raft's core calls `pre-candidate`
@@ -46,6 +48,7 @@ class Quorum(Struct, frozen=True):
     known: bool = True
     has_candidate: bool = False
     refuses_writes: bool = False  # the leader's disk is short of space
+    connectivity: Connectivity | None = None  # used only if it has cuts
 
     @property
     def needed(self) -> int:
@@ -53,7 +56,22 @@ class Quorum(Struct, frozen=True):
 
     @property
     def may_fail(self) -> int:
+        if self.connectivity is not None and self.connectivity.has_cuts:
+            return self.connectivity.may_fail
         return max(0, self.up - self.needed)
+
+    @property
+    def risk(self) -> str:
+        """What the next failure does to writes, or "" if they are sure to continue."""
+        if self.may_fail:
+            return ""
+        cut = self.connectivity
+        is_sure = cut is None or not cut.has_cuts or cut.needs_every_voter
+        return f"one more failure {'stops' if is_sure else 'may stop'} writes"
+
+    @property
+    def tolerance(self) -> str:
+        return self.risk or f"{self.may_fail} may fail"
 
     @property
     def health(self) -> QuorumHealth:
@@ -81,4 +99,4 @@ class Quorum(Struct, frozen=True):
         start = f"{self.up} of {self.voters} up, {self.needed} needed: "
         if self.health.stops_writes:
             return start + "no writes"
-        return start + ("one more failure stops writes" if not self.may_fail else f"{self.may_fail} may fail")
+        return start + self.tolerance

@@ -8,10 +8,13 @@ import attrs
 
 from swarmtui.health import quorum
 from swarmtui.health.assessment import Quorum
+from swarmtui.health.connectivity import Connectivity
 from swarmtui.health.quorum import PRE_VOTE
 from swarmtui.objects.counting import completed_slot_count, count_replicas
 from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Service, Task
+
+LIVE_MANAGER_STATES = ("leader", "follower", "candidate")  # what `status` shows for a voting manager that responds
 
 
 @attrs.frozen
@@ -55,7 +58,8 @@ class ServiceStatus:
 
 @attrs.frozen
 class ClusterStatus:
-    """The fields of `swarmtui status --format json`. `ports` lists problems with published ports."""
+    """The fields of `swarmtui status --format json`. `ports` lists problems with published ports, and `cuts` the
+    pairs of nodes whose link is cut in either direction."""
 
     cluster: str
     name: str
@@ -68,6 +72,7 @@ class ClusterStatus:
     tasks: dict[str, int]
     faults: tuple[str, ...]
     ports: tuple[str, ...] = ()
+    cuts: tuple[tuple[str, ...], ...] = ()
 
 
 def service_status(
@@ -86,4 +91,20 @@ def quorum_from_status(status: ClusterStatus) -> quorum.Quorum:
     counted = status.quorum
     has_candidate = any(node.state == "candidate" for node in status.nodes)
     refuses = any(node.refuses_writes for node in status.nodes if node.name == status.leader)
-    return quorum.Quorum(counted.voters, counted.reachable, counted.held, counted.known, has_candidate, refuses)
+    connectivity = connectivity_from_status(status)
+    return quorum.Quorum(
+        counted.voters, counted.reachable, counted.held, counted.known, has_candidate, refuses, connectivity
+    )
+
+
+def connectivity_from_status(status: ClusterStatus) -> Connectivity:
+    """Return the voters to count on. One that the leader misses without a cut, as on a lossy link, is left out."""
+    live = [node for node in status.nodes if node.role == "manager" and node.state in LIVE_MANAGER_STATES]
+    names, cuts = frozenset(node.name for node in live), frozenset(map(frozenset, status.cuts))
+    found = Connectivity(names, status.quorum.needed, cuts, status.leader or "")
+    uncut = found.reached_by(found.leader)
+    # The status says only how many the leader misses. Those that ask for votes have not heard from it.
+    suspects = sorted(
+        (node for node in live if node.name in uncut - {found.leader}), key=lambda node: node.state != "candidate"
+    )
+    return found.without([node.name for node in suspects[: max(0, len(uncut) - status.quorum.reachable)]])

@@ -19,7 +19,20 @@ from swarmtui.wire.dial import dial
 from swarmtui.wire.host_calls import FaultReport, Power
 from tests.client.conftest import MANAGERS, connected, node_id, register_as_host
 
-FIELDS = ("cluster", "name", "term", "leader", "quorum", "stale", "nodes", "services", "tasks", "faults", "ports")
+FIELDS = (
+    "cluster",
+    "name",
+    "term",
+    "leader",
+    "quorum",
+    "stale",
+    "nodes",
+    "services",
+    "tasks",
+    "faults",
+    "ports",
+    "cuts",
+)
 NODE_FIELDS = (
     "name", "id", "address", "pid", "role", "state", "term", "commit", "applied", "last", "availability", "status",
     "disk", "why", "pre_vote", "removed", "refuses_writes",

@@ -15,6 +15,7 @@ from swarmtui.commands.framework.effects import View
 from swarmtui.health.assessment import Quorum
 from swarmtui.health.status import ClusterStatus, service_status
 from swarmtui.health.status import NodeStatus as NodeRow
+from swarmtui.health.partitions import cut_pairs, sorted_pairs
 from swarmtui.objects.codec import encode
 from swarmtui.objects.counting import down_nodes, task_counts
 from swarmtui.objects.events import Event
@@ -275,6 +276,7 @@ class FakeCluster:
             tuple(service_status(service, tasks, down) for service in self.store.all(Service)),
             task_counts(tasks, down),
             tuple(self.faults),
+            cuts=sorted_pairs(cut_pairs(self.host.links, {row.id: row.name for row in rows}, 0.0)),
         )
 
     async def records(

@@ -11,11 +11,13 @@ from typing import TYPE_CHECKING
 
 import attrs
 from msgspec import Struct
+from msgspec.structs import replace
 
-from swarmtui.client.targets import LIVE_MANAGER_STATES, Names
-from swarmtui.health.partitions import complete_sides, largest_side_size, voters_on_side
-from swarmtui.health.quorum import QuorumHealth
-from swarmtui.health.status import quorum_from_status
+from swarmtui.client.targets import Names
+from swarmtui.health.connectivity import Connectivity, Writes
+from swarmtui.health.partitions import complete_sides, cuts_between
+from swarmtui.health.quorum import Quorum, QuorumHealth
+from swarmtui.health.status import connectivity_from_status, quorum_from_status
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.counting import has_used_restart_attempts
 from swarmtui.objects.membership import majority
@@ -38,7 +40,6 @@ class View(Names):
     services: tuple[Service, ...] = ()
     tasks: tuple[Task, ...] = ()
     stale: bool = False
-    cuts: frozenset[frozenset[str]] = frozenset()  # pairs of node names whose link is cut
 
 
 class Voters(Struct, frozen=True):
@@ -68,6 +69,7 @@ class Effect:
     loses_quorum: bool = False
     endings: tuple[Ending, ...] = ()
     voters: Voters | None = None
+    may_stop_writes: bool = False  # a majority is left, but cut links may keep it from electing a leader
 
     @property
     def last_replicas(self) -> tuple[str, ...]:
@@ -76,18 +78,15 @@ class Effect:
 
     @property
     def needs_confirmation(self) -> bool:
-        return self.loses_quorum or bool(self.last_replicas)
+        return self.loses_quorum or self.may_stop_writes or bool(self.last_replicas)
 
 
 def predict_node_loss(
     view: View, names: Collection[str], task_ids: Collection[str] = (), action: PowerAction = "kill"
 ) -> Effect:
     """Predict the effect of applying `action` to these nodes and tasks."""
-    up = _live_voters(view)
-    lost = [name for name in names if name in up]
-    before = _count_reachable_managers(view)
-    largest_before = largest_side_size(up, view.cuts)
-    after = max(0, before - largest_before + largest_side_size(up.difference(lost), view.cuts))
+    now = connectivity_from_status(view.status)
+    lost = [name for name in names if name in now.live]
     on_nodes = _tasks_on_nodes(view, names)
     endings = _services_losing_all_tasks(view, on_nodes | set(task_ids))
     replaced = {
@@ -96,7 +95,7 @@ def predict_node_loss(
         if (_is_ever_restarted(task) if task.id in on_nodes else _is_replaced_after(action, task))
     }
     endings = tuple(attrs.evolve(ending, comes_back=ending.service in replaced) for ending in endings)
-    return _build_effect(view, before, after, lost, "a node comes back", endings)
+    return _build_effect(view, now, now.without(lost), lost, "a node comes back", endings)
 
 
 def _is_ever_restarted(task: Task) -> bool:
@@ -136,14 +135,15 @@ def predict_demotion(view: View, names: Collection[str]) -> Effect:
     lost = sorted(voters & set(names))
     if not lost:
         return Effect()
-    up = _live_voters(view) - set(lost)
     after, needed = len(voters) - len(lost), majority(len(voters) - len(lost))
-    if len(up) < needed:
-        text = f"{after} managers would be left, {needed} needed, {len(up)} reachable: no quorum"
+    left = replace(connectivity_from_status(view.status).without(lost), needed=needed)
+    if left.writes is Writes.STOP:
+        text = f"{after} managers would be left, {needed} needed, {left.reach} reachable: no quorum"
         return Effect(text, loses_quorum=True)
-    spare = _describe_spare_managers(len(up) - needed)
+    spare = _describe_outlook(after, left.reach, left)
     leads = f"{view.status.leader} is the leader and transfers leadership; " if view.status.leader in lost else ""
-    return Effect(f"{leads}managers {len(voters)} -> {after}; {needed} needed: {spare}")
+    text = f"{leads}managers {len(voters)} -> {after}; {needed} needed: {spare}"
+    return Effect(text, may_stop_writes=left.writes is Writes.MAY_STOP)
 
 
 def predict_promotion(view: View, names: Collection[str]) -> Effect:
@@ -152,7 +152,9 @@ def predict_promotion(view: View, names: Collection[str]) -> Effect:
     if not new:
         return Effect()
     after = len(voters | new)
-    spare = _describe_spare_managers(len(_live_voters(view) | new) - majority(after))
+    now = connectivity_from_status(view.status)
+    then = replace(now, live=now.live | new, needed=majority(after))
+    spare = _describe_outlook(after, then.reach, then)
     return Effect(f"managers {len(voters)} -> {after}; {majority(after)} needed: {spare}")
 
 
@@ -169,22 +171,19 @@ def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:
 
     Unlisted nodes join the last group or, if there is only one group, form a second one.
     """
-    up = _live_voters(view)
+    now = connectivity_from_status(view.status)
     sides = complete_sides(groups, [node.name for node in view.status.nodes])
-    largest = max(sides, key=lambda side: voters_on_side(side, up, view.cuts))
-    before = _count_reachable_managers(view)
-    after = min(before, voters_on_side(largest, up, view.cuts))
-    return _build_effect(view, before, after, sorted(up.difference(largest)), "it is healed", ())
+    largest = max(sides, key=lambda side: now.within(side).reach)
+    then = now.with_cuts(cuts_between(sides))
+    return _build_effect(view, now, then, sorted(now.live.difference(largest)), "it is healed", ())
 
 
 def predict_link_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
     """Predict the effect of cutting these links. A one-way cut counts as two-way, because calls need both ways."""
-    up = _live_voters(view)
+    now = connectivity_from_status(view.status)
     cut = frozenset(map(frozenset, pairs))
-    before = _count_reachable_managers(view)
-    after = min(before, largest_side_size(up, view.cuts | cut))
-    touched = sorted(name for pair in cut for name in pair if name in up)
-    return _build_effect(view, before, after, touched, "it is healed", ())
+    touched = sorted(name for pair in cut for name in pair if name in now.live)
+    return _build_effect(view, now, now.with_cuts(cut), touched, "it is healed", ())
 
 
 def predict_drain(view: View, names: Collection[str], *, stops_first: bool = True) -> Effect:
@@ -228,27 +227,24 @@ def describe_tolerance(status: ClusterStatus) -> str:
 
 
 def _build_effect(
-    view: View, up_before: int, up_after: int, lost: Sequence[str], recovery: str, endings: tuple[Ending, ...]
+    view: View, now: Connectivity, then: Connectivity, lost: Sequence[str], recovery: str, endings: tuple[Ending, ...]
 ) -> Effect:
     quorum = view.status.quorum
+    up_before = min(quorum.reachable, now.reach) if now.cuts else quorum.reachable  # a new cut may be unnoticed
+    up_after = max(0, up_before - max(0, now.reach - then.reach))
     sentences = []
     leader = view.status.leader
     if leader is not None and leader in lost:
         sentences.append(f"{leader} is the leader")
     loses = up_after < quorum.needed
-    if up_before != up_after or sentences:
+    may_stop = bool(lost) and not loses and then.writes is Writes.MAY_STOP
+    if up_before != up_after or sentences or may_stop:
         sentences.append(f"reachable voters {up_before} of {quorum.voters} -> {up_after} of {quorum.voters}")
-        outcome = f"writes stop until {recovery}" if loses else _describe_spare_managers(up_after - quorum.needed)
+        outcome = f"writes stop until {recovery}" if loses else _describe_outlook(quorum.voters, up_after, then)
         sentences.append(f"{quorum.needed} needed: {outcome}")
     text = "; ".join(filter(None, [*sentences, _describe_last_task_losses(endings)]))
     change = Voters(up_before, up_after, quorum.voters, quorum.needed) if up_before != up_after else None
-    return Effect(text, loses and (up_before != up_after or bool(lost)), endings, change)
-
-
-def _count_reachable_managers(view: View) -> int:
-    """Count the managers that a write can reach. The count in `status` also includes partitioned managers."""
-    reachable = view.status.quorum.reachable
-    return min(reachable, largest_side_size(_live_voters(view), view.cuts)) if view.cuts else reachable
+    return Effect(text, loses and (up_before != up_after or bool(lost)), endings, change, may_stop)
 
 
 def _describe_last_task_losses(endings: Sequence[Ending]) -> str:
@@ -259,12 +255,11 @@ def _describe_last_task_losses(endings: Sequence[Ending]) -> str:
     return f"{names} {'loses its' if len(endings) == 1 else 'lose their'} last running task{until}"
 
 
-def _describe_spare_managers(spare: int) -> str:
-    return f"{spare} more may fail" if spare else "one more failure stops writes"
-
-
-def _live_voters(view: View) -> set[str]:
-    return {node.name for node in view.status.nodes if node.role == "manager" and node.state in LIVE_MANAGER_STATES}
+def _describe_outlook(voters: int, up: int, connectivity: Connectivity) -> str:
+    if connectivity.writes is Writes.MAY_STOP:
+        return "writes may stop, because the cut links can prevent an election"
+    quorum = Quorum(voters, up, held=True, connectivity=connectivity)
+    return quorum.risk or f"{quorum.may_fail} more may fail"
 
 
 def _tasks_on_nodes(view: View, names: Collection[str]) -> set[str]:

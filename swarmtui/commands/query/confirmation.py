@@ -9,7 +9,6 @@ from __future__ import annotations
 import os
 import sys
 
-import attrs
 import trio
 
 from swarmtui.commands.framework.command import YES, Arguments, Command, Context
@@ -18,7 +17,6 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.commands.query.views import fetch_view
-from swarmtui.health.partitions import cut_pairs
 from swarmtui.util.errors import ExpectedError
 
 PREDICTION_TIMEOUT_S = 3.0  # node commands must work even if the cluster does not respond
@@ -58,9 +56,6 @@ async def _fetch_and_predict(context: Context, command: Command, arguments: Argu
     with trio.move_on_after(PREDICTION_TIMEOUT_S):
         try:
             view = await fetch_view(context, "node", "service", "task")
-            host = await context.cluster.host.report()
-            names = {node.node_id: node.name for node in host.nodes}
-            view = attrs.evolve(view, cuts=cut_pairs(host.links, names, context.wall()))
         except ExpectedError:
             return Effect()
         return predict_effect(command, view, arguments)

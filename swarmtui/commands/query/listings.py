@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
 
-from swarmtui.client.targets import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.docker_text import format_ports, short_id, time_ago
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.container_state import ContainerState, container_state
+from swarmtui.health.status import LIVE_MANAGER_STATES
 from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_ports
 from swarmtui.objects.counting import completed_slot_count, docker_replica_counts, down_nodes, without_removed_slots
 from swarmtui.objects.jobs import describe_job, run_progress

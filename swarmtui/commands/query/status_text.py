@@ -110,7 +110,7 @@ def _describe_writes(status: ClusterStatus) -> str:
         return "no writes until a leader is elected"
     if quorum.health is QuorumHealth.UNKNOWN:
         return "quorum unknown; try again"
-    return f"{quorum.may_fail} may fail" if quorum.may_fail else "one more failure stops writes"
+    return quorum.tolerance
 
 
 def _node_row(node: NodeStatus, is_stale: bool) -> tuple[str, ...]:

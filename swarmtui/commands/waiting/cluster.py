@@ -19,7 +19,6 @@ from msgspec import Struct
 
 from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S, silent_tasks
 from swarmtui.client.status import ClusterStatus, NodeStatus
-from swarmtui.client.targets import LIVE_MANAGER_STATES
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed
@@ -43,6 +42,7 @@ from swarmtui.datadir.markers.shell_variables import withheld_names
 from swarmtui.health.convergence import Convergence, compute_convergence
 from swarmtui.health.obstacles import diagnose_unmet
 from swarmtui.health.slot_progress import SlotMark
+from swarmtui.health.status import LIVE_MANAGER_STATES
 from swarmtui.health.troubles import (
     Kind,
     Trouble,

@@ -19,6 +19,7 @@ from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.health.assessment import Quorum
+from swarmtui.health.partitions import sorted_pairs
 from swarmtui.health.status import ClusterStatus, NodeStatus
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.objects.records import Node, Service, Task
@@ -67,7 +68,7 @@ def resolve_log_targets(words: Sequence[str], model: Model, picture: Picture) ->
 
 def view_for_prediction(model: Model, picture: Picture) -> View:
     """Convert the console's state to the `View` that the commands use to predict their effect."""
-    quorum, leadership, live_voters = picture.quorum, picture.leadership, picture.live_voters
+    quorum, leadership, live_voters = picture.quorum, picture.leadership, picture.connectivity.live
 
     def node_status(node: NodeRow) -> NodeStatus:
         state = _STATES.get(node.condition, "down" if node.condition.is_dead else "unknown")
@@ -100,6 +101,7 @@ def view_for_prediction(model: Model, picture: Picture) -> View:
         services=(),
         tasks={},
         faults=(),
+        cuts=sorted_pairs(picture.connectivity.cuts),
     )
     stored = model.records.records_of
-    return View(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held, cuts=picture.cuts)
+    return View(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held)

@@ -14,8 +14,9 @@ import attrs
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceState, TaskRow
+from swarmtui.health.connectivity import Writes
 from swarmtui.health.faults import paused_tasks, resume_advice
-from swarmtui.health.partitions import complete_sides, voters_on_side
+from swarmtui.health.partitions import complete_sides
 from swarmtui.objects.states import Availability
 
 if TYPE_CHECKING:
@@ -190,11 +191,15 @@ def confirmation_for(
         if lead and lead in invocation.words:
             lines.append(f"{lead} leads term {picture.leadership.term}.")
         change = f"{voters.before} of {voters.voters} becomes {voters.after} of {voters.voters}"
-        lines.append(f"Managers up: {change}; {voters.needed} are needed.")
+        cuts_links = verb in ("partition", "cut")
+        state = "connected" if cuts_links or picture.connectivity.has_cuts else "up"
+        lines.append(f"Managers {state}: {change}; {voters.needed} are needed.")
         lines.append("Quorum will be lost: no writes until it is restored.")
-        lines.append("Tasks keep running.")
+        lines.append("Tasks keep running." if cuts_links else "Tasks on other nodes keep running.")
     elif effect.loses_quorum:
         lines.append(effect.text)
+    elif effect.may_stop_writes:
+        lines.append("Writes may stop: the cut links can prevent an election.")
     if verb == "partition" and any(map(picture.node, invocation.words[1:])):
         sides = complete_sides(parse_sides(invocation.words[1:]), [node.name for node in picture.nodes])
         lines.extend(describe_partition_side(side, picture) for side in sides)
@@ -213,7 +218,7 @@ def _describe_last_replica_losses(effect: Effect) -> Iterator[str]:
         yield f"{ending.service}: {ending.running} of {ending.wanted} running becomes 0."
     if (more := len(endings) - LAST_REPLICAS_LISTED_MAX) > 0:
         yield f"{more} more {'service loses its' if more == 1 else 'services lose their'} last replica too."
-    if endings and not effect.loses_quorum and all(ending.comes_back for ending in endings):
+    if endings and not (effect.loses_quorum or effect.may_stop_writes) and all(ending.comes_back for ending in endings):
         if len(endings) > 1:
             yield "They restart as soon as they are rescheduled."
         else:
@@ -233,6 +238,7 @@ UNDO = {
 
 def describe_partition_side(side: Sequence[str], picture: Picture) -> str:
     """Describe one side of a partition: `n1 n2: 2 of 5 managers, 3 needed: no writes`."""
-    usable, needed = voters_on_side(side, picture.live_voters, picture.cuts), picture.quorum.needed
-    verdict = "writes continue" if usable >= needed else "no writes"
-    return f"{' '.join(side)}: {usable} of {picture.quorum.voters} managers, {needed} needed: {verdict}"
+    alone = picture.connectivity.within(side)
+    verdict = {Writes.CONTINUE: "writes continue", Writes.MAY_STOP: "writes may stop", Writes.STOP: "no writes"}
+    count = f"{alone.reach} of {picture.quorum.voters} managers, {alone.needed} needed"
+    return f"{' '.join(side)}: {count}: {verdict[alone.writes]}"

@@ -344,7 +344,7 @@ class Model:
             nodes=node_rows(situation, table, self.leaderships),
             voters=situation.voters,
             reachable=situation.reachable_voters,
-            cuts=situation.cut_pairs,
+            connectivity=situation.connectivity,
             has_records=self.records.index > 0,
             services=table.rows(self.host, now),
             tasks=table.tasks,

@@ -8,13 +8,16 @@ when the console received them.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import combinations
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.picture import Banner
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.situation import Situation
+from swarmtui.health.connectivity import Writes
 from swarmtui.health.quorum import Quorum, QuorumHealth
 from swarmtui.util.durations import format_duration
 
@@ -205,11 +208,21 @@ class Incident:
 
 
 def _way_to_quorum(situation: Situation) -> str:
-    quorum = situation.quorum
-    if len(situation.responding_nodes.intersection(situation.voters)) >= quorum.needed:
-        return "the network must heal"
-    missing = quorum.needed - quorum.up
-    return f"{missing} manager{'s' * (missing > 1)} must come back"
+    """Say what restores the quorum: healing the network, starting managers, either of them, or only both."""
+    now = situation.connectivity
+    off = [name for name in situation.voters if name not in now.live]
+    missing = now.needed - len(now.live)
+    choices = (names for count in range(max(1, missing), len(off) + 1) for names in combinations(off, count))
+    enough = (names for names in choices if replace(now, live=now.live.union(names)).writes is not Writes.STOP)
+    without_healing = len(next(enough, ())) if now.cuts else missing
+    if without_healing == missing > 0:
+        return _come_back_text(missing)
+    with_healing = "the network must heal" + (f" and {_come_back_text(missing)}" if missing > 0 else "")
+    return f"{with_healing}, or {_come_back_text(without_healing)}" if without_healing > 0 else with_healing
+
+
+def _come_back_text(managers: int) -> str:
+    return f"{managers} manager{'s' * (managers > 1)} must come back"
 
 
 def _task_count_text(tasks: int) -> str:

@@ -15,6 +15,7 @@ from swarmtui.console.model.observations import SwarmSeen, TaskUsage
 from swarmtui.console.model.services import ServiceRow, TaskRow
 from swarmtui.console.model.traffic_marks import TrafficMark
 from swarmtui.explain.facts import Facts
+from swarmtui.health.connectivity import Connectivity
 from swarmtui.health.faults import ActiveFault
 from swarmtui.health.headline import Headline, headline
 from swarmtui.health.quorum import Quorum
@@ -114,7 +115,7 @@ class Picture:
     nodes: tuple[NodeRow, ...]
     voters: tuple[str, ...]
     reachable: frozenset[str]  # the voters that the leader reaches; without a leader, all that respond
-    cuts: frozenset[frozenset[str]]  # the pairs of nodes whose link is cut
+    connectivity: Connectivity  # the voters that a prediction can count on, and the cut links of all nodes
     has_records: bool  # whether the services and tasks have been received
     services: tuple[ServiceRow, ...]
     tasks: tuple[TaskRow, ...]
@@ -160,13 +161,6 @@ class Picture:
     def can_heal(self) -> bool:
         """Whether `heal` and `undo` have a fault to end. They leave a paused task paused."""
         return any(not fault.task for fault in self.faults)
-
-    @property
-    def live_voters(self) -> frozenset[str]:
-        """The voters that a prediction can count on. `cuts` says which of them reach each other."""
-        responding = (node for node in self.nodes if node.name in self.voters and node.condition.is_responding)
-        # A voter that is out of reach without a cut, as on a lossy link, is already lost to the quorum.
-        return frozenset(node.name for node in responding if node.name in self.reachable or node.cut_off)
 
     @property
     def managers(self) -> tuple[NodeRow, ...]:

@@ -13,6 +13,7 @@ from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.picture import Connection, Leadership
 from swarmtui.console.model.services import Outages
 from swarmtui.health import partitions
+from swarmtui.health.connectivity import Connectivity
 from swarmtui.health.quorum import Quorum
 from swarmtui.objects.membership import majority, node_of
 from swarmtui.objects.states import NodeState
@@ -138,7 +139,7 @@ class Situation:
         """Return the voters that a node is in contact with, including itself.
 
         The node's last status update may be outdated. So this excludes voters that have since died, been paused, been
-        cut off or started a new election.
+        cut off or started a new election. A pre-vote is none: it ends with the leader's next message.
         """
         told = node.mark.heard if node.mark is not None else ()
         heard = {self.names.get(node_of(member), member): member for member in told}
@@ -160,7 +161,7 @@ class Situation:
         other = self.nodes.get(name)
         if other is None or other.mark is None or leader.mark is None or other.mark_at <= leader.mark_at:
             return False
-        return other.mark.term > leader.mark.term or other.mark.raft_role in ("pre-candidate", "candidate")
+        return other.mark.term > leader.mark.term or other.mark.raft_role == "candidate"
 
     @cached_property
     def claimed_leaders(self) -> tuple[NodeKnowledge, ...]:
@@ -182,6 +183,12 @@ class Situation:
             if self.leader is None
             else self.voters_reached_by(self.leader)
         )
+
+    @cached_property
+    def connectivity(self) -> Connectivity:
+        """The voters that a prediction can count on. One out of reach without a cut, as on a lossy link, is lost."""
+        live = (self.reachable_voters | self.cut_off_nodes).intersection(self.responding_nodes, self.voters)
+        return Connectivity(live, majority(len(self.voters)), self.cut_pairs, self.leadership.name)
 
     @cached_property
     def minority_leader(self) -> MinorityLeader | None:
@@ -217,7 +224,8 @@ class Situation:
         """The voters that the leader reaches or, without a leader, the largest connected group of voters."""
         if self.leader is not None:
             refuses = self.leader.mark is not None and self.leader.mark.refuses_writes
-            return Quorum(len(self.voters), len(self.voters_reached_by(self.leader)), held=True, refuses_writes=refuses)
+            up, cut = len(self.reachable_voters), self.connectivity if self.cut_pairs else None
+            return Quorum(len(self.voters), up, held=True, refuses_writes=refuses, connectivity=cut)
         needed = majority(len(self.voters))
         answering = partitions.largest_side_size(
             [name for name in self.voters if name in self.responding_nodes], self.cut_pairs

@@ -120,15 +120,16 @@ def _cluster_clauses(picture: Picture) -> list[Clause]:
         return [_clause(f"last update {format_age(picture.now - (since or 0))} ago")] if is_stale else []
     if quorum.health is QuorumHealth.UNKNOWN:
         return [_clause(quorum.description)]
-    state = "connected" if any(node.cut_off for node in picture.managers) else "up"
+    running = sum(node.name in picture.voters and node.condition.is_responding for node in picture.managers)
+    state = "connected" if running > quorum.up or any(node.cut_off for node in picture.managers) else "up"
     counts = [f"{quorum.up} of {quorum.voters} {noun}{state}" for noun in ("managers ", "")]
     if quorum.health.stops_writes:
         needed = [f"{count}, {quorum.needed} needed" for count in counts if quorum.health is QuorumHealth.NO_QUORUM]
         return [_clause("writes stopped", ink="bad"), _clause(*needed, *counts)]
     writes = _clause("its disk has no room", ink="bad") if quorum.refuses_writes else _clause("writes work")
     clauses = [_leader_clause(picture), writes, _clause(*counts)]
-    if quorum.health is QuorumHealth.AT_RISK:
-        clauses.append(_clause("one more failure stops writes", ink="warn"))
+    if quorum.risk and (quorum.health is QuorumHealth.AT_RISK or picture.connectivity.has_cuts):
+        clauses.append(_clause(quorum.risk, ink="warn"))
     elif quorum.may_fail:
         clauses.append(_clause(f"survives {quorum.may_fail} more failure{'s' * (quorum.may_fail > 1)}", ink="quiet"))
     return clauses

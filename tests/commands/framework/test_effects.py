@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import attrs
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -17,6 +18,7 @@ from swarmtui.commands.framework.effects import (
     predict_node_loss,
     predict_partition,
 )
+from swarmtui.commands.query.status_text import format_status
 from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.membership import majority
@@ -98,6 +100,32 @@ async def test_cuts_lose_the_quorum_only_if_no_manager_reaches_a_majority(five):
     view = await three.view()
     assert not effect_of("cut n1 n2", view).loses_quorum  # n3 still reaches both
     assert predict_link_cut(view, [("n1", "n2"), ("n2", "n3"), ("n1", "n3")]).loses_quorum
+
+
+async def view_with_cuts(managers: int, cuts: str) -> View:
+    """Return a cluster that n1 leads. `cuts` is like `12 13`, for the links n1-n2 and n1-n3."""
+    view = await FakeCluster(Path(), managers, 0).view()
+    quorum = attrs.evolve(view.status.quorum, reachable=managers - cuts.count("1"))
+    pairs = tuple((f"n{one}", f"n{other}") for one, other in cuts.split())
+    return attrs.evolve(view, status=attrs.evolve(view.status, quorum=quorum, cuts=pairs))
+
+
+async def test_status_promises_no_tolerance_that_depends_on_which_manager_fails():
+    view = await view_with_cuts(3, "23")
+    assert "3 of 3 managers reachable, 2 needed: one more failure may stop writes" in format_status(view.status)
+    assert [effect_of(f"kill {name}", view).loses_quorum for name in ("n1", "n2")] == [True, False]
+
+
+async def test_a_majority_around_another_manager_keeps_the_quorum():
+    view = await view_with_cuts(5, "12 13")
+    assert "3 of 5 managers reachable, 3 needed: 1 may fail" in format_status(view.status)
+    assert not effect_of("kill n4", view).needs_confirmation
+
+
+async def test_an_election_that_depends_on_the_logs_is_confirmed_but_not_called_a_loss():
+    effect = effect_of("kill n1", await view_with_cuts(5, "12 34 35 45"))
+    assert (effect.needs_confirmation, effect.loses_quorum) == (True, False)
+    assert effect.text.endswith("writes may stop, because the cut links can prevent an election")
 
 
 async def test_draining_every_node_warns_that_tasks_cannot_be_replaced(five):
