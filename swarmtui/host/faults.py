@@ -1,7 +1,7 @@
 """The table of injected faults that are still active, as immutable data.
 
-Each fault command (kill, pause, stop, partition, cut, link, pace) pushes one Fault onto a stack. `undo` pops the last
-one, `heal` removes the faults of some or all nodes, and `expire` removes those whose time limit has passed.
+Each fault command (kill, pause, stop, partition, cut, link, pace) pushes Faults onto a stack. `undo` pops those of the
+last one, `heal` removes the faults of some or all nodes, and `expire` removes those whose time limit has passed.
 
 A power fault (kill, pause, stop) names one node. A link fault lists what each node must enforce: both ends enforce a
 cut, and the sender enforces delay and loss. Faults on the same link combine: the link is cut if any fault cuts it, and
@@ -239,7 +239,9 @@ class FaultTable:
     # ---------------------------------------------------------------------------------------------------- ending faults
 
     def undo(self) -> FaultTable:
-        return attrs.evolve(self, faults=self.faults[:-1])
+        """Remove the last fault, and the others of the same command."""
+        earlier = (fault for fault in self.faults[:-1] if not fault.order or fault.order != self.faults[-1].order)
+        return attrs.evolve(self, faults=tuple(earlier))
 
     def without(self, id: int) -> FaultTable:
         return attrs.evolve(self, faults=tuple(fault for fault in self.faults if fault.id != id))

@@ -77,6 +77,13 @@ def test_only_the_sender_enforces_loss_and_delay() -> None:
     assert table.reports()[0].text == "link n1 n2 --one-way delay=200ms loss=10%"
 
 
+def test_undo_takes_back_all_nodes_of_the_last_command() -> None:
+    table = EMPTY
+    for node, order in (("n1", "first"), ("n2", "second"), ("n3", "second")):
+        table = table.add_power_fault(FaultKind.KILL, node, 0.0, order=order)
+    assert [fault.nodes for fault in table.undo().faults] == [("n1",)]
+
+
 def test_later_delay_replaces_the_earlier_until_it_is_undone() -> None:
     first = EMPTY.add_delay_and_loss("n1", "n2", 0.0, delay_ms=200)
     second = first.add_delay_and_loss("n1", "n2", 1.0, delay_ms=500, jitter_ms=50)

@@ -359,5 +359,11 @@ COMMANDS: tuple[Command, ...] = (
         run=run_heal,
         risk=Risk.CHANGE,
     ),
-    Command(name=("undo",), summary="Undo the last fault", run=run_undo, risk=Risk.CHANGE),
+    Command(
+        name=("undo",),
+        summary="Undo the last fault",
+        detail="If one command killed, stopped or paused several nodes, all of them come back.",
+        run=run_undo,
+        risk=Risk.CHANGE,
+    ),
 )
