@@ -3,8 +3,13 @@
 from __future__ import annotations
 
 import enum
+import math
 
 import attrs
+
+from swarmtui.lab.node import INITIAL_VALUE
+from swarmtui.sim.history import Ending, Kind, Operation
+from swarmtui.sim.linearizability import Verdict, check_key_history
 
 
 class Outcome(enum.StrEnum):
@@ -20,7 +25,8 @@ class Request:
     """A client's write or read, and its outcome.
 
     For a write, `index` and `term` identify its log entry. A read is stale if it returns a write from before index
-    `floor`. `harm` is set by the judge if the outcome violates a guarantee.
+    `floor`. `harm` is set by the judge if the outcome violates a guarantee. `began` and `ended` give the order of
+    all requests and responses.
     """
 
     node: str
@@ -31,6 +37,8 @@ class Request:
     term: int = 0
     floor: int = 0
     harm: str = ""
+    began: float = 0
+    ended: float = math.inf
 
     @property
     def action(self) -> str:
@@ -40,6 +48,18 @@ class Request:
     def result(self) -> str:
         return f"x={self.value}" if self.outcome is Outcome.ANSWERED else self.outcome.value
 
+    @property
+    def operation(self) -> Operation:
+        return Operation(
+            client=self.node,
+            key="x",
+            kind=Kind.PUT if self.is_write else Kind.GET,
+            began=self.began,
+            ended=self.ended,
+            ending=Ending.UNKNOWN if self.ended == math.inf else Ending.DONE,
+            value=self.value.encode(),
+        )
+
 
 class Client:
     """The list of requests. A request's ticket is its position in `requests`."""
@@ -47,13 +67,25 @@ class Client:
     def __init__(self) -> None:
         self.requests: list[Request] = []
         self.last_acknowledged: Request | None = None
-        self._writes = 0
+        self._writes = self._clock = 0
         self._appended: dict[tuple[str, int], list[Request]] = {}  # by node and index
 
     def add(self, request: Request) -> int:
+        self._clock += 1
+        request.began = self._clock
         self.requests.append(request)
         self._writes += request.is_write
         return len(self.requests) - 1
+
+    def record_response(self, request: Request, outcome: Outcome) -> None:
+        self._clock += 1
+        request.outcome, request.ended = outcome, self._clock
+
+    def saw_impossible_values(self) -> bool:
+        """Whether no order of the requests explains the values that were read: the history is not linearizable."""
+        initial = Request("", True, INITIAL_VALUE, Outcome.ACKNOWLEDGED, began=-1, ended=0)
+        history = [request.operation for request in (initial, *self.requests) if request.outcome is not Outcome.REFUSED]
+        return check_key_history(history).verdict is Verdict.VIOLATED
 
     def next_value(self) -> str:
         return str(1 + self._writes)

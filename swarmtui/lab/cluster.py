@@ -142,7 +142,7 @@ class Cluster:
         node.feed(Applied(node.machine.index))
 
     def _answer_request(self, request: Request, outcome: Outcome) -> None:
-        request.outcome = outcome
+        self.client.record_response(request, outcome)
         if outcome is Outcome.REFUSED:
             text = f"refuses x={request.value}" if request.is_write else "refuses the read"
         else:

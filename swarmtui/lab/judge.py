@@ -51,6 +51,8 @@ class Judge:
         try:
             yield self.observer
         except InvariantViolation as error:
+            if read is not None and Harm.STALE_READ not in self.violations and not self._client.saw_impossible_values():
+                return  # the newer write had the same value, or could have taken effect before the one that was read
             self.record(error, node)
             if read is not None:
                 read.harm = "stale"

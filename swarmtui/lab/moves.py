@@ -162,8 +162,11 @@ def _read(cluster: Cluster, id: str) -> str:
 
 
 def _crash(cluster: Cluster, id: str) -> str:
-    cluster.crash(_find_running_node(cluster, id), "crashes")
-    return f"{id} loses power, and with it everything that is not synced to its disk."
+    node = _find_running_node(cluster, id)
+    vote = node.running_core.vote
+    cluster.crash(node, "crashes")
+    lost_vote = f": its vote for {vote} is gone" if vote and vote != node.disk.hard_state.vote else ""
+    return f"{id} loses power, and with it everything that is not synced to its disk{lost_vote}."
 
 
 def _restart(cluster: Cluster, id: str) -> str:

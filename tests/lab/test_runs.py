@@ -110,7 +110,7 @@ def test_each_scene_has_a_question_that_ends_its_page(rule):
     ("rule", "move", "sentence"),
     [
         ("vote-once", "deliver n3>n2", "although it already voted for n1"),
-        ("persist-vote", "crash n2", "loses power"),
+        ("persist-vote", "crash n2", "its vote for n1 is gone"),
         ("up-to-date-log", "deliver n1>n3", "although it ends in an older term"),
         ("commit-own-term", "deliver n3>n1", "commits up to index 2"),
         ("sync-before-reply", "deliver n1>n2", "replies before the entry is on disk"),
@@ -123,7 +123,7 @@ def test_switching_a_rule_rewinds_to_the_first_move_with_another_result(rule, mo
     with_rule = run.replay_without_rule(rule)
     position = run.position
     assert run.steps[position - 1].move == move
-    assert sentence in run.played[-1].sentence
+    assert sentence in run.played[-1].sentence != with_rule.sentence
     assert caption(run, other_run=with_rule).endswith(run.played[-1].sentence)
     assert run.replay_without_rule("") is not None
     assert (run.position, run.played[-1]) == (position, with_rule)
@@ -305,3 +305,13 @@ def test_the_header_names_both_leaders_of_one_term():
     run.replay_without_rule("vote-once")
     run.play_all()
     assert "n1 n3 lead term 2" in "".join(text for text, _ in draw_header(run, 80))
+
+
+@pytest.mark.parametrize(("newer", "harms"), [("5", []), ("6", ["stale read"])])
+def test_an_old_leaders_answer_is_a_violation_only_if_its_value_is_outdated(newer, harms):
+    run = scene("stale-read", "read-quorum")
+    moves = f"timeout n1,settle,write n1 5,settle,partition n1,timeout n2,settle,write n2 {newer},settle,read n1"
+    for move in moves.split(","):
+        run.make_move(move)
+    assert run.cluster.client.requests[-1].result == "x=5"
+    assert [violation.harm for violation in run.violations] == harms
