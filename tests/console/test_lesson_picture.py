@@ -37,4 +37,4 @@ def test_the_newest_entry_is_not_one_that_only_a_deposed_leader_has() -> None:
 def test_a_manager_that_never_answered_has_no_last_seen_value() -> None:
     requests = RequestLog()
     row = "".join(text for text, _ in _values_row("x", NodeValues(requests), ["n3"], 80))
-    assert row.split() == ["x", "n3:", "unknown"]
+    assert row.split() == ["x", "n3:", "no", "answer"]
