@@ -100,6 +100,7 @@ def test_losing_the_quorum_asks_for_confirmation_and_defaults_to_no(ui) -> None:
             "n1 leads term 7.",
             "Managers up: 3 of 5 becomes 2 of 5; 3 are needed.",
         )
+        assert app.screen.question.lines[3] == "Tasks on other nodes keep running."
         assert app.focused.id == "no"
         await pilot.press("enter")
         await settle(app, pilot)
@@ -112,6 +113,30 @@ def test_losing_the_quorum_asks_for_confirmation_and_defaults_to_no(ui) -> None:
         assert "NO QUORUM" in shown(app)
 
     ui(scene)
+
+
+@pytest.mark.slow
+def test_an_open_question_names_the_node_and_follows_the_cluster(ui) -> None:
+    async def scene(app, cluster, pilot):
+        for name in ("n4", "n5"):
+            cluster.apply_command("kill", name)
+        await pilot.press(":")
+        app.post_message(events.Paste("kill leader\nheal"))
+        await until(app, pilot, lambda: "only the first line was pasted" in shown(app))
+        await pilot.press("enter")
+        await wait_for_dialog(app, pilot, Confirm)
+        assert (app.screen.question.title, app.screen.question.undo) == ("Kill n1?", "u starts n1 again")
+        cluster.apply_command("start", "n4")
+        cluster.step(1.0)
+        async with asyncio.timeout(30):  # the dialog updates on a timer
+            while "no longer risks" not in shown(app):
+                await pilot.pause(0.05)
+        assert cluster.ran == []
+        await pilot.press("y")
+        await settle(app, pilot)
+        assert cluster.ran == [("kill", "leader")]
+
+    ui(scene, toasts=True)
 
 
 def test_stopping_the_last_replica_asks_for_confirmation(ui) -> None:

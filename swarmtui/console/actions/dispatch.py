@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 
 from textual.notifications import SeverityLevel
 
@@ -66,7 +67,7 @@ class CommandDispatcher:
             if refused := refuse_other_cluster(invocation.words, self._state.directory):
                 self._show_result(invocation, refused, typed, self._state.now())
                 return
-            if not await self._confirm(invocation):
+            if not await self._confirm(invocation, typed):
                 return
             self._app.clear_notifications()
             self._context.echo(invocation.line, "echo")
@@ -111,7 +112,7 @@ class CommandDispatcher:
             self._app.notify(f"read-only: {action_name} changes the cluster; open the console without --read-only")
         return self._state.read_only
 
-    async def _confirm(self, invocation: Invocation) -> bool:
+    async def _confirm(self, invocation: Invocation, typed: bool) -> bool:
         """Return whether the command may run, asking for confirmation if it is risky.
 
         If the risk has changed by the time the user answers, ask again. If the view is held (frozen), return to the
@@ -119,30 +120,37 @@ class CommandDispatcher:
         """
         from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
+        prediction = predict(invocation, self._state.model, self._state.live_picture())
+        if prediction is None or not prediction.changes_cluster:
+            return True
+        if self.refuse_if_read_only(prediction.command.words):
+            return False
         answered = None
-        while True:
-            picture = self._state.live_picture()
-            prediction = predict(invocation, self._state.model, picture)
-            if prediction is None or not prediction.changes_cluster:
-                return True
-            if self.refuse_if_read_only(prediction.command.words):
+        while (question := self._question(invocation, typed)) is not None and question != answered:
+            dialog = Confirm(question, partial(self._question, invocation, typed, is_open=True))
+            if not await self._app.push_screen_wait(dialog):
                 return False
-            question: Question | None = confirmation_for(
-                invocation,
-                prediction.effect,
-                picture,
-                verb=prediction.command.name[-1],
-                undo=prediction.command.undo,
-                held_at=clock_text(self._state.held_view.picture.now, utc=self._state.utc)
-                if self._state.held_view is not None
-                else "",
-            )
-            if question is None or question == answered:
-                self._state.travel.held = None
-                return True
-            if not await self._app.push_screen_wait(Confirm(question)):
-                return False
-            answered = question
+            answered = dialog.question
+        self._state.travel.held = None
+        return True
+
+    def _question(self, invocation: Invocation, typed: bool, *, is_open: bool = False) -> Question | None:
+        from swarmtui.console.actions.risk import predict  # keeps start-up fast
+
+        picture, held = self._state.live_picture(), self._state.held_view
+        prediction = predict(invocation, self._state.model, picture)
+        assert prediction is not None
+        return confirmation_for(
+            invocation,
+            prediction.effect,
+            picture,
+            verb=prediction.command.name[-1],
+            undo=prediction.command.undo,
+            held_at="" if held is None else clock_text(held.picture.now, utc=self._state.utc),
+            roles=prediction.roles,
+            typed=typed,
+            is_open=is_open,
+        )
 
     def _show_result(self, invocation: Invocation, answer: Answer, typed: bool, began: float) -> None:
         failed = answer.exit_code != 0

@@ -5,12 +5,14 @@ The rules need the cluster's status. It is built from the console's picture, so 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 
 import attrs
 
 from swarmtui.commands.framework.command import Command, Risk
 from swarmtui.commands.framework.effects import Effect, View
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.logs.sources import with_stacks_expanded
 from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.commands.query.targets import resolve
@@ -23,6 +25,7 @@ from swarmtui.health.partitions import sorted_pairs
 from swarmtui.health.status import ClusterStatus, NodeStatus
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.traffic import NODE_ROLES
 
 _STATES = {
     NodeCondition.LEADER: "leader",
@@ -41,6 +44,7 @@ _STATES = {
 class Prediction:
     command: Command
     effect: Effect
+    roles: Mapping[str, str]  # the node that an argument such as `leader` selects now
 
     @property
     def changes_cluster(self) -> bool:
@@ -56,7 +60,12 @@ def predict(invocation: Invocation, model: Model, picture: Picture) -> Predictio
     command = parsed.command
     if command is None or parsed.help is not None:
         return None
-    return Prediction(command, predict_effect(command, view_for_prediction(model, picture), parsed.arguments))
+    view, roles = view_for_prediction(model, picture), {}
+    for word in invocation.words[1:]:
+        with suppress(CommandFailed):
+            if command.effect is not None and word in NODE_ROLES and (name := resolve(word, view).name) != word:
+                roles[word] = name
+    return Prediction(command, predict_effect(command, view, parsed.arguments), roles)
 
 
 def resolve_log_targets(words: Sequence[str], model: Model, picture: Picture) -> list[Target]:

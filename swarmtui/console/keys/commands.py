@@ -6,7 +6,7 @@ These are pure functions. A key changes the cluster only through a command that 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import attrs
@@ -170,25 +170,36 @@ def parse_sides(words: Sequence[str]) -> tuple[tuple[str, ...], ...]:
 
 
 def confirmation_for(
-    invocation: Invocation, effect: Effect, picture: Picture, *, verb: str = "", undo: str = "", held_at: str = ""
+    invocation: Invocation,
+    effect: Effect,
+    picture: Picture,
+    *,
+    verb: str = "",
+    undo: str = "",
+    held_at: str = "",
+    roles: Mapping[str, str] | None = None,
+    typed: bool = False,
+    is_open: bool = False,
 ) -> Question | None:
     """Return the confirmation question for a command, or None if it needs none.
 
     A command needs confirmation if it would lose the quorum or a last replica, or if the view is held. `held_at` is the
-    time of day that a held view shows.
+    time of day that a held view shows. `roles` has the node that an argument such as `leader` selects. A question
+    that `is_open` stays, even if the risk has passed.
     """
-    if not effect.needs_confirmation and not held_at:
+    if not (effect.needs_confirmation or held_at or is_open):
         return None
     verb = verb or invocation.words[0]
-    title = " ".join([invocation.words[0].capitalize(), *invocation.words[1:]])
+    arguments = [(roles or {}).get(word, word) for word in invocation.words[1:]]
+    title = " ".join([invocation.words[0].capitalize(), *arguments])
     lines: list[str] = []
     if held_at:
         lines.append(f"The view shows {held_at}; this returns to the live view and acts on the current cluster.")
-        named = (node for node in picture.nodes if node.name in invocation.words[1:])
+        named = (node for node in picture.nodes if node.name in arguments)
         lines.extend(f"{node.name} is now {LOOKS[node.condition].word}." for node in named)
     if effect.loses_quorum and (voters := effect.voters) is not None:
         lead = picture.leadership.name
-        if lead and lead in invocation.words:
+        if lead and lead in arguments:
             lines.append(f"{lead} leads term {picture.leadership.term}.")
         change = f"{voters.before} of {voters.voters} becomes {voters.after} of {voters.voters}"
         cuts_links = verb in ("partition", "cut")
@@ -200,16 +211,26 @@ def confirmation_for(
         lines.append(effect.text)
     elif effect.may_stop_writes:
         lines.append("Writes may stop: the cut links can prevent an election.")
-    if verb == "partition" and any(map(picture.node, invocation.words[1:])):
-        sides = complete_sides(parse_sides(invocation.words[1:]), [node.name for node in picture.nodes])
+    if verb == "partition" and any(map(picture.node, arguments)):
+        sides = complete_sides(parse_sides(arguments), [node.name for node in picture.nodes])
         lines.extend(describe_partition_side(side, picture) for side in sides)
     lines.extend(_describe_last_replica_losses(effect))
-    way_back = UNDO.get(invocation.words[0], undo) or "not possible"
-    if nodes := [word for word in invocation.words[1:] if picture.node(word)]:
+    if not effect.needs_confirmation and not held_at:
+        lines.append("This no longer risks the quorum or a last replica.")
+    way_back = _describe_way_back(invocation.words[0], arguments, picture, typed=typed) or undo or "not possible"
+    if nodes := [word for word in arguments if picture.node(word)]:
         way_back = way_back.replace("NODE", " ".join(nodes))
-    if verb == "stop" and all(map(picture.service, invocation.words[1:])):
-        way_back = "R starts it again"
     return Question(f"{title}?", verb, tuple(lines), way_back, invocation)
+
+
+def _describe_way_back(verb: str, arguments: Sequence[str], picture: Picture, *, typed: bool) -> str:
+    """Name the key that reverts a command. Some act on the selection, which a typed command does not move."""
+    if verb not in UNDO_ON_SELECTION:
+        return UNDO.get(verb, "")
+    if typed and verb != "drain" and arguments and all(map(picture.node, arguments)):
+        return f"u {'resumes' if verb == 'pause' else 'starts'} {' '.join(arguments)} again"
+    is_service_stop = verb == "stop" and all(map(picture.service, arguments))
+    return "select it, then " * typed + ("R starts it again" if is_service_stop else UNDO_ON_SELECTION[verb])
 
 
 def _describe_last_replica_losses(effect: Effect) -> Iterator[str]:
@@ -225,14 +246,16 @@ def _describe_last_replica_losses(effect: Effect) -> Iterator[str]:
             yield "It restarts as soon as it is rescheduled."
 
 
-UNDO = {
+UNDO_ON_SELECTION = {
     "kill": "R starts it again with its data",
     "stop": "R starts it again with its data",
     "pause": "P resumes it",
+    "drain": "D activates it again",
+}
+UNDO = {
     "restart": "it restarts automatically",
     "partition": "u heals the partition",
     "cut": "u restores the link",
-    "drain": "D activates it again",
 }
 
 

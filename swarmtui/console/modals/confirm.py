@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import ClassVar
 
 from textual.app import ComposeResult
@@ -13,9 +14,11 @@ from textual.widgets import Button, Label
 from swarmtui.console.keys.commands import Question
 from swarmtui.console.modals.dialog import Dialog
 
+UPDATE_S = 0.5
+
 
 class Confirm(Dialog[bool]):
-    """A dialog whose result is True only for `y` or the Yes button."""
+    """A dialog whose result is True only for `y` or the Yes button. `ask_again` returns the current question."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("y", "answer(True)", "yes", show=False, priority=True),
@@ -23,9 +26,10 @@ class Confirm(Dialog[bool]):
         Binding("left,right,up,down,h,l", "app.focus_next", "next button", show=False, priority=True),
     ]
 
-    def __init__(self, question: Question) -> None:
+    def __init__(self, question: Question, ask_again: Callable[[], Question | None] = lambda: None) -> None:
         super().__init__()
         self.question = question
+        self._ask_again = ask_again
 
     def compose(self) -> ComposeResult:
         question = self.question
@@ -43,6 +47,14 @@ class Confirm(Dialog[bool]):
     def on_mount(self) -> None:
         self.app.clear_notifications()  # a notification would cover part of the dialog
         self.query_one("#no", Button).focus()
+        self.set_interval(UPDATE_S, self._update)
+
+    async def _update(self) -> None:
+        if self.is_active and (question := self._ask_again()) is not None and question != self.question:
+            self.question = question
+            await self.recompose()
+            for button in self.query("#no"):  # there is none if the dialog was closed meanwhile
+                button.focus()
 
     def on_button_pressed(self, event: Button.Pressed) -> None:
         event.stop()

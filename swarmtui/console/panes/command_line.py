@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from textual import events
 from textual.app import ComposeResult
 from textual.binding import Binding, BindingType
 from textual.containers import Horizontal
@@ -12,6 +13,12 @@ from textual.suggester import Suggester
 from textual.widgets import Input, Label
 
 HISTORY_MAX = 200
+
+
+class _OneLine(Input):
+    def on_paste(self, event: events.Paste) -> None:
+        if len(event.text.strip().splitlines()) > 1:
+            self.notify("only the first line was pasted", severity="warning")
 
 
 class CommandLine(Horizontal):
@@ -63,7 +70,7 @@ class CommandLine(Horizontal):
 
     def compose(self) -> ComposeResult:
         yield Label(":", id="sign")
-        line = Input(id="typed", compact=True, select_on_focus=False)
+        line = _OneLine(id="typed", compact=True, select_on_focus=False)
         line.cursor_blink = False
         yield line
 
