@@ -13,9 +13,9 @@ from swarmtui.client.errors import ClientError, Conflict, NoQuorum, NotReached, 
 from swarmtui.client.nodes import Nodes
 from swarmtui.commands.framework.effects import View
 from swarmtui.health.assessment import Quorum
+from swarmtui.health.partitions import cut_pairs, sorted_pairs
 from swarmtui.health.status import ClusterStatus, service_status
 from swarmtui.health.status import NodeStatus as NodeRow
-from swarmtui.health.partitions import cut_pairs, sorted_pairs
 from swarmtui.objects.codec import encode
 from swarmtui.objects.counting import down_nodes, task_counts
 from swarmtui.objects.events import Event

@@ -180,7 +180,7 @@ def test_the_votes_that_a_leader_won_do_not_change_with_the_voters(observed, vot
 def test_the_row_of_a_partition_and_the_cards_call_the_same_nodes_cut_off(observed, sides) -> None:
     picture = partition(observed, sides)
     cut_off = [node.name for node in picture.nodes if node.cut_off]
-    assert sorted(picture.banner.cause.removesuffix(" cut off").split()) == cut_off
+    assert sorted(picture.banner.cause.removesuffix(" cut off").replace("/", "").split()) == cut_off
     assert not picture.sides[0].intersection(cut_off)
 
 
@@ -196,9 +196,25 @@ def partition(observed, sides):
 def test_a_partition_without_a_majority_needs_healing_and_stops_no_task(observed) -> None:
     text = " ".join(partition(observed, (("n1", "n2"), ("n3", "n4"), ("n5", "n6", "n7"))).banner.parts)
     assert "no quorum" in text
+    assert text.startswith("n3 n4 / n5 n6 n7 cut off")
     assert "the network must heal" in text
     assert "come back" not in text
     assert "wait" not in text
+
+
+@pytest.mark.parametrize(
+    ("killed", "advice"),
+    [
+        (("n1",), "the network must heal, or 1 manager must come back"),
+        (("n1", "n2", "n4"), "the network must heal and 1 manager must come back, or 2 managers must come back"),
+        (("n1", "n4", "n5"), "1 manager must come back"),
+    ],
+)
+def test_every_way_back_to_a_quorum_is_named(observed, killed, advice) -> None:
+    observed.cluster.apply_command("partition", "n4", "n5")
+    observed.cluster.step(1)
+    observed.cluster.apply_command("kill", *killed)
+    assert advice in observed.picture().banner.parts
 
 
 def test_with_every_node_killed_the_lack_of_a_quorum_is_known(observed) -> None:

@@ -56,6 +56,14 @@ def test_a_follower_that_is_heard_again_counts_before_the_host_reports_the_heale
     assert observed.picture().node("n1").condition is NodeCondition.DOUBTED
 
 
+def test_a_follower_in_a_pre_vote_still_counts(observed) -> None:
+    cluster = observed.cluster
+    cluster.now += 0.1
+    cluster.emit(MarkSeen("n2", attrs.evolve(cluster.mark(cluster.nodes["n2"]), raft_role="pre-candidate")))
+    assert observed.picture().node("n2").condition is NodeCondition.PRE_CANDIDATE
+    assert observed.picture().quorum.health is QuorumHealth.HEALTHY
+
+
 def test_a_leader_that_reports_no_quorum_is_not_shown_as_leader(observed) -> None:
     cluster = observed.cluster
     mark = attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=("n1id", "n2id"), holds_quorum=False)

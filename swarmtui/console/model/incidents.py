@@ -314,6 +314,8 @@ def _incident_of(fault: FaultChange, situation: Situation) -> Incident:
         cut_off = frozenset[str]().union(*others)
         opened.verb = incident.CUT_OFF
         opened.nodes = tuple(name for name in fault.nodes if name in cut_off) or fault.nodes
+        if len(others) > 1:  # in one list, they would read as one side
+            opened.subject = " / ".join(" ".join(name for name in fault.nodes if name in side) for side in others)
     elif not opened.verb:
         opened.subject = fault.text  # as typed, which gives the direction and the amounts
     return opened

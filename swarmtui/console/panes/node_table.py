@@ -30,7 +30,7 @@ def node_table(nodes: Sequence[NodeRow], picture: Picture, width: int, selected:
     tasks = header.room - lane - 1
     lines = [header.write_padded("tasks", tasks + 1, "quiet").write("last 60 s", "quiet").line()]
     for node in nodes:
-        look, values = LOOKS[node.condition], _column_values(node)
+        look, values = LOOKS[node.condition], _column_values(node, picture)
         pen = Pen(width).write("▸" if node.name == selected else " ", "key").write(look.glyph, look.ink).skip()
         pen.write_padded(one_line(node.name), names, "strong" if node.condition.is_responding else look.ink).skip()
         for title, room in columns.items():
@@ -42,7 +42,7 @@ def node_table(nodes: Sequence[NodeRow], picture: Picture, width: int, selected:
     return lines
 
 
-def _column_values(node: NodeRow) -> dict[str, Span]:
+def _column_values(node: NodeRow, picture: Picture) -> dict[str, Span]:
     look, record = LOOKS[node.condition], node.record
     values = {
         "role": (look.word, look.ink),
@@ -57,7 +57,10 @@ def _column_values(node: NodeRow) -> dict[str, Span]:
             values["role"] = "demoting" if node.is_manager else "promoting", "warn"
         elif not node.is_manager and node.condition in (NodeCondition.DOWN, NodeCondition.UNKNOWN):
             values["role"] = "worker", "follower"  # the status column already says that the worker is down
-    if node.cut_off:
+    if len(picture.sides) > 2:
+        side = next(number for number, side in enumerate(picture.sides, 1) if node.name in side)
+        values["status"] = f"side {side}", "bad" if node.cut_off else ""
+    elif node.cut_off:
         values["status"] = "cut off", "bad"
     return values
 

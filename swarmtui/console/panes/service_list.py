@@ -199,7 +199,7 @@ class ServiceList(ListPane):
         }
         write_columns(pen, self._columns, values)
         if marks := picture.traffic_summary(picture.tasks_by_service[service.name]):
-            pen.write(f"{marks} ", "warn")
+            pen.write(marks, "warn").write(" · " if service.text else "", "quiet")
         return pen.write_padded(self.scrolled_text(one_line(service.text)), pen.room, ink).line()
 
     def _write_names(self, pen: Pen, stack: Span, service: Span) -> Pen:

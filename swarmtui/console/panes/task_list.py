@@ -148,10 +148,11 @@ class TaskList(ListPane):
         if task.state.is_terminal or not task.node:  # no usage to show, so the reason gets the space
             columns = [column for column in columns if column.title == "version"]
         write_columns(pen, columns, values)
+        reason = self._reason_text(task)
         if marks := picture.traffic_summary([task]):
-            pen.write(f"{marks} ", "warn")
+            pen.write(marks, "warn").write(" · " if reason else "", "quiet")
         why_ink = "warn" if task.error and not task.past else "quiet"
-        return pen.write_padded(self.scrolled_text(self._reason_text(task)), pen.room, why_ink).line()
+        return pen.write_padded(self.scrolled_text(reason), pen.room, why_ink).line()
 
     def _name_width(self, width: int) -> int:
         longest = max(8, self._longest["name"] + len("└ "))
