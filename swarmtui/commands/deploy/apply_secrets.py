@@ -16,9 +16,18 @@ from msgspec import Struct
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.query.views import fetch
 from swarmtui.datadir.markers.shell_variables import record_withheld_names
-from swarmtui.objects.secret_references import BYTES_MAX, SECRET, TaskFile, service_references, task_files
+from swarmtui.objects.secret_references import (
+    BYTES_MAX,
+    SECRET,
+    TaskFile,
+    newest_by_name,
+    service_references,
+    task_files,
+)
 from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.stacks import stack_of
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.compose.secrets import ValueSource, secret_variables, sources_used_by
 from swarmtui.util.errors import ExpectedError
@@ -89,8 +98,8 @@ async def store_values(
     own = _own_sources(services.values(), sources)
     lacking = {(source.kind, source.name) for source in own}
     for source in own:
-        with collect_rejection(stored.refused), read_value(source) as value:
-            new = await value_store(context, source.kind).stage(source.name, value, labels=source.labels)
+        with collect_rejection(stored.refused):
+            new = await stage_source(context, source)
             lacking.remove((source.kind, source.name))
             if new is not None:
                 context.out.show(Line(f"{'created' if new.generation == 1 else 'updated'} {source.kind} {source.name}"))
@@ -112,9 +121,38 @@ async def has_changed_values(context: Context, services: Iterable[ServiceSpec], 
     """Whether `store_values` would store a new value for these services. It keeps those that it cannot read."""
     for source in _own_sources(services, sources):
         with suppress(CommandFailed), read_value(source) as value:
+            if await _is_shared(context, source, value):
+                continue
             if not await value_store(context, source.kind).is_staged(source.name, value, labels=source.labels):
                 return True
     return False
+
+
+async def stage_source(context: Context, source: ValueSource) -> Secret | Config | None:
+    """Store the source's value, and return it if it is new. Raises CommandFailed."""
+    with read_value(source) as value:
+        if await _is_shared(context, source, value):
+            return None
+        return await value_store(context, source.kind).stage(source.name, value, labels=source.labels)
+
+
+async def _is_shared(context: Context, source: ValueSource, value: bytearray) -> bool:
+    stored = newest_by_name((await fetch(context, source.kind, consistent=True)).values)
+    found = stored.get((source.kind, source.name.lower()))
+    if found is None or stack_of(found.labels) == stack_of(source.labels):
+        return False
+    await require_same_value(context, found, value)
+    return True
+
+
+async def require_same_value(context: Context, found: Secret | Config, value: bytes | bytearray) -> None:
+    """Raise CommandFailed unless a secret or config of another owner has this value. It may be used, not changed."""
+    kind, stack = found.TABLE, stack_of(found.labels)
+    if not await value_store(context, kind).is_staged(found.name, value, labels=found.labels):
+        raise CommandFailed(
+            f"{kind} {found.name} belongs to {f'stack {stack}' if stack else 'no stack'} and has another value; "
+            f"use another name, or change it for all its services with: swarmtui {kind} update {found.name} FILE"
+        )
 
 
 def _own_sources(services: Iterable[ServiceSpec], sources: Sequence[ValueSource]) -> list[ValueSource]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.client.secrets import reference_binder
-from swarmtui.commands.deploy.apply_secrets import read_value, value_store
+from swarmtui.commands.deploy.apply_secrets import stage_source
 from swarmtui.commands.deploy.project import load_project
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -28,9 +28,8 @@ async def upload_changed_files(context: Context, spec: ServiceSpec) -> ServiceSp
         if one.file and (one.kind, one.name) in used
     }
     for source in sources.values():
-        with read_value(source) as value:
-            if await value_store(context, source.kind).stage(source.name, value, labels=source.labels):
-                context.out.show(Line(f"updated {source.kind} {source.name}"))
+        if await stage_source(context, source):
+            context.out.show(Line(f"updated {source.kind} {source.name}"))
 
     def without_stale_id(kind: str, reference: FileReference) -> FileReference:
         return attrs.evolve(reference, id="") if (kind, reference.name) in sources else reference

@@ -8,7 +8,7 @@ from http import HTTPStatus
 
 import attrs
 
-from swarmtui.commands.deploy.apply_secrets import value_store
+from swarmtui.commands.deploy.apply_secrets import require_same_value, value_store
 from swarmtui.commands.docker_api.fields import VALUE, split_known_fields
 from swarmtui.commands.docker_api.messages import ApiError, Request, Response
 from swarmtui.commands.docker_api.reads import check_version, find_object, read_tables, versioned_json
@@ -17,6 +17,7 @@ from swarmtui.commands.query.filters import Match, apply_filters, label_matches
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Config, Secret
 from swarmtui.objects.secret_references import newest_by_name
+from swarmtui.objects.stacks import stack_of
 
 FILTERS: Mapping[str, Match[Secret | Config]] = {
     "id": lambda value, id: value.id.startswith(id),
@@ -54,7 +55,9 @@ async def update(kind: str, context: Context, request: Request) -> Response:
     name, labels, data = _parse_name_labels_and_data(kind, request)
     if name != found.name:
         raise ApiError(f"a {kind} cannot be renamed")
-    if data and data != found.data:
+    if data and stack_of(labels) not in ("", stack_of(found.labels)):
+        await require_same_value(context, found, data)
+    elif data and data != found.data:
         await values.stage(name, data, labels=labels)
         await values.roll_out(name)
     elif labels != found.labels:

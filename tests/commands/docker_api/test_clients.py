@@ -306,6 +306,19 @@ def test_a_stack_deploy_shows_the_warning_that_the_docker_command_drops(api):
     api.docker("stack", "rm", "dotted")
 
 
+def test_a_stack_deploy_does_not_change_a_secret_of_another_owner(api):
+    api.docker("secret", "create", "by_hand", "-", stdin="one")
+    before = api.docker("secret", "inspect", "by_hand")
+    secrets = {"word": {"file": "word", "name": "by_hand"}}
+    (api.cluster.directory / "guest.json").write_text(json.dumps({"version": "3.9", "secrets": secrets}))
+    for value, code in (("one", 0), ("two", 1)):
+        (api.cluster.directory / "word").write_text(value)
+        output = api.docker("stack", "deploy", "-c", "guest.json", "guest", expect=code)
+    assert "by_hand belongs to no stack" in output
+    assert api.docker("secret", "inspect", "by_hand") == before
+    api.docker("secret", "rm", "by_hand")
+
+
 def test_the_task_history_limit_can_be_changed(api):
     def task_count():
         return len(api.docker("service", "ps", "--quiet", "history").split())

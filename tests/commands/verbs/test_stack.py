@@ -82,6 +82,19 @@ async def test_a_service_of_the_same_name_is_not_taken_over(deploy, run_command)
     ]
 
 
+@pytest.mark.parametrize(("owner", "other"), [("prod", "staging"), ("", "staging"), ("prod", "")])
+async def test_a_config_of_another_owner_is_shared_but_never_changed(deploy, run_command, cluster, owner, other):
+    text = "services: {web: {command: serve, configs: [a]}}\nconfigs: {a: {content: one, name: shared}}"
+    await deploy(text, owner)
+    before = await cluster.configs.list()
+    assert [type(item) for item in await deploy(text, other)] == [Line]
+    with pytest.raises(SomeFailed):
+        await deploy(text.replace("one", "two"), other)
+    assert f"shared belongs to {'stack prod' if owner else 'no stack'}" in run_command.out.items[0].text
+    assert await cluster.configs.list() == before
+    assert Line("updated config shared") in await deploy(text.replace("one", "two"), owner)
+
+
 @pytest.mark.parametrize(
     ("text", "words", "sentence"),
     [
