@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Any
 
@@ -11,7 +11,9 @@ _NAME = (
     r"(?:(?<!by)pass|passw(?:or)?d|passphrase|pwd|secret|token|credentials?|(?:[_.-]|api|access|secret|private)key"
     r"|key[_-]base|masterauth|authorization|(?:auth|basic|digest)\.users|[_.-]pw)"
 )
-_VALUE = r"""(?P<value>"[^"]+"|'[^']+'|[^\s"'&;]+)"""
+_QUOTED = r"""\\"[^"]+"|"[^"]+"|'[^']+'"""
+_VALUE = rf"""(?P<value>{_QUOTED}|[^\s"'&;]+)"""
+_WORDS = rf"""(?P<value>{_QUOTED}|[^\s"'&;]+(?: +\w[^\s"'&;=:]*(?![^\s"'&;]))*)"""
 _IS_NAME = re.compile(rf"{_NAME}$", re.IGNORECASE)
 _IS_OPTION = re.compile(r"pass(?:w|=)|token|secret|key|credential|://[^/]*@", re.IGNORECASE)
 _NOTATIONS = (
@@ -20,15 +22,24 @@ _NOTATIONS = (
     re.compile(r"(?<![\w.-])[\w.-]+:(?P<value>\S{1,256})@(?:tcp[46]?|unix)\("),  # an address of Go's MySQL driver
     re.compile(rf"{_NAME}={_VALUE}", re.IGNORECASE),
     re.compile(rf"(?<![\w-])-[\w.-]*{_NAME} +(?!-){_VALUE}", re.IGNORECASE),
-    re.compile(rf'{_NAME}"\s*:\s*(?P<value>"[^"]+")', re.IGNORECASE),
+    re.compile(rf"""{_NAME}\\?["']\s*:\s*(?P<value>{_QUOTED}|\d+)""", re.IGNORECASE),
     re.compile(rf"(?:authorization|\bx-[\w-]*{_NAME}): *(?:(?:basic|bearer|token) +)?{_VALUE}", re.IGNORECASE),
     re.compile(rf"\b(?:mysql|mariadb)[^;&|]*? -p{_VALUE}"),
     re.compile(rf"\b(?:redis|valkey)-cli\b[^;&|]*? -a +{_VALUE}"),
     re.compile(rf"\bcurl\b[^;&|]*? (?:-u|--user) +[\"']?[^\s:]*:{_VALUE}"),
 )
+# Lines of a configuration file. They also match sentences, such as `failed to fetch token: timeout`.
+_SETTINGS = (
+    re.compile(
+        rf"""{_NAME}(?:[ \t]*:[ \t]+|:(?=\\?["']\w)|\\?["']?[ \t]+=>?[ \t]*)(?!(?:basic|bearer|token) ){_WORDS}""",
+        re.IGNORECASE,
+    ),
+    re.compile(rf"(?<![\w-])(?:requirepass|masterauth) +{_VALUE}"),
+    re.compile(r"\b(?:password|identified by) +(?P<value>'[^']+')", re.IGNORECASE),
+)
 # These values are not credentials: paths, shell variables and booleans.
 _REFERENCE = re.compile(r"/[a-z0-9_./-]*|\$\(.*|\$\{?[A-Z_][A-Z0-9_]*\}?|(?i:true|false|yes|no)|<hidden.*")
-_SEPARATOR = re.compile(r"[=:@]| -|^-")  # a quick first test: every pattern needs one of these
+_SEPARATOR = re.compile(r"[=:@ ]|^-")  # a quick first test: every pattern needs one of these
 _NEXT_OPTION = re.compile(r",(?=[\w.-]+=)")
 
 
@@ -39,8 +50,13 @@ def is_credential_option(key: str, value: Any) -> bool:
 
 def find_in_text(text: str) -> Iterator[re.Match[str]]:
     """Yield a match for each credential in the text. The group `value` is the credential, possibly in quotes."""
-    for notation in _NOTATIONS if _SEPARATOR.search(text) else ():
-        yield from (found for found in notation.finditer(text) if not _REFERENCE.fullmatch(found["value"].strip("\"'")))
+    for notation in (*_NOTATIONS, *_SETTINGS) if _SEPARATOR.search(text) else ():
+        yield from (found for found in notation.finditer(text) if not _REFERENCE.fullmatch(_shortest_value(found)))
+
+
+def find_in_error(text: str, known: Collection[str]) -> Iterator[re.Match[str]]:
+    """Like `find_in_text`, but what looks like a setting counts only if its value is a known credential."""
+    return (found for found in find_in_text(text) if found.re in _NOTATIONS or _shortest_value(found) in known)
 
 
 def is_credential_pair(name: str, value: str) -> bool:
@@ -71,4 +87,14 @@ def find_in_command(words: Sequence[str]) -> Iterator[str]:
 
 
 def _credential_values(text: str) -> Iterator[str]:
-    return (found["value"].strip("\"'") for found in find_in_text(text))
+    return (value for found in find_in_text(text) for value in (_unquoted(found["value"]), _shortest_value(found)))
+
+
+def _shortest_value(found: re.Match[str]) -> str:
+    """Return the value without quotes. If it has none, return its first word, as the rest may not belong to it."""
+    value = _unquoted(found["value"])
+    return value.partition(" ")[0] if value == found["value"] else value
+
+
+def _unquoted(value: str) -> str:
+    return (value[2:-1].removesuffix("\\") if value.startswith('\\"') else value.strip("\"'")) or value

@@ -60,7 +60,9 @@ def redacted_error(error: str, specs: Any) -> str:
     images = "|".join(re.escape(str(item)) for name, item in _sensitive_fields(specs) if name == "Image" and item)
     parts = re.split(rf"(\bimage:? (?:{images})(?!\S))", error) if images else [error]
     values = credentials_in(specs)
-    return "".join(part if number % 2 else _hide_credentials(part, values) for number, part in enumerate(parts))
+    return "".join(
+        part if number % 2 else _hide_credentials(part, values, is_error=True) for number, part in enumerate(parts)
+    )
 
 
 def without_tokens(text: str) -> str:
@@ -169,7 +171,7 @@ def _redact_label(key: str, value: Any, also_hide: Collection[str]) -> Any:
     return _placeholder(value) if credentials.is_credential_pair(key, value) else _hide_credentials(value, also_hide)
 
 
-def _hide_credentials(text: str, also_hide: Collection[str]) -> str:
+def _hide_credentials(text: str, also_hide: Collection[str], *, is_error: bool = False) -> str:
     """Hide the credentials that match a known pattern, and any value in `also_hide` long enough to search for."""
     values = [value for value in also_hide if len(value) >= SEARCHED_LENGTH_MIN]
     spellings = {one: value for value in values for one in _escaped_and_raw_forms(value) if one in text}
@@ -178,7 +180,8 @@ def _hide_credentials(text: str, also_hide: Collection[str]) -> str:
         text = re.sub(
             pattern, lambda found: _placeholder(spellings[found[0]]) if found[0] in spellings else found[0], text
         )
-    for found in sorted(credentials.find_in_text(text), key=lambda found: found.start("value"), reverse=True):
+    matches = credentials.find_in_error(text, also_hide) if is_error else credentials.find_in_text(text)
+    for found in sorted(matches, key=lambda found: found.start("value"), reverse=True):
         start, end = found.span("value")
         if text[start:end] == found["value"]:  # otherwise another pattern has already hidden it
             text = text[:start] + _placeholder(found["value"]) + text[end:]

@@ -35,6 +35,18 @@ TEMPLATES = {
     "key base": container(Args=[f"--secret-key-base={SECRET}"]),
     "query": container(Args=[f"https://example.com/hook?id=1&access_token={SECRET}"]),
     "json": container(Args=[f'{{"user": "app", "password": "{SECRET}"}}']),
+    "escaped json": container(Args=["sh", "-c", f'echo "{{\\"password\\": \\"{SECRET}\\"}}"']),
+    "escaped quotes": container(Args=["sh", "-c", f'echo "PASSWORD=\\"two {SECRET}\\""']),
+    "python": container(Args=["python", "-c", f"connect({{'password': '{SECRET}'}})"]),
+    "yaml": container(Args=["sh", "-c", f'echo "password: {SECRET}" > /c.yml; serve']),
+    "yaml with words": container(Args=["--config", f"user: app\napi_key: two {SECRET}\nport: 1", "serve"]),
+    "yaml before an argument": container(Args=["--set", f"password: {SECRET}", "serve"]),
+    "yaml in a label": container(Labels={"config": f"token: '{SECRET}'"}),
+    "ini": container(Args=["sh", "-c", f"echo password = {SECRET} > /c.ini"]),
+    "javascript": container(Args=["mongosh", "--eval", f"db.createUser({{user:'app',pwd:'{SECRET}'}})"]),
+    "php": container(Args=[f"['password' => '{SECRET}']"]),
+    "redis.conf": container(Args=["sh", "-c", f"echo requirepass {SECRET} > /redis.conf"]),
+    "sql": container(Args=["psql", "-c", f"CREATE USER app PASSWORD '{SECRET}'"]),
     "mysql": container(Healthcheck={"Test": ["CMD", "mysqladmin", "ping", f"-p{SECRET}"]}),
     "redis": container(Healthcheck={"Test": ["CMD-SHELL", f"redis-cli -a {SECRET} ping"]}),
     "curl": container(Healthcheck={"Test": ["CMD", "curl", "-u", f"app:{SECRET}", "localhost"]}),
@@ -100,6 +112,12 @@ def test_a_short_credential_is_hidden_beside_its_name_only():
     assert error.endswith(" no1 such device")
 
 
+def test_a_sentence_of_an_error_is_not_taken_for_a_setting():
+    error = 'failed to fetch token: unexpected status; exec: "password: abc"'
+    shown = redacted_error(error, container(Args=["password: abc"]))
+    assert re.sub(r"<hidden \w+>", "*", shown) == error.replace("abc", "*")
+
+
 def test_a_short_credential_in_a_command_is_hidden_where_it_stands():
     words = ["mariadb", "-pa", "--token", "b", "--password=c d", "java"]
     shown = redacted(container(Args=words))["ContainerSpec"]["Args"]
@@ -117,6 +135,7 @@ def test_text_that_is_not_a_credential_stays_readable():
     template = container(
         Args=["serve", "--no-auth", "now", "--tls-key", "/run/secrets/key", "--password-file=/run/pw", "--token", "-v"],
         Command=["sh", "-c", 'mysql -p"$PASSWORD" --token=$(cat /run/token) http://db:5432/a@b'],
+        Healthcheck={"Test": ["CMD", "token-store:8200", "password: $PASSWORD now", "Authorization: Bearer $TOKEN"]},
         Labels={"com.docker.stack.namespace": "postgres", "monkey": "1", "use.token": "true"},
     )
     shown = redacted({"ContainerSpec": template["ContainerSpec"] | {"Env": ["POSTGRES_PASSWORD=postgres"]}})
