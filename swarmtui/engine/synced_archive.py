@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import posixpath
 from collections.abc import Iterable
+from contextlib import suppress
 from pathlib import PurePosixPath
 from typing import IO
 
@@ -46,8 +47,16 @@ async def read_mount_points(engine: Engine, container: str) -> MountPoints:
     return found
 
 
-def files_to_sync(files: SyncedFiles, mounts: MountPoints) -> SyncedFiles:
-    return {place: path for place, path in files.items() if not mounts.protects(PurePosixPath(place))}
+async def files_to_sync(engine: Engine, container: str, files: SyncedFiles, mounts: MountPoints) -> SyncedFiles:
+    """Return the files whose place is not protected, also after following the container's symbolic links.
+
+    Raises EngineRefused and EngineAway.
+    """
+    if not mounts.binds:  # A copy cannot empty a mount, so the engine need not be asked about each directory.
+        return {place: path for place, path in files.items() if not mounts.protects(PurePosixPath(place))}
+    real = await _Links(engine, container, {}).resolve_mounts(mounts)
+    links = _Links(engine, container, files)
+    return {place: path for place, path in files.items() if not real.protects(await links.resolve_parent(place))}
 
 
 async def paths_to_delete(engine: Engine, container: str, places: Iterable[str], mounts: MountPoints) -> list[str]:
@@ -55,24 +64,46 @@ async def paths_to_delete(engine: Engine, container: str, places: Iterable[str],
 
     Raises EngineRefused and EngineAway.
     """
-    resolved = {PurePosixPath("/"): PurePosixPath("/")}
-
-    async def resolve(path: PurePosixPath) -> PurePosixPath:
-        if path not in resolved:
-            parent = await resolve(path.parent)
-            try:
-                target = await engine.link_target(container, str(parent / path.name))
-            except EngineRefused:  # The path does not exist, or leads through a file.
-                target = ""
-            resolved[path] = PurePosixPath(posixpath.normpath(parent / (target or path.name)))
-        return resolved[path]
-
-    real = MountPoints([await resolve(path) for path in mounts.paths], [await resolve(path) for path in mounts.binds])
+    links = _Links(engine, container, {})
+    real = await links.resolve_mounts(mounts)
     found: set[PurePosixPath] = set()
     for path in sorted(map(PurePosixPath, places)):
-        if found.isdisjoint(path.parents) and not real.protects(await resolve(path.parent) / path.name):
+        if found.isdisjoint(path.parents) and not real.protects(await links.resolve_parent(str(path))):
             found.add(path)
     return sorted(map(str, found))
+
+
+class _Links:
+    """Follows a container's symbolic links, and those among the `arriving` files, which one copy creates and uses."""
+
+    def __init__(self, engine: Engine, container: str, arriving: SyncedFiles) -> None:
+        self._engine, self._container, self._arriving = engine, container, arriving
+        self._resolved = {PurePosixPath("/"): PurePosixPath("/")}
+
+    async def resolve_mounts(self, mounts: MountPoints) -> MountPoints:
+        paths = [await self._resolve(path) for path in mounts.paths]
+        return MountPoints(paths, [await self._resolve(path) for path in mounts.binds])
+
+    async def resolve_parent(self, place: str) -> PurePosixPath:
+        """A link at the place itself is not followed, because it is replaced or deleted."""
+        path = PurePosixPath(place)
+        return await self._resolve(path.parent) / path.name
+
+    async def _resolve(self, path: PurePosixPath) -> PurePosixPath:
+        if path not in self._resolved:
+            parent = await self._resolve(path.parent)
+            self._resolved[path] = parent / path.name  # ends a cycle of links
+            if target := await self._target(path, parent / path.name):
+                self._resolved[path] = await self._resolve(PurePosixPath(posixpath.normpath(parent / target)))
+        return self._resolved[path]
+
+    async def _target(self, place: PurePosixPath, real: PurePosixPath) -> str:
+        with suppress(KeyError, OSError):
+            return os.readlink(self._arriving[str(place)])
+        try:
+            return await self._engine.link_target(self._container, str(real))
+        except EngineRefused:  # The path does not exist, or leads through a file.
+            return ""
 
 
 def pack_tar(files: SyncedFiles, archive: IO[bytes]) -> list[str]:

@@ -123,7 +123,7 @@ def test_a_file_that_cannot_be_synced_does_not_keep_the_next_container_from_star
     assert project.run("exec", "web", "cat", "/taken").stdout == "text"
 
 
-def test_a_sync_deletes_nothing_in_a_directory_of_the_host(project: RealCluster) -> None:
+def test_a_sync_changes_nothing_in_a_directory_of_the_host(project: RealCluster) -> None:
     placeholders, photos = ("uploads", "media", "link/album"), ("uploads/photo", "media/photo", "media/album/photo")
     for name in (*(f"src/{name}/.keep" for name in placeholders), "src/old", *photos):
         (project.directory / name).parent.mkdir(parents=True, exist_ok=True)
@@ -144,4 +144,4 @@ def test_a_sync_deletes_nothing_in_a_directory_of_the_host(project: RealCluster)
         finally:
             watch.terminate()
     assert [name for name in photos if not (project.directory / name).exists()] == []
-    assert [*project.directory.glob("uploads/.keep"), *project.directory.glob("media/.keep")] == []
+    assert [*project.directory.glob("uploads/.keep"), *project.directory.glob("media/**/.keep")] == []

@@ -241,7 +241,10 @@ class ContainerWorkload:
     async def _copy_synced_files(self) -> None:
         task = self._plan.task
         listed = load_sync_list(self._env.state_directory, task.service_name, self._plan.image_id)
-        if places := listed and files_to_sync(listed, await read_mount_points(self._engine, self._id)):
+        if not listed:
+            return
+        mounts = await read_mount_points(self._engine, self._id)
+        if places := await files_to_sync(self._engine, self._id, listed, mounts):
             try:
                 with tempfile.TemporaryFile(dir=self._plan.directory) as archive:
                     await run_in_thread(pack_tar, places, archive)

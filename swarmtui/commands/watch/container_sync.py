@@ -91,7 +91,8 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
         try:
             async with _connect(found.engine) as engine:
                 mounts = await read_mount_points(engine, found.container)
-                gone = await _copy_files(context, docker, found.container, files_to_sync(files, mounts))
+                allowed = await files_to_sync(engine, found.container, files, mounts)
+                gone = await _copy_files(context, docker, found.container, allowed)
                 gone = gone and await paths_to_delete(engine, found.container, gone, mounts)
         except CommandFailed:
             # Restore the old list of synced files, or the same copy would fail whenever a container starts.

@@ -203,7 +203,24 @@ async def test_nothing_is_synced_into_a_bind_or_over_any_mount(tmp_path, kind, o
     engine.volume.return_value = {"Driver": "local", "Options": options}
     places = container_paths(files, WatchRule("./src", target="/app"), tmp_path)
     inside = {} if is_bind else {"/app/static/own/a.css": str(files[-1])}
-    assert files_to_sync(places, await read_mount_points(engine, "web")) == {"/app/app.py": str(files[0]), **inside}
+    engine.link_target.return_value = ""
+    allowed = await files_to_sync(engine, "web", places, await read_mount_points(engine, "web"))
+    assert allowed == {"/app/app.py": str(files[0]), **inside}
+
+
+@pytest.mark.parametrize(
+    ("target", "is_copied"), [("/data", False), ("../data/b", False), ("b", False), ("/srv", True), ("a", True)]
+)
+@pytest.mark.parametrize("is_synced_link", [False, True])
+async def test_no_copy_reaches_a_bind_through_a_link(tmp_path, target, is_copied, is_synced_link) -> None:
+    links = {"/app/b": "/data"} | ({} if is_synced_link else {"/app/a": target})
+    engine, binds = AsyncMock(), [PurePosixPath("/data")]
+    engine.link_target.side_effect = lambda _, path: links.get(path, "")
+    if is_synced_link:
+        (tmp_path / "a").symlink_to(target)
+    files = {"/app/a": str(tmp_path / "a"), "/app/a/new/file": str(tmp_path / "file")}
+    allowed = await files_to_sync(engine, "web", files, MountPoints(binds, binds))
+    assert list(allowed) == (list(files) if is_copied else ["/app/a"])
 
 
 @pytest.mark.parametrize(
