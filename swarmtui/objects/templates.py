@@ -10,7 +10,10 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 
-from swarmtui.objects.specs import HOSTNAME_LABEL, ServiceSpec
+import attrs
+
+from swarmtui.objects.health import Kind
+from swarmtui.objects.specs import HOSTNAME_LABEL, ContainerSpec, ServiceSpec
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
 TEMPLATE_FIELDS = (
@@ -122,3 +125,17 @@ def escape_unknown_templates(text: str) -> str:
 def as_plain_text(text: str) -> str:
     """Escape `text` so that expanding it as a template gives `text` again."""
     return text.replace("{{", _BRACES)
+
+
+def with_plain_braces(text: str) -> str:
+    """Reverse `as_plain_text`."""
+    return text.replace(_BRACES, "{{")
+
+
+def with_command_texts(program: ContainerSpec, convert: Callable[[str], str]) -> ContainerSpec:
+    """Convert the texts in which swarmtui expands templates and Docker does not."""
+    check = program.healthcheck
+    if check is not None and check.test[:1] in ((Kind.COMMAND,), (Kind.SHELL,)):
+        check = attrs.evolve(check, test=(check.test[0], *map(convert, check.test[1:])))
+    command, args = tuple(map(convert, program.command)), tuple(map(convert, program.args))
+    return attrs.evolve(program, command=command, args=args, dir=convert(program.dir), healthcheck=check)

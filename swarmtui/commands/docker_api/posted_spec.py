@@ -23,7 +23,13 @@ from swarmtui.objects.notations import check_name, check_signal
 from swarmtui.objects.specs import EPHEMERAL_PORTS, ContainerSpec, EndpointSpec, Mount, PortConfig, ServiceSpec
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import FailureAction, MountType, PublishMode, Runtime
-from swarmtui.objects.templates import check_template
+from swarmtui.objects.templates import (
+    as_plain_text,
+    check_template,
+    escape_unknown_templates,
+    with_command_texts,
+    with_plain_braces,
+)
 from swarmtui.project.compose.container_options import check_container_signal
 from swarmtui.project.compose.deploy import check_constraint
 
@@ -60,8 +66,10 @@ def read_spec(
     if is_container:
         program = _with_networks(_complete_container_spec(program, fields["TaskTemplate"]), networks, manifest)
     else:  # Join Command and Args for a process. Drop the old Args that an SDK posts along with a new Command.
-        args = () if program.command and program.args == old_args else program.args
+        args = () if program.command and program.args == tuple(map(with_plain_braces, old_args)) else program.args
         program = attrs.evolve(program, command=(), args=program.command + args)
+    # Docker expands nothing in a command, but a process may need its port there.
+    program = with_command_texts(program, as_plain_text if is_container else escape_unknown_templates)
     if any(port.publish_mode is PublishMode.HOST and port.protocol == "tcp" for port in spec.endpoint_spec.ports):
         ignored.append("EndpointSpec.Ports.PublishMode")
     if not all(map(is_label_key, spec.task_template.placement.preferences)):

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 
+import attrs
+
 from swarmtui.commands.deploy.cluster_networks import task_networks
 from swarmtui.commands.docker_api.fields import service_shape, split_known_fields, task_shape
 from swarmtui.commands.docker_api.messages import Json
@@ -16,6 +18,7 @@ from swarmtui.objects.networks import BUILT_IN_NETWORKS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import JobMode, ServiceSpec, TaskSpec
 from swarmtui.objects.states import PublishMode
+from swarmtui.objects.templates import with_command_texts, with_plain_braces
 
 LOG_OPTIONS = {"Name": "HostConfig.LogConfig.Type", "Options": "HostConfig.LogConfig.Config"}
 
@@ -70,7 +73,8 @@ def _show_as_ingress(ports: Iterable[Json]) -> None:
 
 
 def template_json(task: TaskSpec, manifest: Manifest) -> Json:
-    container, shown = task.container_spec, task_spec_json(task)
+    container = with_command_texts(task.container_spec, with_plain_braces)
+    shown = task_spec_json(attrs.evolve(task, container_spec=container))
     attached = zip(task_networks(task, manifest), container.attachments, strict=False)
     shown["Networks"] = [{"Target": network.id, "Aliases": list(one.aliases)} for network, one in attached]
     if container.network_mode in BUILT_IN_NETWORKS:

@@ -99,10 +99,11 @@ def test_a_created_network_serves_both_deploys_and_docker_run(api: Served, engin
 def test_a_task_has_logs_and_its_network_can_be_made_again_at_once(api: Served, engine: OwnEngine) -> None:
     api.docker("network", "create", "--driver", "overlay", "again")
     options = ("--name", "talker", "--network", "again", "--label", "a=hello", "--stop-grace-period", "2s")
-    line = 'echo {{index .Service.Labels "a"}}; sleep 999'
+    options += ("--env", 'A={{index .Service.Labels "a"}}')
+    line = "echo $A {{.Names}}; sleep 999"
     api.docker("service", "create", "--detach", *options, IMAGE, "sh", "-c", line)
     container = container_of(api, "talker")
-    wait_for("its output", lambda: api.docker("logs", container) == "hello")
+    wait_for("its output", lambda: api.docker("logs", container) == "hello {{.Names}}")
     assert "--until" in api.docker("logs", "--until", "1s", container, expect=1)
     assert "No such container" in api.docker("logs", "nobody", expect=1)
     api.sdk.services.get("talker").remove()

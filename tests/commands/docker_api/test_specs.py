@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 
+import attrs
 import pytest
 
 from swarmtui.commands.deploy.cluster_networks import Network
@@ -14,6 +15,7 @@ from swarmtui.commands.docker_api.service_json import spec_json
 from swarmtui.commands.docker_api.spec_patch import patch_spec
 from swarmtui.objects.networks import NetworkSpec
 from swarmtui.objects.states import Runtime
+from swarmtui.objects.templates import fill_template
 
 MANIFEST = SimpleNamespace(name="test", id="0123456789")
 NETWORKS = [Network("default"), Network("host"), Network("backend", NetworkSpec("backend"))]
@@ -54,6 +56,28 @@ def test_an_invalid_spec_is_refused(posted, message):
 def test_networks_may_stand_where_api_versions_before_1_44_had_them():
     networks = {"Networks": [{"Target": "backend"}]}
     assert read_spec(body() | networks, Runtime.CONTAINER, NETWORKS, MANIFEST) == (read(body(networks)), [])
+
+
+@pytest.mark.parametrize("runtime", Runtime)
+@pytest.mark.parametrize("text", ["{{.Names}}", "{{json .}}", "{{{", "a{{", "{{.Task.Slot}}"])
+def test_braces_in_a_command_reach_the_program_and_are_served_as_posted(runtime, text):
+    fields = {"Args": [text], "Dir": text, "Healthcheck": {"Test": ["CMD-SHELL", text]}}
+    spec = read(body(**fields), runtime)
+    program = spec.task_template.container_spec
+    expected = text.replace("{{.Task.Slot}}", "1") if runtime is Runtime.PROCESS else text
+    for stored in (*program.args, program.dir, program.healthcheck.test[1]):
+        assert fill_template(stored, lambda _: "1", str) == expected
+    served = spec_json(spec, MANIFEST)["TaskTemplate"]["ContainerSpec"]
+    assert (served["Args"], served["Dir"], served["Healthcheck"]["Test"][1]) == ([text], text, text)
+
+
+def test_an_update_keeps_the_templates_of_an_unchanged_command():
+    spec = read(body())
+    program = attrs.evolve(spec.task_template.container_spec, args=("{{.Task.Slot}}",))
+    stored = attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, container_spec=program))
+    posted = read(body(Args=["{{.Task.Slot}}"], User="app"))
+    patched = patch_spec(stored, read(spec_json(stored, MANIFEST)), posted)
+    assert patched.task_template.container_spec.args == program.args
 
 
 def with_each_field(shape, value):
