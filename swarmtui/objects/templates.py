@@ -39,6 +39,7 @@ _FIELD = re.compile(r"\{\{-?\s*\.([A-Za-z.]*)\s*-?\}\}")
 _INDEX = re.compile(r'\{\{-?\s*index\s+\.Service\.Labels\s+"([^"]*)"\s*-?\}\}')
 _SUM = re.compile(r"\{\{-?\s*add\s+(\d{1,9})\s+\.Task\.Slot\s*-?\}\}")
 _VOLUME = re.compile(r'\{\{-?\s*\.Volume\s+"([A-Za-z0-9][A-Za-z0-9_.-]{0,62})"\s*-?\}\}')
+_GO_ACTION = re.compile(r"\{\{-?\s*(?:(?:if|range|with|print(?:f|ln)?|join|len|slice|eq|ne|and|or|not)\s|\$|.*\|)")
 _BRACES = '{{"{{"}}'
 _ANY = re.compile(r"\{\{.*?(?:\}\}|$)", re.DOTALL)
 _INNERMOST = re.compile(re.escape(_BRACES) + r"|\{\{(?:[^{}]*\}\})?")
@@ -56,6 +57,11 @@ def check_template(text: str) -> None:
             raise ValueError('template {{.Service.Labels}} needs a label name; use {{index .Service.Labels "NAME"}}')
         if ".Service.Labels" in template:
             raise ValueError(f'unknown template {template}; use {{{{index .Service.Labels "NAME"}}}}')
+        if _GO_ACTION.match(template):
+            raise ValueError(
+                f"unsupported template {template}: Go's conditions, functions and pipelines are not available; "
+                "put a field such as {{.Task.Slot}} in a variable, and compute the value in the command"
+            )
         if field is None or field[1] not in TEMPLATE_FIELDS:
             close = did_you_mean(
                 field[1] if field else template, TEMPLATE_FIELDS, lambda name: "{{." + name + "}}", LOOSELY_SIMILAR

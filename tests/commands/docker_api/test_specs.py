@@ -39,6 +39,8 @@ def read(posted, runtime=Runtime.CONTAINER):
         (body(StopGracePeriod=2**64), "expected an integer"),
         (body(StopSignal="SIGNOPE"), "SIGNOPE"),
         (body(Env=["A={{.Nope}}"]), "unknown template"),
+        (body(Env=['A={{if eq .Task.Slot "1"}}a{{end}}']), "Go's conditions, functions and pipelines are not"),
+        (body(Hostname='{{.Task.Slot | printf "%2s"}}'), "Go's conditions, functions and pipelines are not"),
         (body(Healthcheck={"Test": ["CMD"]}), "Healthcheck.Test"),
         (body(Mounts=[{"Type": "bind", "Source": "here", "Target": "/a"}]), "absolute path"),
         (body(Privileges={"NoNewPrivileges": True}), "not supported for a container"),
