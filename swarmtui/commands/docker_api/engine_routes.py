@@ -21,7 +21,8 @@ from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.commands.deploy.cluster_networks import Network, cluster_networks
 from swarmtui.commands.deploy.declared_volumes import ask_engine
 from swarmtui.commands.docker_api.logs import task_logs
-from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, Forward, Request, Stream
+from swarmtui.commands.docker_api.messages import VERSION_PREFIX, ApiError, Forward, Json, Request, Stream
+from swarmtui.commands.docker_api.posted_volumes import name_for_container, refuse_short_name
 from swarmtui.commands.docker_api.reads import read_tables
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.interactive.attach import NotReached
@@ -68,21 +69,40 @@ async def refuse_volume_prune(context: Context, request: Request) -> Forward:
     )
 
 
+async def remove_volume(context: Context, request: Request) -> Forward:
+    await refuse_short_name(context, request.name)
+    return await forward(context, request)
+
+
 async def create_container(context: Context, request: Request) -> Forward:
-    """Pass the request on with the engine's names for the cluster's networks."""
+    """Pass the request on with the engine's names for the cluster's networks and volumes."""
     body = request.json()
     host, networking = body.get("HostConfig"), body.get("NetworkingConfig")
+    if isinstance(host, dict):
+        await _rename_volumes(context, host)
     mode = host.get("NetworkMode") if isinstance(host, dict) else None
     endpoints = networking.get("EndpointsConfig") if isinstance(networking, dict) else None
     endpoints = endpoints if isinstance(endpoints, dict) else {}
     names = await _engine_names(context, request, [*endpoints, *([mode] if isinstance(mode, str) else [])])
-    if not names:
+    if not names and body == request.json():
         return await forward(context, request)
     if isinstance(mode, str):
         body["HostConfig"]["NetworkMode"] = names.get(mode, mode)
     if endpoints:
         body["NetworkingConfig"]["EndpointsConfig"] = {names.get(name, name): one for name, one in endpoints.items()}
     return await _forward_as(context, request, request.target, msgspec.json.encode(body))
+
+
+async def _rename_volumes(context: Context, host: Json) -> None:
+    binds, mounts = (items if isinstance(items := host.get(key), list) else [] for key in ("Binds", "Mounts"))
+    for index, bind in enumerate(binds):
+        if isinstance(bind, str) and ":" in bind:
+            source, rest = bind.split(":", 1)
+            binds[index] = f"{await name_for_container(context, source)}:{rest}"
+    for mount in mounts:
+        match mount:
+            case {"Type": "volume", "Source": str(source)}:
+                mount["Source"] = await name_for_container(context, source)
 
 
 async def connect_or_disconnect(context: Context, request: Request) -> Forward:

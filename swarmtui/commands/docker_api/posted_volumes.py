@@ -7,13 +7,17 @@ unless the cluster already has one: up to 0.7.0 all were the cluster's, and a se
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from functools import partial
+from http import HTTPStatus
 
 import attrs
 
 from swarmtui.commands.deploy.declared_volumes import ask_engine
+from swarmtui.commands.docker_api.messages import ApiError
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
 from swarmtui.datadir.markers.kept_volumes import keep_volume
 from swarmtui.engine.api import Engine
 from swarmtui.engine.named_volumes import find_volume, is_named_volume
@@ -21,6 +25,9 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import Mount, ServiceSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
+from swarmtui.objects.states import MountType
+
+_VOLUME_NAME = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9_.-]*")
 
 
 @attrs.frozen
@@ -30,6 +37,10 @@ class InEngine:
     own_name: str
     has_own: bool
     has_plain: bool
+    own_stack: str = ""
+
+    def is_ambiguous(self, name: str) -> bool:
+        return self.has_plain and self.own_name != name
 
 
 def is_stacks_own(mount: Mount, stack: str) -> bool:
@@ -61,10 +72,11 @@ async def with_chosen_volumes(
         if not (task.is_container and is_named_volume(mount)) or mount.external:
             continue
         was_external = any(one.external and one.source == mount.source for one in before)
-        if is_stacks_own(mount, stack) and not was_external:
-            continue
         found = await ask_engine(context, partial(_look_up, mount, manifest))
-        if mount not in before and is_engines_volume(mount, before, others, found):
+        if is_stacks_own(mount, stack) and not was_external:
+            if found is not None and found.is_ambiguous(mount.source) and mount not in before:
+                warnings.append(_describe_choice(mount, found))
+        elif mount not in before and is_engines_volume(mount, before, others, found):
             mounts[index] = attrs.evolve(mount, external=True)
         elif found is None:
             if mount not in before:
@@ -72,13 +84,52 @@ async def with_chosen_volumes(
         elif found.own_name != mount.source and (found.has_plain or not mount.source.startswith(prefix_of(stack))):
             keep_volume(context.cluster.directory, found.own_name)  # The user may take it for an external one.
             warnings.append(
-                f"{mount.target} is the cluster's volume {found.own_name}, not the engine's volume {mount.source}; "
+                f"{_describe_choice(mount, found)}; "
                 f"to switch, remove the services that use it, copy its data and run: docker volume rm {found.own_name}"
             )
     container = attrs.evolve(task.container_spec, mounts=tuple(mounts))
     return attrs.evolve(spec, task_template=attrs.evolve(task, container_spec=container)), warnings
 
 
+def _describe_choice(mount: Mount, found: InEngine) -> str:
+    return f"{mount.target} is the cluster's volume {found.own_name}, not the engine's volume {mount.source}"
+
+
+async def name_for_container(context: Context, name: str) -> str:
+    """Return the engine's name for a volume of `docker run`, so that it does not get an empty one by mistake.
+
+    Raises ApiError for a volume of the cluster that is not known to be a stack's: in Docker, `data` is not a project's.
+    """
+    found = await _find_under_other_name(context, name)
+    if found is None:
+        return name
+    if found.has_plain:
+        context.out.show(Note(f"{name} is the engine's volume, not the cluster's volume {found.own_name}"))
+        return name
+    if not found.own_stack or not name.startswith(prefix_of(found.own_stack)):
+        raise ApiError(
+            f"the cluster's volume {name} is called {found.own_name}; "
+            f"use that name, or create an empty volume with: docker volume create {name}"
+        )
+    return found.own_name
+
+
+async def refuse_short_name(context: Context, name: str) -> None:
+    """Raise ApiError if only the cluster has this volume. Data is deleted only by its full name."""
+    found = await _find_under_other_name(context, name)
+    if found is not None and not found.has_plain:
+        raise ApiError(f"the cluster's volume {name} is called {found.own_name}; use that name", HTTPStatus.CONFLICT)
+
+
+async def _find_under_other_name(context: Context, name: str) -> InEngine | None:
+    if not _VOLUME_NAME.fullmatch(name):
+        return None
+    mount = Mount(MountType.VOLUME, name, "")
+    found = await ask_engine(context, partial(_look_up, mount, context.cluster.manifest))
+    return found if found is not None and found.has_own and found.own_name != name else None
+
+
 async def _look_up(mount: Mount, manifest: Manifest, engine: Engine) -> InEngine:
     own = await find_volume(engine, mount, manifest)
-    return InEngine(own.name, own.owner is not None, await engine.volume(mount.source) is not None)
+    stack = stack_of((await engine.volume(own.name) or {}).get("Labels") or {})
+    return InEngine(own.name, own.owner is not None, await engine.volume(mount.source) is not None, stack)

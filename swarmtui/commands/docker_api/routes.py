@@ -82,6 +82,7 @@ ROUTES: dict[str, Handler] = {
     "POST /networks/NAME/(?:dis)?connect": engine_routes.connect_or_disconnect,
     "POST /containers/create": engine_routes.create_container,
     "GET /containers/NAME/logs": engine_routes.container_logs,
+    "DELETE /volumes/NAME": engine_routes.remove_volume,
     "POST /volumes/prune": engine_routes.refuse_volume_prune,
     **_secret_or_config_routes("secret"),
     **_secret_or_config_routes("config"),

@@ -22,8 +22,9 @@ from tests.agent.canned_engine import canned_engine, json_response
 
 
 async def exchange(address: str, line: str, body: bytes = b"") -> bytes:
-    """Return the whole response. The context has no cluster, so only the caller's engine can be known."""
-    context = SimpleNamespace(place=SimpleNamespace(environment={"DOCKER_HOST": address}))
+    """Return the whole response. The cluster has no directory, so only the caller's engine can be known."""
+    cluster = SimpleNamespace(manifest=SimpleNamespace(name="test", id="0123456789", compose_project=""))
+    context = SimpleNamespace(place=SimpleNamespace(environment={"DOCKER_HOST": address}), cluster=cluster)
     client, server = memory_stream_pair()
     answer, explain = partial(routes.route_request, context), partial(routes.to_api_error, context)
 

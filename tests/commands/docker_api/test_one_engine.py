@@ -178,6 +178,16 @@ volumes: {{rows: {{external: true}}, old: {{external: true}}, own: , new: {{name
     api.docker(*write_stack(api, text), "shop")
     assert api.stored("shop_db") == before
 
-    assert any(name.endswith("_shop_own") for name in volumes(engine))
+    (own,) = (name for name in volumes(engine) if name.endswith("_shop_own"))
+    api.docker("exec", container_of(api, "shop_db"), "touch", "/own/kept")
+    both = ("--volume", "shop_own:/a:ro", "--mount", "src=shop_own,dst=/b")
+    assert api.docker("run", "--rm", *both, IMAGE, "ls", "/a/kept", "/b/kept").endswith("/a/kept\n/b/kept")
+    assert own in api.docker("volume", "rm", "--force", "shop_own", expect=1)
+    engine.docker("volume", "create", "shop_own")
+    assert own in api.cluster.run("docker", "run", "--rm", "--volume", "shop_own:/a", IMAGE, "true").stderr
+    assert f"{own}, not the engine's" in api.docker(*write_stack(api, text.replace(":/own", ":/moved")), "shop")
+    api.docker("volume", "rm", "shop_own", "old")
+    assert old in api.docker("run", "--volume", "old:/a", IMAGE, "true", expect=125)
+    engine.docker("volume", "create", "old")
     api.cluster.run("down", "--volumes", "--yes")
     assert set(volumes(engine)) == {"rows", "old", "new", old}
