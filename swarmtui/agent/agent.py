@@ -292,8 +292,7 @@ class Agent:
             await self._fence.advance(assignment.term, assignment.index)
         except DamagedState as error:  # The disk is full. Reconnecting makes the leader resend the assignment.
             raise SessionLost(str(error)) from None
-        if assignment.complete or assignment.addresses:
-            self._addresses = assignment.addresses
+        self._addresses = assignment.addresses
         for task in assignment.tasks:
             self._apply_task(task)
         for task_id in assignment.removed:

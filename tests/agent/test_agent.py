@@ -57,6 +57,14 @@ async def test_a_task_runs_through_to_running_with_pid_and_port(tmp_path: Path) 
         assert w.events.of("task") == ["web.1 started on n1 (pid 4242, port 20000)"]
 
 
+async def test_a_new_task_gets_no_address_once_no_service_is_published(tmp_path: Path) -> None:
+    async with running_agent(tmp_path) as w:
+        await w.session.assign(complete=True)
+        w.session.deliver(Assignment(w.session.name, 1, 2, False, (make_task("t1"),), (), {}))
+        await w.session.until_state("t1", TaskState.RUNNING)
+        assert w.executor.addresses == {}
+
+
 async def test_a_global_task_is_logged_with_its_nodes_name(tmp_path: Path) -> None:
     async with running_agent(tmp_path) as w:
         await w.session.assign(make_task("t1", slot=0, service_name="agent"), complete=True)
