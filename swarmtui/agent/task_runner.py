@@ -34,10 +34,11 @@ from swarmtui.agent.task.executor import Executor, Exit, TaskAction, TaskFailed,
 from swarmtui.agent.task.volume_claims import VolumeClaims, WritableVolume
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.objects.compose_containers import is_compose_container
+from swarmtui.objects.counting import is_last_attempt
 from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, HealthTiming, health_timing
 from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
 from swarmtui.objects.specs import HealthConfig, PortConfig
-from swarmtui.objects.states import RestartCondition, TaskCause, TaskState
+from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.util.threads import run_in_thread
 
@@ -284,7 +285,7 @@ class TaskRunner:
     def _would_be_replaced(self) -> bool:
         if is_compose_container(self.task.spec):
             return False
-        return self.task.spec.restart_policy.condition is not RestartCondition.NONE and self._has_leader()
+        return not is_last_attempt(self.task) and self._has_leader()
 
     def _report_health(self, health: TaskHealth) -> None:
         """Report a change of health. While the task starts, also report changed probe failures, at a limited rate."""

@@ -11,7 +11,7 @@ from swarmtui.manager.allocator import pending_status
 from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.jobs import job_status_of
-from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.secret_references import without_values
@@ -99,7 +99,8 @@ def new_task(
     for task in sorted(history, key=creation_order):
         last_port = task.status.port or task.port_hint or last_port
         failures = consecutive_failures(task) if ended_by_itself(task) and matches_spec(task, service) else 0
-        restarts = task.restarts + ended_by_itself(task) if matches_spec(task, service) else 0
+        is_counted = matches_spec(task, service) and not predates_start(task, service)  # as for `max_attempts`
+        restarts = task.restarts + ended_by_itself(task) if is_counted else 0
     return Task(
         id=id,
         service_id=service.id,

@@ -90,6 +90,12 @@ def has_used_restart_attempts(task: Task) -> bool:
     return 0 < task.spec.restart_policy.max_attempts <= task.restarts
 
 
+def is_last_attempt(task: Task) -> bool:
+    """Whether the restart policy certainly gives the slot no other task if this one fails."""
+    policy = task.spec.restart_policy
+    return policy.condition is RestartCondition.NONE or (has_used_restart_attempts(task) and not policy.window_ns)
+
+
 def completed_slot_count(tasks: Iterable[Task]) -> int:
     """Count the slots whose last task completed successfully and will not be replaced."""
     newest: dict[tuple[int, str], Task] = {}

@@ -12,6 +12,7 @@ from collections.abc import Callable
 
 import attrs
 
+from swarmtui.objects.counting import is_last_attempt
 from swarmtui.objects.dispatch import (
     Assignment,
     Beat,
@@ -25,7 +26,7 @@ from swarmtui.objects.dispatch import (
 from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY, enabled_health_check
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NodeDescription, Task, TaskStatus
 from swarmtui.objects.specs import Resources
-from swarmtui.objects.states import RestartCondition, TaskCause, TaskState
+from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.raft.errors import require
 from swarmtui.sim.node import SimulatedNode
 from swarmtui.sim.programs import Execution, Program, task_program
@@ -260,8 +261,7 @@ class SimulatedAgent:
 
     def _handle_failure(self, process: Process, program: Program) -> None:
         """Fail a task whose program crashed. An unhealthy task fails only if it would be replaced."""
-        restarts = process.task.spec.restart_policy.condition is not RestartCondition.NONE
-        is_replaced = self.session is not None and restarts
+        is_replaced = self.session is not None and not is_last_attempt(process.task)
         if program is Program.CRASHES or is_replaced:
             self._set_state(process, TaskState.FAILED, error=program.value)
         elif not process.status.error:

@@ -168,6 +168,23 @@ async def test_how_long_a_task_had_been_healthy_is_known_when_it_ends(autojump_c
     assert harness.reports[-1].healthy_s == 4.0  # The first second does not count.
 
 
+@pytest.mark.parametrize(
+    ("restarts", "window_ns", "state"), [(1, 0, TaskState.FAILED), (2, 0, TaskState.STARTING), (2, 1, TaskState.FAILED)]
+)
+async def test_an_unhealthy_task_is_stopped_only_if_an_attempt_may_be_left(
+    autojump_clock: trio.testing.MockClock, restarts: int, window_ns: int, state: TaskState
+) -> None:
+    harness = RunnerHarness(interval_ns=1_000_000_000, retries=2)
+    spec = attrs.evolve(harness.task.spec, restart_policy=RestartPolicy(max_attempts=2, window_ns=window_ns))
+    harness.runner.task = attrs.evolve(harness.task, spec=spec, restarts=restarts)
+    harness.executor.probe_failure = FAILURE
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(harness.runner.run)
+        await trio.sleep(10)
+        assert harness.state is state
+        harness.runner.set_desired_state(TaskState.SHUTDOWN)
+
+
 async def test_an_unhealthy_task_without_a_restart_policy_keeps_running(
     autojump_clock: trio.testing.MockClock,
 ) -> None:

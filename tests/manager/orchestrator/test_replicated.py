@@ -458,3 +458,4 @@ def test_a_revived_slot_has_all_its_attempts_again_and_the_others_run_on(
     cluster.run(20)
     assert cluster.running() == running
     assert len(cluster.tasks()) == 2 + 2 * tries
+    assert max(task.restarts for task in cluster.tasks()) == tries - 1
