@@ -89,7 +89,10 @@ class NotHealthy(ClientError):
 
 
 class OldPortWarning(UserWarning):
-    """`start` replaced the published `port`, and a service that still uses it would reach another program."""
+    """`start` replaced the published `port`, and a service that still uses it would reach another program.
+
+    Or the development cluster has refused connections to that port because of the temporary cluster.
+    """
 
     def __init__(self, text: str, port: int = 0) -> None:
         super().__init__(text)

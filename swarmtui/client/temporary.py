@@ -25,6 +25,7 @@ from swarmtui.client.arguments import as_names, as_text
 from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.client.connection import Connection
 from swarmtui.client.errors import ClientError, OldPortWarning, StartFailed
+from swarmtui.datadir.refusals import RefusalReader
 from swarmtui.objects.codec import decode_json, encode_json
 from swarmtui.program import command
 
@@ -126,6 +127,7 @@ class TemporaryConnection(Connection):
     """What `start` returns. The pytest plugin changes `directory`, `inherited` and `warn` before it enters."""
 
     _caller: _Caller
+    refusals: RefusalReader  # once it has started; what nobody has taken is reported when the block ends
 
     def __init__(self, request: StartRequest, added: Mapping[str, str]) -> None:
         super().__init__(self._run_cluster(request, added))
@@ -171,13 +173,16 @@ class TemporaryConnection(Connection):
             if reply.error:
                 raise StartFailed(reply.error)
             self.fixed_ports, _running[self] = reply.fixed_ports, self._caller
+            self.refusals = RefusalReader(Path(reply.directory))
             async with connect_to(Path(reply.directory), warns=True, is_temporary=True) as cluster:
                 try:
                     yield cluster
                 finally:
                     cluster.host._injected.warns = self._error is None  # a filter can make a warning replace the error
                     if self._error is not None and _is_failure(self._error):
-                        await _add_output_note(cluster, self._error)
+                        await _add_note(cluster, self._error, [f"note: {one}" for one in self.refusals.take()])
+            for refusal in self.refusals.take() if self._error is None else ():
+                _warn(OldPortWarning(str(refusal), refusal.port))
         finally:
             _running.pop(self, None)
             with trio.CancelScope(shield=True):
@@ -193,10 +198,10 @@ def _is_failure(error: BaseException) -> bool:
     return not isinstance(error, (*interruptions, asyncio.CancelledError) if asyncio else interruptions)
 
 
-async def _add_output_note(cluster: Cluster, error: BaseException) -> None:
+async def _add_note(cluster: Cluster, error: BaseException, first_lines: Sequence[str]) -> None:
     from swarmtui.client.health import last_output  # loads the rules of health, which few programs need
 
-    lines = await last_output(cluster.tasks)
+    lines = [*first_lines, *await last_output(cluster.tasks)]
     with suppress(AttributeError):  # a frozen class of exceptions
         if lines:
             error.add_note("\n".join(lines))

@@ -12,6 +12,8 @@ import attrs
 
 from swarmtui.client import BlockingCluster, OldPortWarning, StartFailed, start
 from swarmtui.client.temporary import TemporaryConnection
+from swarmtui.datadir.refusals import RefusalReader
+from swarmtui.pytest_plugin.refusals import judge_refusals
 from swarmtui.pytest_plugin.reset import Resetter
 
 
@@ -28,6 +30,7 @@ class Running:
     cluster: BlockingCluster
     resetter: Resetter
     is_shared: bool  # whether later tests may use it
+    refusals: RefusalReader
 
 
 class Clusters:
@@ -67,8 +70,12 @@ class Clusters:
         connection.warn = self._refuse_old_port
         self.remove()
         cluster = self._stack.enter_context(connection)
+        # A service that connects only when it starts would make every test pass without that connection.
+        if problem := judge_refusals(connection.refusals.take(), self._settings.accepted_ports):
+            self.remove()
+            raise StartFailed(problem)
         others_wait = self._settings.is_worker and bool(connection.fixed_ports)
-        self._running = Running(cluster, Resetter(cluster), is_shared and not others_wait)
+        self._running = Running(cluster, Resetter(cluster), is_shared and not others_wait, connection.refusals)
         return self._running
 
     def _refuse_old_port(self, warning: OldPortWarning) -> None:

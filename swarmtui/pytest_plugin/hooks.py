@@ -10,7 +10,9 @@ import attrs
 import pytest
 
 from swarmtui.client import BlockingCluster, ClientError, StartFailed
+from swarmtui.datadir.refusals import Refusal
 from swarmtui.pytest_plugin.clusters import Clusters, Running, Settings
+from swarmtui.pytest_plugin.refusals import judge_refusals
 from swarmtui.pytest_plugin.report import describe_misses, report_sections
 from swarmtui.pytest_plugin.reset import heal_quietly
 
@@ -25,13 +27,21 @@ class _Test:
     has_missed: bool = False
     is_reset: bool = False
     reset_error: str = ""
+    refusals: list[Refusal] = attrs.Factory(list)
+
+    def take_refusals(self, settings: Settings) -> str:
+        """Keep the new refusals for the report, and return why they fail the test, or ""."""
+        new = self.running.refusals.take()
+        self.refusals += new
+        return judge_refusals(new, settings.accepted_ports)
 
 
 class Hooks:
     """Registered when a test first asks for the fixture, so that other runs are not affected."""
 
     def __init__(self, config: pytest.Config) -> None:
-        self._clusters = Clusters(_read_settings(config))
+        self._settings = _read_settings(config)
+        self._clusters = Clusters(self._settings)
         self._test: _Test | None = None
 
     def begin_test(self, item: pytest.Item) -> BlockingCluster:
@@ -56,12 +66,22 @@ class Hooks:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, object, object]:
-        result = yield
+        result = yield from self._call_without_refusals()
         if self._test is not None and not _accepts_misses(item) and (misses := _find_misses(self._test)):
             self._test.has_missed = True
             advice = f'if that is intended, add @pytest.mark.filterwarnings("{ACCEPT_MISSES}")'
             lines = ["a fault missed, so the test may have passed without it:", *misses, advice]
             pytest.fail("\n".join(lines), pytrace=False)
+        return result
+
+    def _call_without_refusals(self) -> Generator[None, object, object]:
+        """Run the test, and fail it if the development cluster has refused one of its tasks."""
+        try:
+            result = yield
+        finally:
+            problem = self._test.take_refusals(self._settings) if self._test is not None else ""
+        if problem:
+            pytest.fail(problem, pytrace=False)
         return result
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -71,6 +91,8 @@ class Hooks:
             report.outcome = "failed"  # the test's body passed, so this is not the failure that xfail expects
             del report.wasxfail
         if report.failed and (test := self._test) is not None:
+            if refusals := [*test.refusals, *test.running.refusals.take()]:
+                report.sections.append(("swarmtui refusals", "\n".join(map(str, refusals))))
             report.sections.extend(report_sections(test.running.cluster, test.began, test.earlier_faults))
         return report
 

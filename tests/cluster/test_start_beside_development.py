@@ -14,6 +14,7 @@ from tests.cluster.conftest import RealCluster
 from tests.cluster.test_start import WEB, page, project  # noqa: F401  (a fixture)
 from tests.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.ports import free_port
+from tests.pytest_plugin.test_plugin import run_pytest
 from tests.waiting import wait_for
 
 pytestmark = [
@@ -75,6 +76,62 @@ def test_a_process_of_a_test_is_refused_and_other_callers_are_served(cluster: Re
     assert Path("reached").exists()
 
 
+# On SIGUSR1, it connects to the old port and waits for the end of the connection.
+CALLER = """
+import signal, socket
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+print("ready", flush=True)
+while signal.sigwait([signal.SIGUSR1]):
+    socket.create_connection(("127.0.0.1", int(open("port").read()))).recv(1)
+    open("called", "w").close()
+"""
+TESTS = """
+import os, pathlib, signal, socket, pytest
+from swarmtui.datadir.host_info import running_host
+from tests.waiting import wait_for
+
+def call(cluster):
+    pathlib.Path("called").unlink(missing_ok=True)
+    os.kill(cluster.services.tasks("caller")[0].status.pid, signal.SIGUSR1)
+    wait_for("the call", pathlib.Path("called").exists)
+
+def test_that_would_pass(swarmtui_cluster):
+    call(swarmtui_cluster)
+
+def test_that_fails(swarmtui_cluster):
+    call(swarmtui_cluster)
+    assert 500 == 200
+
+def test_beside_another_caller(swarmtui_cluster):
+    host = running_host(pathlib.Path(".swarmtui")).pid
+    os.kill(host, signal.SIGSTOP)  # so that the caller is gone before the lookup
+    try:
+        for data in (b"", b"a write"):
+            with socket.create_connection(("127.0.0.1", int(open("port").read()))) as connection:
+                connection.sendall(data)
+    finally:
+        os.kill(host, signal.SIGCONT)
+    refusals = swarmtui_cluster.directory.parent / "refusals"
+    wait_for("the refusal", lambda: "unidentified" in refusals.read_text())
+"""
+
+
+def test_the_fixture_reports_what_the_development_cluster_refused(cluster: RealCluster, port: int) -> None:
+    cluster.environment["XDG_STATE_HOME"] = str(cluster.directory / "state")
+    cluster.run("up", "-d")
+    files = {
+        "caller.py": CALLER,
+        "test.yaml": "services: {caller: {command: [python, caller.py], healthcheck: {output: ready}}}",
+        "pytest.ini": "[pytest]\nswarmtui_files = test.yaml",
+    }
+    run = run_pytest(cluster.directory, TESTS, files=files)
+    assert (run.passed, list(run.problems)) == (1, ["test_that_would_pass", "test_that_fails"])
+    refused = f"closed 1 connection to its port {port} from the test's tasks"
+    assert refused in run.problems["test_that_would_pass"]
+    assert refused in run.output.split("_ test_that_fails _")[1].split("swarmtui refusals")[1]
+    assert f"OldPortWarning: the development cluster dropped the data of 1 connection to its port {port}" in run.output
+
+
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 @pytest.mark.parametrize("is_on_host", [True, False], ids=["host network", "shared network"])
 def test_a_container_of_a_test_is_refused(cluster: RealCluster, port: int, engine: OwnEngine, is_on_host: bool) -> None:
@@ -91,7 +148,8 @@ def test_a_container_of_a_test_is_refused(cluster: RealCluster, port: int, engin
         return cluster.run("exec", "seed", "sh", "-c", fetch, expect=None).stdout == "hello"
 
     wait_for("the forwarded port", development_is_served)
-    with swarmtui.start(environment=variables) as test:
+    warns_at_its_end = pytest.warns(OldPortWarning, match="from the test's tasks")
+    with warns_at_its_end, swarmtui.start(environment=variables) as test:
         outcomes = {"hello", "refused"}
         assert wait_for("the fetch", lambda: outcomes & {one.line.text for one in test.tasks.output("seed.1")}) == {
             "refused"

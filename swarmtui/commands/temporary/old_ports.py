@@ -9,8 +9,6 @@ from __future__ import annotations
 import errno
 from pathlib import Path
 
-import attrs
-
 from swarmtui.client.temporary import PortWarning
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.machine.port_holders import host_at_port
@@ -26,28 +24,22 @@ from swarmtui.version import rank
 FIRST_GUARDING_RELEASE = "0.8.0"
 
 
-@attrs.frozen
-class OldPorts:
-    warnings: tuple[PortWarning, ...]  # about the listeners that would serve a task
-    notes: tuple[str, ...]  # about those that refuse it, which may explain a failed start
-
-
-def survey_old_ports(context: Context, file: ClusterFile, project: Path, *, free_ports: bool) -> OldPorts:
-    warnings, notes = [], []
+def survey_old_ports(context: Context, file: ClusterFile, project: Path, *, free_ports: bool) -> list[PortWarning]:
+    """Return a warning for each listener that would serve a task."""
+    warnings = []
     # Containers in a virtual machine connect through the engine's proxy, which hides whose they are.
     are_tasks_visible = IS_LINUX or not any(one.task_template.is_container for one in file.services.values())
     for port, service in sorted(moved_ports(file, free_ports=free_ports).items()):
         if all(bind_error(address, port) != errno.EADDRINUSE for address in loopback.ADDRESSES):
             continue
+        if are_tasks_visible and _is_guarded(context, port, project):
+            continue
         holder = context.machine.describe_port_holder(port) or "another program"
         moved = f"{service} has a new port instead of {port}, which is taken by {holder}"
         advice = f"take the address of {service} from a variable"
-        if are_tasks_visible and _is_guarded(context, port, project):
-            notes.append(f"{moved}; a service that still uses port {port} is refused, so {advice}")
-        else:
-            text = f"{moved}; a service that still uses port {port} can change its data, so {advice}"
-            warnings.append(PortWarning(port, text))
-    return OldPorts(tuple(warnings), tuple(notes))
+        text = f"{moved}; a service that still uses port {port} can change its data, so {advice}"
+        warnings.append(PortWarning(port, text))
+    return warnings
 
 
 def _is_guarded(context: Context, port: int, project: Path) -> bool:

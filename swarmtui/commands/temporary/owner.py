@@ -23,6 +23,7 @@ from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.temporary.directory import temporary_directory
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, open_reservations
 from swarmtui.commands.temporary.project import IsolatedProject, read_isolated_project, start_project
+from swarmtui.datadir.refusals import create_refusals
 from swarmtui.datadir.temporary_clusters import temporary_root
 from swarmtui.objects.codec import decode_json
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -65,6 +66,10 @@ async def _start_and_keep_cluster(
     reservations: Reservations,
     reply: Reply,
 ) -> None:
+    try:
+        create_refusals(base)
+    except OSError as error:
+        raise CommandFailed(f"cannot create a temporary cluster in {base}: {error.strerror}") from None
     directory = await start_project(
         context, request, project, base, reservations, lambda one: reply(StartReply(warning=one))
     )

@@ -30,6 +30,7 @@ from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.old_ports import survey_old_ports
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
+from swarmtui.datadir.refusals import RefusalReader
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms.ports import bind_error
@@ -89,12 +90,9 @@ async def start_project(
     inherited = _inherited_variables(file, directory, context.place.environment)
     moved = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
     loaded = LoadedProject(base, moved, project.paths)
-    old_ports = survey_old_ports(context, file, directory, free_ports=request.free_ports)
-    for warning in old_ports.warnings:
+    for warning in survey_old_ports(context, file, directory, free_ports=request.free_ports):
         warn(warning)
     recorder = Recorder()
-    for text in old_ports.notes:
-        recorder.show(Note(text))
     context = attrs.evolve(context, out=recorder)
     try:
         deployment, plan = await prepare(context, options, loaded)
@@ -138,6 +136,7 @@ async def _describe_failure(context: Context, loaded: LoadedProject, error: Expe
     failures = [item.problem or item.text for item in recorder.items if isinstance(item, Failure)]
     lines = [text for text in (*failures, error.problem) if text]
     lines += [f"note: {item.text}" for item in recorder.items if isinstance(item, Note)]
+    lines += [f"note: {refusal}" for refusal in RefusalReader(loaded.directory).take()]
     if loaded.cluster_exists:
         with suppress(CommandFailed, ClientError):
             async with context.machine.connect(loaded.directory) as cluster:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import enum
 import math
+import socket
 from collections.abc import Collection, Sequence
 from contextlib import aclosing, suppress
 from http import HTTPStatus
@@ -20,6 +21,7 @@ from msgspec import Struct
 
 from swarmtui.agent.launcher.task_labels import label_belongs_to, read_label
 from swarmtui.agent.launcher.trees import read_mark
+from swarmtui.datadir.refusals import record_refusal
 from swarmtui.datadir.temporary_clusters import TemporaryCluster, running_temporary_clusters, temporary_root
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER
@@ -35,6 +37,7 @@ from swarmtui.platforms.processes import read_process
 from swarmtui.util.threads import run_in_thread
 
 REPORT_INTERVAL_S = 60.0  # between events about the same port and cluster, because a refused client keeps retrying
+PEEK_TIMEOUT_S = 0.1
 
 
 class Match(enum.Enum):
@@ -104,19 +107,26 @@ class Guard:
         self._reported_at: dict[tuple[int, str, Match], float] = {}
 
     async def admits(self, client: trio.SocketStream, port: int, *, is_from_container: bool = False) -> bool:
-        """Whether to forward this new connection. A refusal is reported in an event."""
+        """Whether to forward this new connection. A refusal is reported in an event, and to the test."""
         clusters = running_temporary_clusters(self._root, self._project)
         # A temporary cluster refuses nobody, or tests that run in parallel would affect each other.
         if not clusters or any(one.id == self._cluster_id for one in clusters):
             self._reported_at.clear()
             return True
         origin = await self._find_origin(client, is_from_container)
+        suspected = []
         for cluster in clusters:
             containers = await _list_containers(cluster) if may_be_container(origin) else []
-            if (match := match_caller(origin, cluster.id, containers)) is not Match.NO:
+            match = match_caller(origin, cluster.id, containers)
+            if match is Match.YES:
                 self._report(port, cluster, match)
                 return False
-        return True
+            if match is Match.PERHAPS:
+                suspected.append(cluster)
+        if suspected and not await _has_ended_without_data(client):
+            for cluster in suspected:
+                self._report(port, cluster, Match.PERHAPS)
+        return not suspected
 
     async def _find_origin(self, client: trio.SocketStream, is_from_container: bool) -> Origin:
         with suppress(OSError):  # The connection was reset, or there are no descriptors for the search.
@@ -135,6 +145,7 @@ class Guard:
         return Unseen.GONE if process is None or process.zombie else found
 
     def _report(self, port: int, cluster: TemporaryCluster, match: Match) -> None:
+        record_refusal(cluster.directory, port, is_task=match is Match.YES)
         key, now = (port, cluster.id, match), trio.current_time()
         if now < self._reported_at.get(key, -math.inf) + REPORT_INTERVAL_S:
             return
@@ -142,6 +153,16 @@ class Guard:
         who = "a task of" if match is Match.YES else "an unidentified caller, which may be a task of"
         text = f"port {port} refused {who} the temporary cluster {cluster.name}; a test must use that cluster's port"
         self._events.emit("host", text, data={"port": port})
+
+
+async def _has_ended_without_data(client: trio.SocketStream) -> bool:
+    """Whether the caller only probed the port, and so loses nothing."""
+    with trio.move_on_after(PEEK_TIMEOUT_S):
+        try:
+            return not await client.socket.recv(1, socket.MSG_PEEK)
+        except OSError:  # it was reset, and no data is left to forward
+            return True
+    return False
 
 
 def _pid_and_ancestors(pid: int) -> list[int]:
