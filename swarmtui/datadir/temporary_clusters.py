@@ -14,6 +14,8 @@ from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.datadir.user_state import state_directory
 from swarmtui.objects.manifest import Manifest
 
+ORIGIN_NAME = "started-in"  # next to a temporary cluster's `.swarmtui/`; has the directory of `swarmtui.start`
+
 
 class TemporaryCluster(Struct, frozen=True):
     id: str
@@ -31,6 +33,23 @@ def project_directory(directory: Path, manifest: Manifest) -> Path:
     return Path(os.path.normpath(directory / manifest.base_directory))
 
 
+def record_origin(base: Path, origin: Path) -> None:
+    (base / ORIGIN_NAME).write_bytes(os.fsencode(origin))
+
+
+def is_test_of(project: Path, *directories: Path) -> bool:
+    """Whether a test that has its files or was started in one of `directories` belongs to the project.
+
+    It does if either directory contains the other, because files for tests or development often have a subdirectory.
+    """
+    return any(_contains(project, one) or _contains(one, project) for one in directories)
+
+
+def _contains(outer: Path, inner: Path) -> bool:
+    real = Path(os.path.realpath(inner))
+    return any(is_same_directory(outer, one) for one in (real, *real.parents))
+
+
 def running_temporary_clusters(root: Path, project: Path) -> list[TemporaryCluster]:
     """Return the project's running clusters below `root`. This is cheap if there are none."""
     try:
@@ -41,6 +60,15 @@ def running_temporary_clusters(root: Path, project: Path) -> list[TemporaryClust
     for directory in (Path(base, DIRECTORY_NAME) for base in bases):
         with suppress(UnreadableCluster, OSError):  # It is being deleted.
             manifest = read_manifest(directory) if running_host(directory) else None
-            if manifest is not None and is_same_directory(project_directory(directory, manifest), project):
+            if manifest is not None and is_test_of(
+                project, project_directory(directory, manifest), *_origin(directory)
+            ):
                 found.append(TemporaryCluster(manifest.id, manifest.name, directory))
     return found
+
+
+def _origin(directory: Path) -> list[Path]:
+    try:
+        return [Path(os.fsdecode((directory.parent / ORIGIN_NAME).read_bytes()))]
+    except FileNotFoundError:  # an older release started it
+        return []

@@ -82,8 +82,8 @@ import signal, socket
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
 print("ready", flush=True)
 while signal.sigwait([signal.SIGUSR1]):
-    socket.create_connection(("127.0.0.1", int(open("port").read()))).recv(1)
-    open("called", "w").close()
+    socket.create_connection(("127.0.0.1", int(open("../port").read()))).recv(1)
+    open("../called", "w").close()
 """
 TESTS = """
 import os, pathlib, signal, socket, pytest
@@ -119,10 +119,11 @@ def test_beside_another_caller(swarmtui_cluster):
 def test_the_fixture_reports_what_the_development_cluster_refused(cluster: RealCluster, port: int) -> None:
     cluster.environment["XDG_STATE_HOME"] = str(cluster.directory / "state")
     cluster.run("up", "-d")
+    Path("tests").mkdir()
     files = {
-        "caller.py": CALLER,
-        "test.yaml": "services: {caller: {command: [python, caller.py], healthcheck: {output: ready}}}",
-        "pytest.ini": "[pytest]\nswarmtui_files = test.yaml",
+        "tests/caller.py": CALLER,
+        "tests/compose.yaml": "services: {caller: {command: [python, caller.py], healthcheck: {output: ready}}}",
+        "pytest.ini": "[pytest]\nswarmtui_files = tests/compose.yaml",
     }
     run = run_pytest(cluster.directory, TESTS, files=files)
     assert (run.passed, list(run.problems)) == (1, ["test_that_would_pass", "test_that_fails"])
@@ -169,18 +170,23 @@ def test_start_warns_about_another_listener_and_can_be_made_to_fail(port: int) -
 
 
 @pytest.mark.parametrize("other", ["project", "state directory"])
-def test_start_warns_about_a_cluster_that_would_not_refuse_it(cluster: RealCluster, port: int, other: str) -> None:
+def test_start_warns_about_a_cluster_that_would_not_refuse_it(
+    cluster: RealCluster,
+    port: int,
+    other: str,
+    tmp_path_factory: pytest.TempPathFactory,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     cluster.run("up", "-d")
-    files, environment = [], {"WEB_PORT": str(port)}
+    environment = {"WEB_PORT": str(port)}
     if other == "project":
-        Path("other").mkdir()
-        Path("other/word").write_text("other")
-        files.append(Path("other/compose.yaml"))
-        files[0].write_text(WEB)
+        monkeypatch.chdir(tmp_path_factory.mktemp("other"))
+        Path("word").write_text("other")
+        Path("compose.yaml").write_text(WEB)
     else:
         environment["XDG_STATE_HOME"] = str(cluster.directory / "other-state")
     with (
         pytest.raises(OldPortWarning, match="taken by the cluster in"),
-        swarmtui.start(*files, environment=environment),
+        swarmtui.start(environment=environment),
     ):
         pytest.fail("it started")

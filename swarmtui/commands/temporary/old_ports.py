@@ -14,7 +14,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.machine.port_holders import host_at_port
 from swarmtui.commands.temporary.ports import moved_ports
 from swarmtui.datadir.host_info import is_same_directory, running_host
-from swarmtui.datadir.temporary_clusters import project_directory
+from swarmtui.datadir.temporary_clusters import is_test_of, project_directory
 from swarmtui.platforms import IS_LINUX
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
@@ -52,4 +52,6 @@ def _is_guarded(context: Context, port: int, project: Path) -> bool:
     if not any(is_same_directory(one.directory, directory) for one in context.machine.clusters()):
         return False
     manifest = context.machine.manifest(directory)
-    return not manifest.is_temporary and is_same_directory(project_directory(directory, manifest), project)
+    return not manifest.is_temporary and is_test_of(
+        project_directory(directory, manifest), project, context.place.start
+    )

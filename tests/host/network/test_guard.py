@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.agent.launcher.task_labels import label_for
+from swarmtui.datadir.temporary_clusters import is_test_of
 from swarmtui.engine.api import EngineRefused
 from swarmtui.host.network.guard import BridgePeer, Match, Process, Unseen, _running_containers, match_caller
 
@@ -47,3 +48,22 @@ async def test_a_container_counts_even_before_the_engine_lists_it_as_running():
             return {"Id": id, "State": {"Running": id != "ended"}}
 
     assert [one["Id"] for one in await _running_containers(Engine(), "test")] == ["listed", "starting", "reused"]
+
+
+@pytest.mark.parametrize(
+    ("project", "files", "started_in", "belongs"),
+    [
+        ("shop", "shop", "blog", True),
+        ("shop", "shop/tests", "shop/tests", True),
+        ("shop/deploy", "shop/tests", "shop", True),
+        ("shop", "blog", "shop", True),
+        ("shop", "link", "link", True),
+        ("shop", "blog", "blog", False),
+        ("shop/deploy", "shop/tests", "shop/tests", False),
+    ],
+)
+def test_a_test_belongs_to_the_projects_above_and_below_it(tmp_path, project, files, started_in, belongs):
+    for name in ("shop/tests", "shop/deploy", "blog"):
+        (tmp_path / name).mkdir(parents=True)
+    (tmp_path / "link").symlink_to("shop/tests")
+    assert is_test_of(tmp_path / project, tmp_path / files, tmp_path / started_in) is belongs
