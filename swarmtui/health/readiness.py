@@ -13,6 +13,7 @@ import attrs
 
 from swarmtui.health.convergence import Convergence, compute_convergence
 from swarmtui.health.troubles import diagnose_service
+from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.crashing import find_crash_loop
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_paused, is_unhealthy
 from swarmtui.objects.jobs import run_progress
@@ -42,8 +43,10 @@ def why_unhealthy(service: Service, snapshot: Snapshot) -> str:
         run = run_progress(service, own)
         return "" if run.is_complete else f"{name}: {run}" + (f": {run.error}" if run.error else "")
     # The managers take a while to notice that a node is off.
+    unnoticed = set(snapshot.off) - down_nodes(snapshot.nodes.values())
+    own = [task for task in own if task.node_id not in unnoticed or task.status.state.is_terminal]
+    convergence = compute_convergence(service, own, snapshot.nodes.values())  # finds those that are lost for good
     own = [task for task in own if task.node_id not in snapshot.off or task.status.state.is_terminal]
-    convergence = compute_convergence(service, own, snapshot.nodes.values())
     trouble = diagnose_service(service, own, convergence, snapshot.now)
     healthy = _count_healthy(service, own, convergence, snapshot)
     is_global = replicas_of(service.mode) is None

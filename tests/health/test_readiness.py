@@ -8,9 +8,21 @@ import pytest
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.health.readiness import Snapshot, why_unhealthy
 from swarmtui.health.troubles import diagnose_service
-from swarmtui.objects.records import Service, Task, TaskStatus
-from swarmtui.objects.specs import ContainerSpec, GlobalMode, HealthConfig, ReplicatedMode, ServiceSpec, TaskSpec
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
+from swarmtui.objects.specs import (
+    ContainerSpec,
+    Dependency,
+    EndpointSpec,
+    GlobalMode,
+    HealthConfig,
+    NodeSpec,
+    PortConfig,
+    ReplicatedMode,
+    RestartPolicy,
+    ServiceSpec,
+    TaskSpec,
+)
+from swarmtui.objects.states import DependencyCondition, NodeState, RestartCondition, TaskState
 
 NOW = 1000.0
 WEB = Service(id="web", spec=ServiceSpec("web", mode=ReplicatedMode(2)), spec_version=5)
@@ -62,6 +74,14 @@ def test_a_task_on_a_stopped_node_is_ignored() -> None:
     surplus = task(3, desired_state=TaskState.SHUTDOWN)
     assert why(task(1), task(2), surplus) == "web has tasks that are still stopping"
     assert why(task(1), task(2), surplus, off=["n3"]) == ""
+
+
+def test_the_reason_says_that_a_task_on_a_lost_node_will_not_be_replaced() -> None:
+    never = TaskSpec(restart_policy=RestartPolicy(RestartCondition.NONE))
+    service = attrs.evolve(WEB, spec=ServiceSpec("web", task_template=never))
+    nodes = {"n1": Node(id="n1", spec=NodeSpec(name="n1"), status=NodeStatus(NodeState.DOWN))}
+    lost = task(1, spec=never, desired_state=TaskState.SHUTDOWN)
+    assert why_unhealthy(service, Snapshot(nodes, [lost], ["n1"], NOW)).endswith("will not be restarted: n1 is down")
 
 
 def test_a_global_service_needs_all_its_tasks_and_at_least_one() -> None:
