@@ -56,8 +56,9 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
         raise TryAgain(f"the tasks' states are not known: {read.frozen}")
     nodes = {one.id: one for one in read.records if isinstance(one, Node)}
     off = down_nodes(nodes.values()) | {node.node_id for node in host.nodes if node.power is not Power.RUNNING}
-    snapshot = Snapshot(nodes, [one for one in read.records if isinstance(one, Task)], off, time.time())
-    services = _select_services([one for one in read.records if isinstance(one, Service)], names)
+    every = [one for one in read.records if isinstance(one, Service)]
+    snapshot = Snapshot(nodes, [one for one in read.records if isinstance(one, Task)], off, time.time(), every)
+    services = _select_services(every, names)
     if found := {service.name: why for service in services if (why := why_unhealthy(service, snapshot))}:
         return found
     # Some programs never listen on their port, so wait only for recently started tasks.

@@ -2,7 +2,7 @@
 
 A service is ready when it has converged, has no trouble, and each replica is healthy or has completed. A replica is
 healthy when its node runs, it is not paused, and it passes its health check. Without a check it must have run for
-HEALTHY_AFTER_S, as for `depends_on`.
+HEALTHY_AFTER_S, as for `depends_on`. A server that has exited has not completed, whatever its exit code.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import replicas_of
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import DependencyCondition, TaskState
 
 
 @attrs.frozen
@@ -31,6 +31,7 @@ class Snapshot:
     tasks: Sequence[Task]
     off: Collection[str]
     now: float  # seconds since the epoch
+    services: Sequence[Service] = ()
 
 
 def why_unhealthy(service: Service, snapshot: Snapshot) -> str:
@@ -57,10 +58,38 @@ def why_unhealthy(service: Service, snapshot: Snapshot) -> str:
         return f"{name} has {healthy} of {wanted} healthy tasks" + (f": {why}" if why else "")
     if trouble is not None:
         return trouble.text
+    if exited := why_server_exited(service, snapshot):
+        return exited
     if wanted and (loop := find_crash_loop(service, own, snapshot.now)):  # the tasks keep exiting with code 0
         return f"{name} is {loop.text(snapshot.now)}"
     running = sum(task.status.state is TaskState.RUNNING for task in own)
     return f"{name} has tasks that are still stopping" if running > wanted else ""
+
+
+def why_server_exited(service: Service, snapshot: Snapshot) -> str:
+    """Describe a server that exited with code 0 and will not be restarted, or return "".
+
+    A server has a port, or a health check that it never passed, and no other service waits for its completion.
+    """
+    dependencies = (one for other in snapshot.services for one in other.spec.depends_on if one.service == service.name)
+    if (
+        service.is_job
+        or service.schedule
+        or any(one.condition is DependencyCondition.COMPLETED for one in dependencies)
+    ):
+        return ""
+    own = [task for task in snapshot.tasks if task.service_id == service.id]
+    convergence = compute_convergence(service, own, snapshot.nodes.values())
+    if convergence.ended == len(convergence.failures):
+        return ""
+    exited = f"{service.name} exited with code 0 and will not be restarted"
+    if service.spec.endpoint_spec.ports:
+        return f"{exited}, but it publishes a port; a server must stay in the foreground"
+    newest = {task.name: task.status for task in sorted(own, key=lambda task: task.spec_version)}.values()
+    was_never_healthy = any(status.state is TaskState.COMPLETE and not status.healthy_s for status in newest)
+    if was_never_healthy and enabled_health_check(service.spec.task_template.container_spec):
+        return f"{exited}, and its health check never passed; if it is meant to exit, disable the check"
+    return ""
 
 
 def _count_healthy(service: Service, tasks: Sequence[Task], convergence: Convergence, snapshot: Snapshot) -> int:

@@ -442,3 +442,9 @@ def test_build_runs_the_current_source_and_the_default_the_existing_image(projec
         assert version_run("version 1", build=False) == ["version 1"]
         assert version_run("version 2", build=False) == ["version 1"]
         assert version_run("version 2", build=True) == ["version 2"]
+
+
+def test_a_server_that_exits_with_0_fails_the_start(project: RealCluster) -> None:
+    Path("compose.yaml").write_text('services: {db: {command: [echo, usage], ports: ["0:auto"]}}')
+    with pytest.raises(StartFailed, match=r"(?s)db exited with code 0.*usage"), swarmtui.start():
+        pytest.fail("it started")

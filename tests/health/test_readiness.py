@@ -124,3 +124,26 @@ def test_a_program_that_keeps_exiting_with_0_is_not_healthy() -> None:
 
 def test_tasks_that_the_user_killed_make_no_crash_loop() -> None:
     assert why(task(1), task(2), *crashes(last_s=6, healthy_s=2, ended_by_user=True)) == ""
+
+
+@pytest.mark.parametrize(
+    ("has_port", "has_check", "healthy_s", "is_awaited", "reason"),
+    [
+        (True, False, 3, False, "it publishes a port"),
+        (True, True, 0, False, "it publishes a port"),
+        (False, True, 0, False, "its health check never passed"),
+        (False, True, 3, False, ""),
+        (False, False, 0, False, ""),
+        (True, True, 0, True, ""),
+    ],
+)
+def test_a_server_that_exited_with_0_has_not_completed(has_port, has_check, healthy_s, is_awaited, reason) -> None:
+    spec = TaskSpec(ContainerSpec(healthcheck=HealthConfig(("TCP",)) if has_check else None))
+    ports = (PortConfig(published_port=80),) * has_port
+    service = attrs.evolve(WEB, spec=ServiceSpec("web", task_template=spec, endpoint_spec=EndpointSpec(ports)))
+    condition = DependencyCondition.COMPLETED if is_awaited else DependencyCondition.STARTED
+    other = Service(id="other", spec=ServiceSpec("other", depends_on=(Dependency("web", condition),)))
+    ended = task(1, TaskState.COMPLETE, desired_state=TaskState.SHUTDOWN, spec=spec, ports=ports)
+    found = why_unhealthy(service, Snapshot({}, [with_status(ended, healthy_s=healthy_s)], (), NOW, [service, other]))
+    assert reason in found
+    assert bool(found) is bool(reason)

@@ -31,13 +31,15 @@ from swarmtui.commands.temporary.old_ports import survey_old_ports
 from swarmtui.commands.temporary.ports import Reservations, fixed_ports, with_own_ports
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.datadir.refusals import RefusalReader
-from swarmtui.objects.records import Task
+from swarmtui.health.readiness import Snapshot, why_server_exited
+from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.naming import cluster_name_for
 from swarmtui.util import loopback
 from swarmtui.util.errors import ExpectedError
+from swarmtui.wire.node_calls import Consistency
 
 PORT_WAIT_S = 120.0  # default wait for another test to release a fixed port
 
@@ -99,9 +101,21 @@ async def start_project(
         with trio.CancelScope(shield=True):  # until the host has taken its lock, cleanup could not find it
             await start_host(context, loaded.directory, options.timeout_s)
         await up_detached(context, deployment, plan)
+        await _refuse_exited_servers(context, loaded.directory)
     except (CommandFailed, ClientError) as error:
         raise CommandFailed(await _describe_failure(context, loaded, error, recorder)) from None
     return loaded.directory
+
+
+async def _refuse_exited_servers(context: Context, directory: Path) -> None:
+    """`up` accepts any exit with code 0, but a test would take such a server for one that its fault has ended."""
+    async with context.machine.connect(directory) as cluster:
+        read = await cluster.records(Service.TABLE, Task.TABLE, Node.TABLE, consistency=Consistency.LINEARIZABLE)
+    services = [one for one in read.records if isinstance(one, Service)]
+    nodes = {one.id: one for one in read.records if isinstance(one, Node)}
+    snapshot = Snapshot(nodes, [one for one in read.records if isinstance(one, Task)], (), time.time(), services)
+    if reasons := [why for service in services if (why := why_server_exited(service, snapshot))]:
+        raise CommandFailed("\n".join(reasons))
 
 
 async def _reserve_fixed_ports(
