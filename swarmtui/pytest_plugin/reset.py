@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 import warnings
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 
 import attrs
@@ -17,6 +17,7 @@ from swarmtui.objects.crashing import list_exits
 from swarmtui.objects.health import enabled_health_check, is_paused, is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import Heal, Power
 
 RESET_TIMEOUT_S = 60.0
@@ -58,7 +59,7 @@ def _without_restarts(spec: ServiceSpec) -> ServiceSpec:
 def services_to_start(initial: State, now: State) -> list[str]:
     """Return the services that were meant to run at first, and that will not run again by themselves."""
     wanted = {service.id for service in initial.services if not service.stopped}
-    return [service.name for service in now.services if service.id in wanted and _is_down(service, now)]
+    return [service.name for service in now.services if service.id in wanted and _is_down(service, initial, now)]
 
 
 def services_to_restart(now: State) -> list[str]:
@@ -73,13 +74,31 @@ def services_to_restart(now: State) -> list[str]:
     return [one.name for one in restartable if has_crashed(one)]
 
 
-def _is_down(service: Service, state: State) -> bool:
+def newly_completed(before: State, now: State) -> set[str]:
+    """Return the IDs of the tasks that ran before, and have since exited with code 0 without being replaced."""
+    ran = {task.id for task in before.tasks if task.status.state is TaskState.RUNNING}
+    kept = {one.id for one in now.services if not (one.is_job or one.schedule)}
+    return {one.id for one in _newest(now.tasks) if one.id in ran and one.service_id in kept and _is_complete(one)}
+
+
+def _newest(tasks: Iterable[Task]) -> Iterable[Task]:
+    return {task.name: task for task in sorted(tasks, key=lambda task: task.spec_version)}.values()
+
+
+def _is_complete(task: Task) -> bool:
+    return task.status.state is TaskState.COMPLETE
+
+
+def _is_down(service: Service, initial: State, state: State) -> bool:
     if service.stopped or service.schedule:
         return service.stopped
     tasks = [task for task in state.tasks if task.service_id == service.id]
     convergence = compute_convergence(service, tasks, state.nodes)
     if convergence.failures or service.is_job or not convergence.ended:
         return bool(convergence.failures)
+    completed_at_first = {task.id for task in _newest(initial.tasks) if _is_complete(task)}
+    if completed_at_first.issuperset(task.id for task in _newest(tasks) if _is_complete(task)):  # so it is a script
+        return False
     return not _has_completed_script(service, state)
 
 
@@ -90,8 +109,7 @@ def _has_completed_script(service: Service, state: State) -> bool:
     if convergence.ended == len(convergence.failures):
         return False
     is_server = service.spec.endpoint_spec.ports or enabled_health_check(service.spec.task_template.container_spec)
-    newest = {task.name: task for task in sorted(tasks, key=lambda task: task.spec_version)}
-    return not is_server and not any(task.status.ended_by_user for task in newest.values())
+    return not is_server and not any(task.status.ended_by_user for task in _newest(tasks))
 
 
 def heal_quietly(cluster: BlockingCluster) -> None:
@@ -113,6 +131,7 @@ class Resetter:
     def reset(self) -> bool:
         """Return whether another test may use the cluster. Raises ClientError if it does not become healthy."""
         deadline, starts = time.monotonic() + RESET_TIMEOUT_S, Counter[str]()
+        before = self._healthy
         while True:
             try:
                 self._repair(starts)
@@ -125,7 +144,21 @@ class Resetter:
                     raise
                 time.sleep(POLL_INTERVAL_S)
             else:
-                return self._latest.can_replace(self._initial)
+                return self._latest.can_replace(self._initial) and not self._may_have_lost_task(before)
+
+    def _may_have_lost_task(self, before: State) -> bool:
+        """Whether a task has exited with code 0, perhaps because of a fault.
+
+        It may be a worker, which must run again, or a slow script, which must not. A new cluster suits both.
+        """
+        if not newly_completed(before, self._latest):
+            return False
+        slots = {task.name: task.id for task in _newest(self._initial.tasks)}
+        scheduled = {service.id for service in self._latest.services if service.schedule}
+        has_restarts = any(
+            slots.get(one.name) != one.id for one in _newest(self._latest.tasks) if one.service_id not in scheduled
+        )
+        return has_restarts or any(event.kind == "fault" for event in self._cluster.events(follow=False))
 
     def try_reset(self) -> bool:
         with suppress(ClientError):

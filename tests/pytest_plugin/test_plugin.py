@@ -264,3 +264,33 @@ def test_another_program_on_a_replaced_port_fails_every_test_unless_it_is_accept
         assert [f"add {port} to swarmtui_accept_ports" in text for text in run.problems.values()] == [True, True]
         assert not (tmp_path / "started").exists()
         assert run_pytest(tmp_path, tests, "-o", f"swarmtui_accept_ports=1 {port}", files=files).passed == 2
+
+
+EXITS = """
+from tests.waiting import wait_for
+
+def end(cluster, service):
+    (HERE / service).touch()
+    wait_for("the exit", lambda: cluster.services.tasks(service)[0].status.state.name == "COMPLETE")
+    (HERE / service).unlink()
+
+def test_without_a_fault(cluster):
+    end(cluster, "script")
+
+def test_with_a_fault(cluster):
+    cluster.host.power("db", "pause")
+    end(cluster, "worker")
+
+def test_last(cluster):
+    assert cluster.services.tasks("worker")[0].status.state.name == "RUNNING"
+"""
+
+
+@pytest.mark.slow
+def test_a_service_that_exits_with_0_after_a_fault_runs_in_the_next_test(tmp_path: Path) -> None:
+    waiting = (
+        f"  {name}: {{command: [sh, -c, 'until [ -e {name} ]; do sleep 0.1; done']}}\n" for name in ("script", "worker")
+    )
+    run = run_pytest(tmp_path, HELPERS + EXITS, files={"compose.yaml": project() + "".join(waiting)})
+    assert (run.passed, run.problems) == (3, {})
+    assert run.clusters["test_without_a_fault"] == run.clusters["test_with_a_fault"]

@@ -7,7 +7,7 @@ from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ReplicatedMode, RestartPolicy
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import apply_start, apply_stop
-from swarmtui.pytest_plugin.reset import State, services_to_restart, services_to_start
+from swarmtui.pytest_plugin.reset import State, newly_completed, services_to_restart, services_to_start
 from tests.health.test_convergence import NODES, WEB, task
 
 RUNNING = task(1, TaskState.RUNNING)
@@ -62,6 +62,20 @@ def test_a_script_that_completed_after_a_failure_is_not_restarted() -> None:
     failed = attrs.evolve(ended(TaskState.FAILED), id="failed", spec_version=1)
     completed = attrs.evolve(ended(TaskState.COMPLETE), spec_version=2)
     assert services_to_restart(State([WEB], [RUNNING, failed, completed], NODES)) == []
+
+
+def test_a_script_that_had_completed_at_first_is_not_repeated_although_it_has_a_port() -> None:
+    state = State([SERVER], [RUNNING, attrs.evolve(ended(TaskState.COMPLETE), ports=PORTS)], NODES)
+    assert services_to_start(state, state) == []
+
+
+def test_a_task_that_exits_with_0_is_noticed_once_and_only_if_it_is_not_replaced() -> None:
+    complete = ended(TaskState.COMPLETE)
+    before, now = State([WEB], [attrs.evolve(complete, status=RUNNING.status)]), State([WEB], [complete])
+    assert newly_completed(before, now) == {complete.id}
+    assert newly_completed(now, now) == set()
+    successor = attrs.evolve(before.tasks[0], id="next", spec_version=complete.spec_version + 1)
+    assert newly_completed(before, State([WEB], [complete, successor])) == set()
 
 
 FIRST = State([WEB], [RUNNING], NODES, node_pids=frozenset({10, 11}))
