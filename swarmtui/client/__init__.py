@@ -11,7 +11,7 @@ From the public interface down:
     cluster           `Cluster`, whose methods are in kv, locks, services, nodes, tasks, secrets, events and backup
     lock_claim        the rules of a lock, and key_changes those of a watch; the simulator runs both
     power_plan, power decide and carry out kill, stop, start and restart of services and tasks
-    health            waits until services are healthy
+    health            waits until services are healthy; frozen_tasks finds those that another program has paused
     targets           resolves an argument such as leader, web or web.2
     status            queries all nodes; `swarmtui.health` judges their answers
     replicated_state  reads, writes and watches records through any manager; lookups reads single keys

@@ -71,6 +71,7 @@ if TYPE_CHECKING:
     class BlockingTasks:
         list = _call(Tasks.list)
         inspect = _call(Tasks.inspect)
+        frozen = _call(Tasks.frozen)
         signal = _call(Tasks.signal)
         output = _stream(Tasks.output)
 

@@ -61,13 +61,16 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
     services = _select_services(every, names)
     if found := {service.name: why for service in services if (why := why_unhealthy(service, snapshot))}:
         return found
+    awaited = {service.name for service in services}
+    reachable = [task for task in snapshot.tasks if task.service_name in awaited and task.node_id not in off]
+    if frozen := await Tasks(state).frozen(reachable):
+        return {task.service_name: f"{task.name} was paused by another program" for task in frozen}
     # Some programs never listen on their port, so wait only for recently started tasks.
     new = [task for task in snapshot.tasks if is_younger(task, LISTEN_TIMEOUT_S, snapshot)]
     silent = await silent_tasks(
         [(one, [t for t in new if t.service_id == one.id]) for one in services], is_port_listening
     )
     found = {one.task.service_name: f"{one.task.name} is not listening on port {one.port}" for one in silent}
-    awaited = {service.name for service in services}
     return found | {
         one.service: f"port {one.port} of {one.service} is not listening" + (f": {one.trouble}" if one.trouble else "")
         for one in host.published

@@ -80,6 +80,13 @@ class Tasks:
                 return found
         raise Refused("absent", f"no such task: {task}; see swarmtui ps")
 
+    async def frozen(self, tasks: Sequence[Task]) -> Sequence[Task]:
+        """Return those of the tasks that another program has paused, which their records do not show."""
+        from swarmtui.client.frozen_tasks import find_frozen_tasks  # loads psutil
+
+        cluster = self._state.connections
+        return await find_frozen_tasks(cluster.directory, cluster.manifest.id, tasks)
+
     async def signal(self, task: str, action: SignalAction) -> None:
         """Kill, stop, pause or resume all processes of a task, or of every task of a service. The restart policy
         applies to a task that is killed or stopped. Raises Refused, NotReached or Unknown."""

@@ -173,9 +173,10 @@ class Resetter:
         if host.faults or any(node.power is not Power.RUNNING for node in host.nodes):
             heal_quietly(self._cluster)
         state = self._latest = self._read_state()
-        if state.condition == self._healthy.condition:
+        frozen = self._cluster.tasks.frozen(state.tasks)
+        if state.condition == self._healthy.condition and not frozen:
             return
-        for task in filter(is_paused, state.tasks):
+        for task in (*filter(is_paused, state.tasks), *frozen):
             self._cluster.tasks.signal(task.id, "resume")
         for name in services_to_start(self._initial, state):
             self._cluster.host.power(f"service/{name}", "start")

@@ -157,6 +157,11 @@ def test_a_container_of_a_test_is_refused(cluster: RealCluster, port: int, engin
         }
         assert any(f"port {port} refused a task of" in line for line in refusals(cluster))
         assert development_is_served()
+        seed = test.tasks.inspect("seed.1")
+        engine.docker("pause", seed.status.container_id)
+        assert test.tasks.frozen([seed]) == [seed]
+        test.tasks.signal(seed.id, "resume")
+        assert test.tasks.frozen([seed]) == []
     cluster.run("down")
 
 

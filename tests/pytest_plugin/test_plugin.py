@@ -31,7 +31,8 @@ socketserver.ThreadingTCPServer.allow_reuse_address = socketserver.ThreadingTCPS
 socketserver.ThreadingTCPServer(("127.0.0.1", int(os.environ["PORT"])), Echo).serve_forever()
 """
 HELPERS = """
-import os, pathlib, socket, pytest, swarmtui
+import os, pathlib, signal, socket, psutil, pytest, swarmtui
+from tests.waiting import wait_for
 HERE = pathlib.Path(__file__).parent
 
 def connect(cluster):
@@ -136,6 +137,13 @@ def test_nothing_that_the_cut_held_arrives_later(cluster):
 def test_pause(cluster, cleans_up):
     cluster.host.power("db", "pause")
 
+def test_pause_by_a_signal(cluster, cleans_up):
+    pid = cluster.services.tasks("db")[0].status.pid
+    os.kill(pid, signal.SIGSTOP)
+    wait_for("the stop", lambda: psutil.Process(pid).status() == psutil.STATUS_STOPPED)
+    with pytest.raises(swarmtui.client.NotHealthy):
+        cluster.services.wait_healthy(timeout_s=0.7)
+
 def test_kill(cluster, cleans_up):
     cluster.host.power("db", "kill")
 
@@ -187,8 +195,8 @@ def test_tests_share_a_cluster_that_is_reset_and_a_failure_shows_what_happened(t
     seed = "  seed: {command: [sh, -c, 'echo once >> seeded']}"
     files = {"test.yaml": project() + seed, "pytest.ini": "[pytest]\nswarmtui_files = test.yaml"}
     run = run_pytest(tmp_path, HELPERS + SHARED, files=files)
-    assert (run.passed, list(run.problems)) == (10, ["test_miss", "test_miss_in_an_expected_failure", "test_failure"])
-    assert "3 failed, 10 passed" in run.output
+    assert (run.passed, list(run.problems)) == (11, ["test_miss", "test_miss_in_an_expected_failure", "test_failure"])
+    assert "3 failed, 11 passed" in run.output
     assert len(set(run.clusters.values())) == 1
     assert "a fault missed" in run.problems["test_miss"]
     assert "affected no connection" in run.problems["test_miss"]
@@ -267,8 +275,6 @@ def test_another_program_on_a_replaced_port_fails_every_test_unless_it_is_accept
 
 
 EXITS = """
-from tests.waiting import wait_for
-
 def end(cluster, service):
     (HERE / service).touch()
     wait_for("the exit", lambda: cluster.services.tasks(service)[0].status.state.name == "COMPLETE")

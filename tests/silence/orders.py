@@ -123,6 +123,7 @@ NOT_TRIED = {
     "Cluster.watch_records": "for ever; tests/client/test_key_changes.py",
     "Keys.watch": "the same",
     "Keys.lock": "tests/client/test_locks.py",
+    "Tasks.frozen": "asks no node",
     "HostClient.observe": "of the host",
 }
 
