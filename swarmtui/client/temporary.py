@@ -63,6 +63,7 @@ class StartReply:
     error: str = ""
     warning: PortWarning | None = None
     fixed_ports: tuple[int, ...] = ()  # that the cluster holds because they cannot be replaced
+    notes: tuple[str, ...] = ()  # what `up` would have printed to standard error
 
 
 def start(
@@ -135,6 +136,7 @@ class TemporaryConnection(Connection):
         self.inherited: Mapping[str, str] = dict(os.environ)
         self.warn: Callable[[OldPortWarning], None] = _warn
         self.fixed_ports: tuple[int, ...] = ()
+        self.notes: tuple[str, ...] = ()
         self._error: BaseException | None = None
 
     async def __aenter__(self) -> Cluster:
@@ -173,14 +175,16 @@ class TemporaryConnection(Connection):
             if reply.error:
                 raise StartFailed(reply.error)
             self.fixed_ports, _running[self] = reply.fixed_ports, self._caller
-            self.refusals = RefusalReader(Path(reply.directory))
+            self.notes, self.refusals = reply.notes, RefusalReader(Path(reply.directory))
             async with connect_to(Path(reply.directory), warns=True, is_temporary=True) as cluster:
                 try:
                     yield cluster
                 finally:
                     cluster.host._injected.warns = self._error is None  # a filter can make a warning replace the error
                     if self._error is not None and _is_failure(self._error):
-                        await _add_note(cluster, self._error, [f"note: {one}" for one in self.refusals.take()])
+                        await _add_note(
+                            cluster, self._error, [f"note: {one}" for one in (*self.notes, *self.refusals.take())]
+                        )
             for refusal in self.refusals.take() if self._error is None else ():
                 _warn(OldPortWarning(str(refusal), refusal.port))
         finally:

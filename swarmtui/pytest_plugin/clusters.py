@@ -31,6 +31,7 @@ class Running:
     resetter: Resetter
     is_shared: bool  # whether later tests may use it
     refusals: RefusalReader
+    notes: Sequence[str]  # of its start
 
 
 class Clusters:
@@ -75,7 +76,9 @@ class Clusters:
             self.remove()
             raise StartFailed(problem)
         others_wait = self._settings.is_worker and bool(connection.fixed_ports)
-        self._running = Running(cluster, Resetter(cluster), is_shared and not others_wait, connection.refusals)
+        self._running = Running(
+            cluster, Resetter(cluster), is_shared and not others_wait, connection.refusals, connection.notes
+        )
         return self._running
 
     def _refuse_old_port(self, warning: OldPortWarning) -> None:

@@ -91,6 +91,8 @@ class Hooks:
             report.outcome = "failed"  # the test's body passed, so this is not the failure that xfail expects
             del report.wasxfail
         if report.failed and (test := self._test) is not None:
+            if test.running.notes:
+                report.sections.append(("swarmtui start", "\n".join(test.running.notes)))
             if refusals := [*test.refusals, *test.running.refusals.take()]:
                 report.sections.append(("swarmtui refusals", "\n".join(map(str, refusals))))
             report.sections.extend(report_sections(test.running.cluster, test.began, test.earlier_faults))

@@ -192,7 +192,7 @@ def test_last(cluster):
 
 @pytest.mark.slow
 def test_tests_share_a_cluster_that_is_reset_and_a_failure_shows_what_happened(tmp_path: Path) -> None:
-    seed = "  seed: {command: [sh, -c, 'echo once >> seeded']}"
+    seed = "  seed: {command: [sh, -c, 'echo once >> seeded $NEVER_SET']}"
     files = {"test.yaml": project() + seed, "pytest.ini": "[pytest]\nswarmtui_files = test.yaml"}
     run = run_pytest(tmp_path, HELPERS + SHARED, files=files)
     assert (run.passed, list(run.problems)) == (11, ["test_miss", "test_miss_in_an_expected_failure", "test_failure"])
@@ -204,6 +204,7 @@ def test_tests_share_a_cluster_that_is_reset_and_a_failure_shows_what_happened(t
     assert "affected 1 connection" in faults
     assert "kill db.1" in faults
     assert "1ms" not in faults
+    assert "NEVER_SET" in run.output.split("_ test_failure _")[1].split("swarmtui start")[1]
     assert "db.1 | got before-the-kill" in output
     assert "from-an-earlier-test" not in output
 

@@ -71,12 +71,14 @@ async def _start_and_keep_cluster(
         record_origin(base, context.place.start)
     except OSError as error:
         raise CommandFailed(f"cannot create a temporary cluster in {base}: {error.strerror}") from None
-    directory = await start_project(
+    directory, notes = await start_project(
         context, request, project, base, reservations, lambda one: reply(StartReply(warning=one))
     )
     reply(
         StartReply(
-            directory=str(directory), fixed_ports=tuple(fixed_ports(project.file, free_ports=request.free_ports))
+            directory=str(directory),
+            fixed_ports=tuple(fixed_ports(project.file, free_ports=request.free_ports)),
+            notes=notes,
         )
     )
     await trio.sleep_forever()

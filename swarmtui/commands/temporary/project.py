@@ -79,8 +79,8 @@ async def start_project(
     base: Path,
     reservations: Reservations,
     warn: Callable[[PortWarning], None],
-) -> Path:
-    """Start the project in `base`, wait until it is healthy, and return its `.swarmtui/`.
+) -> tuple[Path, tuple[str, ...]]:
+    """Start the project in `base`, wait until it is healthy, and return its `.swarmtui/` and the notes of `up`.
 
     `warn` is called before any task starts. Raises CommandFailed with the errors, notes and last task output.
     """
@@ -104,7 +104,7 @@ async def start_project(
         await _refuse_exited_servers(context, loaded.directory)
     except (CommandFailed, ClientError) as error:
         raise CommandFailed(await _describe_failure(context, loaded, error, recorder)) from None
-    return loaded.directory
+    return loaded.directory, tuple(item.text for item in recorder.items if isinstance(item, Note))
 
 
 async def _refuse_exited_servers(context: Context, directory: Path) -> None:
