@@ -21,6 +21,7 @@ from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.util.screen_text import plain_line
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import Consistency
 
@@ -102,7 +103,9 @@ async def last_output(tasks: Tasks, services: Collection[str] | None = None) -> 
             chosen = list({task.service_name: task for task in every if task.service_name in services}.values())
         for task in chosen:
             with suppress(ClientError):
-                if output := [f"  {one.line.text}" async for one in tasks.output(task.id, tail=OUTPUT_LINES)]:
+                if output := [
+                    f"  {plain_line(one.line.text)}" async for one in tasks.output(task.id, tail=OUTPUT_LINES)
+                ]:
                     lines += [f"last output of {task.name}:", *output]
     return lines
 

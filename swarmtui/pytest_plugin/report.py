@@ -8,6 +8,7 @@ from contextlib import suppress
 from swarmtui.client import BlockingCluster, ClientError
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.pytest_plugin.reset import HOST_TIMEOUT_S
+from swarmtui.util.screen_text import plain_line
 from swarmtui.wire.host_calls import FaultReport, Power
 
 OUTPUT_LINES_MAX = 200  # per task
@@ -56,7 +57,7 @@ def _output_lines(cluster: BlockingCluster, began: float) -> Iterator[str]:
             continue
         if len(own) > OUTPUT_LINES_MAX:
             lines.append((own.pop(0).time, task.name, "(earlier lines are left out)"))
-        lines += [(line.time, task.name, line.text) for line in own]
+        lines += [(line.time, task.name, plain_line(line.text)) for line in own]
     width = max((len(name) for _, name, _ in lines), default=0)
     for at, name, text in sorted(lines, key=lambda line: line[0]):
         yield f"{at - began:7.3f} s  {name:{width}} | {text}"

@@ -32,6 +32,11 @@ def sanitize_for_terminal(text: str) -> str:
     return text if text.isprintable() else "\n".join(map(_sanitize_line, text.split("\n")))
 
 
+def plain_line(text: str) -> str:
+    """Return what a terminal would show of one line of output, without colours."""
+    return _COLOURS.sub("", _sanitize_line(text))
+
+
 def one_line(text: str) -> str:
     """Return plain text on one line: escape sequences are removed, and other unprintable characters become spaces."""
     if text.isprintable():

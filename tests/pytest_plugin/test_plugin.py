@@ -22,7 +22,7 @@ import os, socketserver
 class Echo(socketserver.StreamRequestHandler):
     def handle(self):
         for line in self.rfile:
-            print("got", line.decode().strip())
+            print("\\x1b[2J\\x1b[31m\\0got", line.decode().strip())
             self.wfile.write(line)
 if os.path.exists("broken"):
     raise SystemExit("the data is damaged")
