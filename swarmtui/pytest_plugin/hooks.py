@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Generator
 from contextlib import suppress
 
@@ -13,7 +12,7 @@ from swarmtui.client import BlockingCluster, ClientError, StartFailed
 from swarmtui.datadir.refusals import Refusal
 from swarmtui.pytest_plugin.clusters import Clusters, Running, Settings
 from swarmtui.pytest_plugin.refusals import judge_refusals
-from swarmtui.pytest_plugin.report import describe_misses, report_sections
+from swarmtui.pytest_plugin.report import describe_misses, real_time, report_sections
 from swarmtui.pytest_plugin.reset import heal_quietly
 
 ACCEPT_MISSES = "ignore::swarmtui.client.FaultMissedWarning"
@@ -50,7 +49,7 @@ class Hooks:
             running = self._clusters.fresh(marker.args, marker.kwargs) if marker else self._clusters.shared()
         except StartFailed as error:
             raise pytest.fail.Exception(f"the cluster did not start: {error}", pytrace=False) from None
-        self._test = _Test(running, time.time(), len(running.cluster.host.faults()))
+        self._test = _Test(running, real_time(), len(running.cluster.host.faults()))
         return running.cluster
 
     def end_test(self) -> None:

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import os
+import tempfile
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
@@ -12,6 +15,16 @@ from swarmtui.util.screen_text import plain_line
 from swarmtui.wire.host_calls import FaultReport, Power
 
 OUTPUT_LINES_MAX = 200  # per task
+FILE_TIME_ERROR_S = 2.0  # some file systems round times by this much
+
+
+def real_time() -> float:
+    """Return the time on the cluster's clock, even if a library such as time-machine has moved this process's."""
+    with suppress(OSError), tempfile.TemporaryFile() as file:
+        created = os.fstat(file.fileno()).st_mtime
+        if abs(time.time() - created) > FILE_TIME_ERROR_S:
+            return created
+    return time.time()
 
 
 def describe_misses(faults: Sequence[FaultReport]) -> list[str]:
