@@ -61,9 +61,9 @@ def compose_name(name: str, manifest: Manifest) -> str:
     return f"{manifest.compose_project}_{name}"
 
 
-def compose_container_name(service: str, slot: int, manifest: Manifest) -> str:
+def compose_container_name(service: str, slot: int, manifest: Manifest, project: str = "") -> str:
     """Return Compose's name for a container. A global service has slot 0, which is numbered 1."""
-    return f"{manifest.compose_project or manifest.name}-{service}-{slot or 1}"
+    return f"{project or manifest.compose_project or manifest.name}-{service}-{slot or 1}"
 
 
 def network_labels(cluster_id: str, stack: str) -> dict[str, str]:

@@ -28,6 +28,7 @@ from swarmtui.objects.states import (
 NAME_LENGTH_MAX = 63  # A service's name must fit in a DNS label (swarmkit controlapi).
 SERVICE_NAME = re.compile(r"(?!-)[_.-]*[A-Za-z0-9][A-Za-z0-9_.-]*")  # as in Compose, but not `-x` or `..`
 ALIASES_LABEL = "swarmtui.aliases"  # a container's other names on its network
+TESTED_PROJECT_LABEL = "swarmtui.tested-project"  # in a temporary cluster, the PROJECT of PROJECT-SERVICE-1
 HOSTNAME_LABEL = "swarmtui.hostname"
 PORT_MAX = 65_535
 ANY_PORT = (1, PORT_MAX)

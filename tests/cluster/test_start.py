@@ -411,6 +411,8 @@ def test_containers_take_no_volume_or_name_of_the_project(project: RealCluster) 
             assert {"database", "shop-client-1", "shop_default", "backend"} <= objects()
             assert page(cluster.services.address("db", 80)) == "test"
             assert [one.line.text for one in cluster.tasks.output("client.1")] == ["test"]
+            client = cluster.tasks.inspect("client.1").status.container_id
+            assert engine.docker("exec", client, "wget", "-q", "-O-", "http://shop-db-1/word").stdout == b"test\n"
             with_development = objects() - own
         assert objects() == with_development
         assert page(f"127.0.0.1:{port}").split() == ["compose", "development"]

@@ -27,7 +27,7 @@ from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, compose_container_nam
 from swarmtui.engine.networks import ensure_network, find_network, has_fixed_subnet, without_empty_values
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.networks import CONTAINER_MODE, DEFAULT_NETWORK, NetworkAttachment, network_owner
-from swarmtui.objects.specs import ALIASES_LABEL
+from swarmtui.objects.specs import ALIASES_LABEL, TESTED_PROJECT_LABEL
 from swarmtui.objects.stacks import TASKS_PREFIX, prefix_of, service_aliases
 from swarmtui.storage.files import replace_file
 
@@ -150,7 +150,9 @@ def _service_endpoint(one: NetworkAttachment, plan: ContainerPlan, env: TaskEnvi
         shared |= dict.fromkeys([TASKS_PREFIX + name for name in shared])
     own = plan.config["Labels"].get(ALIASES_LABEL, "").split()
     if task.slot and not plan.stack:
-        own.append(compose_container_name(task.service_name, task.slot, env.manifest))
+        # On an external network, the project's own name belongs to the development cluster's container.
+        project = "" if one.network.external else plan.config["Labels"].get(TESTED_PROJECT_LABEL, "")
+        own += [compose_container_name(task.service_name, task.slot, env.manifest, name) for name in ("", project)]
     addresses = {"IPv4Address": one.ipv4_address, "IPv6Address": one.ipv6_address, "LinkLocalIPs": one.link_local_ips}
     identity = {
         "Aliases": [name for name in dict.fromkeys(own) if name not in shared],

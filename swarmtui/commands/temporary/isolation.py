@@ -14,7 +14,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.compose_containers import NAME_LABEL
 from swarmtui.objects.manifest import TEMPORARY_SUFFIX
 from swarmtui.objects.networks import NetworkAttachment
-from swarmtui.objects.specs import NAME_LENGTH_MAX, ContainerSpec, ServiceSpec
+from swarmtui.objects.specs import NAME_LENGTH_MAX, TESTED_PROJECT_LABEL, ContainerSpec, ServiceSpec, TaskSpec
 from swarmtui.project.cluster_file import ClusterFile
 
 
@@ -23,7 +23,7 @@ def isolate_project(file: ClusterFile, project: Path, allowed_volumes: Collectio
     allowed = (*file.allow_volumes, *allowed_volumes)
     _refuse_shared_volumes(file, allowed)
     services = {
-        name: with_container(spec, _without_fixed_names(spec.task_template.container_spec))
+        name: with_container(spec, _without_fixed_names(spec.task_template, file.compose_project or file.name))
         for name, spec in file.services.items()
     }
     return attrs.evolve(
@@ -54,9 +54,12 @@ def _refuse_shared_volumes(file: ClusterFile, allowed: Collection[str]) -> None:
         )
 
 
-def _without_fixed_names(container: ContainerSpec) -> ContainerSpec:
-    """Remove the fixed container and network names. `container_name` still resolves as a network alias."""
+def _without_fixed_names(task: TaskSpec, project: str) -> ContainerSpec:
+    """Remove the fixed container and network names. A container's usual names still resolve as aliases."""
+    container = task.container_spec
     labels = {key: value for key, value in container.labels.items() if key != NAME_LABEL}
+    if task.is_container:
+        labels[TESTED_PROJECT_LABEL] = project
     return attrs.evolve(container, labels=labels, networks=tuple(map(_without_network_name, container.networks)))
 
 

@@ -204,7 +204,8 @@ def test_external_and_named_volumes_of_containers_must_each_be_allowed() -> None
         isolate_project(read(VOLUMES), Path("/shop"), ())
     with pytest.raises(CommandFailed, match=r"`name`: precious; .*allow_volumes=\['outside', 'precious'\]$"):
         isolate_project(read(VOLUMES), Path("/shop"), ["outside"])
-    assert isolate_project(read(VOLUMES), Path("/shop"), ["outside", "precious"]).services == read(VOLUMES).services
+    labelled = read(VOLUMES.replace("image: x,", "image: x, labels: {swarmtui.tested-project: shop},"))
+    assert isolate_project(read(VOLUMES), Path("/shop"), ["outside", "precious"]).services == labelled.services
 
 
 def test_only_an_external_network_keeps_its_name() -> None:
