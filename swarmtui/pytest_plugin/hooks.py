@@ -79,7 +79,8 @@ class Hooks:
             result = yield
         finally:
             problem = self._test.take_refusals(self._settings) if self._test is not None else ""
-        if problem:
+        if problem and self._test is not None:
+            self._test.has_missed = True
             pytest.fail(problem, pytrace=False)
         return result
 
