@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
 from itertools import pairwise
 from pathlib import Path
+from typing import Any
 
 import attrs
 
 from swarmtui.commands.deploy.apply_file import apply_file, find_orphans
 from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
-from swarmtui.commands.deploy.cluster_files import Choice, read_project_files, read_project_texts
+from swarmtui.commands.deploy.cluster_files import Choice, ProjectTexts, read_project_files, read_project_texts
 from swarmtui.commands.deploy.data_rules import record_data_rules
 from swarmtui.commands.deploy.network_check import find_network_problem, with_cluster_networks
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
@@ -23,7 +26,7 @@ from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.images.build import with_built_images
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE_FILES
-from swarmtui.commands.selection.links import entered_path
+from swarmtui.commands.selection.links import entered_path, entered_project
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.waiting.services import wait_for_services
@@ -40,7 +43,8 @@ from swarmtui.project.compose.secrets import with_stack_prefix
 from swarmtui.project.export.conversions import Conversion, Reason
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, build_swarm_file
 from swarmtui.project.export.translation import Shell
-from swarmtui.project.naming import cluster_name_for
+from swarmtui.project.naming import Naming, choose_project_name, cluster_name_for
+from swarmtui.project.stated_name import NAME_VARIABLE, compose_name, read_stated_name
 
 
 async def deploy(context: Context, arguments: Arguments) -> None:
@@ -124,11 +128,18 @@ def _with_stack_names(file: ClusterFile, stack: str) -> ClusterFile:
 
 @attrs.frozen
 class Translated:
-    """A project converted for Docker Swarm, with its source files in order and its variables."""
+    """A project converted for Docker Swarm, with its source files in order and its variables.
+
+    `name` is the project's, and may be invalid. Releases up to 0.7.0 took it from the file or the real directory, which
+    gives `former_names`, and did not set COMPOSE_PROJECT_NAME, which gives the table `former_volumes`.
+    """
 
     file: SwarmFile
     paths: tuple[Path, ...]
     variables: Mapping[str, str] = attrs.field(repr=False)
+    name: str
+    former_names: frozenset[str]
+    former_volumes: Mapping[str, Any] = attrs.field(repr=False)
 
 
 def show_docker_stack_file(context: Context, arguments: Arguments) -> None:
@@ -144,16 +155,24 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     texts = read_project_texts(paths, choice, context.place.start, context.place.environment)
     typed = _directory_as_typed(context, arguments)
     is_same = Path(os.path.realpath(typed)) == directory
+    variables, entered = texts.surroundings.environment, entered_project(context, directory).name
+    stated = read_stated_name(texts.files, variables, context.place.project.name)
+    naming = _choose_naming(texts, context.place.project.name, entered)
+    # Each stack of a project needs its own value, or they would share the volumes that are named after the project.
+    stack = arguments.if_declared("stack")
+    provided = {NAME_VARIABLE: compose_name(stack)} if stack and naming.variables else naming.variables
+    build = partial(
+        build_swarm_file,
+        texts.files,
+        name=cluster_name_for(entered),
+        directory=str(directory),
+        profiles=texts.profiles,
+        to_deploy=to_deploy,
+        shell=Shell(context.place.environment, typed if is_same else str(directory)),
+        naming=naming,
+    )
     try:
-        converted = build_swarm_file(
-            texts.files,
-            texts.surroundings,
-            name=cluster_name_for(directory.resolve().name),
-            directory=str(directory),
-            profiles=texts.profiles,
-            to_deploy=to_deploy,
-            shell=Shell(context.place.environment, typed if is_same else str(directory)),
-        )
+        converted = build(attrs.evolve(texts.surroundings, environment={**provided, **variables}))
     except InvalidClusterFile as error:
         raise texts.to_command_error(error) from None
     if not is_same and any(
@@ -161,12 +180,32 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     ):
         moved = Conversion("", "directory", Reason.LINKED_FILE, typed, str(directory))
         converted = attrs.evolve(converted, conversions=(moved, *converted.conversions))
-    variables = texts.surroundings.environment
     asked = [*(arguments.get_texts("compose_file") or context.place.project.files), variables.get(COMPOSE_FILE, "")]
     notes = (*_implicit_override_notes(paths, asked), *texts.notes, *converted.notes)
     values = (Path(source.file) for source in converted.sources if source.file)
     read_paths = tuple(dict.fromkeys([*paths, *texts.read, *values]))
-    return Translated(attrs.evolve(converted, notes=notes), read_paths, variables)
+    return Translated(
+        attrs.evolve(converted, notes=notes),
+        read_paths,
+        variables,
+        name=stated.name if stated else converted.project,
+        former_names=frozenset({converted.project, cluster_name_for(directory.resolve().name)}),
+        former_volumes=_volumes_without_project_name(converted, partial(build, texts.surroundings)),
+    )
+
+
+def _choose_naming(texts: ProjectTexts, requested: str, directory: str) -> Naming:
+    try:
+        return choose_project_name(texts.files, texts.surroundings.environment, requested, directory, None)
+    except ValueError:  # an invalid name is reported only if it would name the stack
+        return Naming()
+
+
+def _volumes_without_project_name(file: SwarmFile, build_without: Callable[[], SwarmFile]) -> Mapping[str, Any]:
+    if any(one.reason is Reason.VARIABLES and one.key.startswith("volumes.") for one in file.conversions):
+        with suppress(InvalidClusterFile):  # then the file was never deployed without the variable
+            return dict(build_without().tables.get("volumes", {}))
+    return {}
 
 
 def _directory_as_typed(context: Context, arguments: Arguments) -> str:

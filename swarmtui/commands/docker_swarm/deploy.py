@@ -23,7 +23,7 @@ from swarmtui.commands.docker_swarm.deploy_checks import (
 )
 from swarmtui.commands.docker_swarm.deploy_diff import diff_service, read_deployed_stack
 from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
-from swarmtui.commands.docker_swarm.deploy_plan import Plan, plan_services
+from swarmtui.commands.docker_swarm.deploy_plan import Plan, check_former_volumes, former_stack_warnings, plan_services
 from swarmtui.commands.docker_swarm.deploy_preview import Preview, preview_deploy
 from swarmtui.commands.docker_swarm.deploy_report import Report
 from swarmtui.commands.docker_swarm.deploy_secrets import ValueReader, Values, plan_secrets_and_configs, set_labels
@@ -41,7 +41,6 @@ from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.stacks import check_stack_name
 from swarmtui.project.export.cluster_toml import escape_dollars, unescape_dollars
 from swarmtui.project.export.earlier_readings import restore_deployed_values
-from swarmtui.project.export.stack_file import SwarmFile
 
 DEFAULT_TIMEOUT_S = 600.0
 
@@ -118,7 +117,7 @@ async def _prepare_deploy(
     """Plan and check the deploy. Print errors and new warnings, and raise CommandFailed if there are errors."""
     swarm, registries = context.swarm, Registries(context.swarm, context.place.environment)
     services = {one["Spec"]["Name"]: one for one in await swarm.get_unredacted("/services")}
-    plan, values = await _make_plan(context, arguments, project.file, reader, services, registries)
+    plan, values = await _make_plan(context, arguments, project, reader, services, registries)
     try:
         if not plan.errors:
             file = _file_for_docker(plan)
@@ -144,14 +143,14 @@ async def _prepare_deploy(
 async def _make_plan(
     context: Context,
     arguments: Arguments,
-    file: SwarmFile,
+    project: Translated,
     reader: ValueReader,
     services: Mapping[str, Any],
     registries: Registries,
 ) -> tuple[Plan, Values]:
-    swarm, prune = context.swarm, arguments.get_flag("prune")
+    swarm, file, prune = context.swarm, project.file, arguments.get_flag("prune")
     try:
-        stack = arguments.get_text("stack") or check_stack_name(file.project)
+        stack = arguments.get_text("stack") or check_stack_name(project.name)
     except ValueError as error:
         raise WrongUsage(f"{error}; specify one: stack deploy STACK") from None
     existing = {
@@ -168,6 +167,9 @@ async def _make_plan(
         name.removeprefix(plan.full_name("")): services[name]["Spec"] for name in plan.stack_objects("services")
     }
     plan.conversions = [*file.conversions, *restore_deployed_values(plan.tables, file.earlier_readings, deployed)]
+    if not arguments.get_text("stack"):
+        plan.warnings += former_stack_warnings(plan, project.former_names)
+    check_former_volumes(plan, project.former_volumes)
     plan_services(plan, file, prune=prune)
     check_ignored_restrictions(plan, file)
     values = plan_secrets_and_configs(plan, file.sources, reader, swarm.cluster_id, prune=prune)

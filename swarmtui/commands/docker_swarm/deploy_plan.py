@@ -6,7 +6,7 @@ with the swarm's objects are found here first. `deploy_checks` validates the spe
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from graphlib import CycleError, TopologicalSorter
 from itertools import product
 from typing import Any
@@ -52,6 +52,9 @@ class Plan:
     def full_name(self, key: str) -> str:
         return prefix_of(self.stack) + key
 
+    def volume_name(self, key: str, declared: Mapping[str, Any]) -> str:
+        return external_name(key, declared) or declared.get("name") or self.full_name(key)
+
     def stack_objects(self, kind: str) -> dict[str, Any]:
         return {name: one for name, one in self.existing[kind].items() if stack_of(get_labels(one)) == self.stack}
 
@@ -86,6 +89,26 @@ def plan_services(plan: Plan, file: SwarmFile, *, prune: bool) -> None:
     _check_external_objects(plan)
 
 
+def former_stack_warnings(plan: Plan, former_names: Collection[str]) -> Iterator[str]:
+    """Warn if the stack is new, and the swarm has one with a name that earlier releases gave this project."""
+    stacks = {stack_of(get_labels(one)) for one in plan.existing["services"].values()}
+    for name in sorted(stacks.intersection(former_names) - {""}) if plan.stack not in stacks else ():
+        new = f"{plan.stack} is a new stack, named after the project"
+        yield f"{new}; to update the stack {name} instead, run: stack deploy {name}"
+
+
+def check_former_volumes(plan: Plan, former: Mapping[str, Any]) -> None:
+    """Refuse to exchange a volume in use only because COMPOSE_PROJECT_NAME is now set. See `Translated`."""
+    tasks = (one["Spec"]["TaskTemplate"] for one in plan.stack_objects("services").values())
+    mounted = {source for task in tasks for source in _mount_sources(task)}
+    names = {key: plan.volume_name(key, declared) for key, declared in plan.tables.get("volumes", {}).items()}
+    for key in sorted(names.keys() & former.keys()):
+        if (old := plan.volume_name(key, former[key])) in mounted.difference(names.values()):
+            problem = f"volume {key} was deployed as {old}, when COMPOSE_PROJECT_NAME was not set"
+            advice = f"to keep its data, write {old} as its name; to use {names[key]}, set the variable"
+            plan.errors.append(f"{problem}; {advice}")
+
+
 def _check_mode(plan: Plan, key: str, deploy: Mapping[str, Any], deployed: Mapping[str, Any]) -> None:
     (old,), mode = deployed["Spec"]["Mode"], deploy.get("mode", "replicated")
     if mode.replace("-", "") != old.lower():
@@ -96,16 +119,20 @@ def _check_mode(plan: Plan, key: str, deploy: Mapping[str, Any], deployed: Mappi
         plan.warnings.append(f"{key}: Docker runs a job again at every deploy")
 
 
+def _mount_sources(task: Mapping[str, Any]) -> set[str]:
+    return {mount.get("Source", "") for mount in task.get("ContainerSpec", {}).get("Mounts", ())}
+
+
 def _mount_warnings(plan: Plan, service: Mapping[str, Any], deployed: Mapping[str, Any] | None) -> Iterator[str]:
     task = deployed["Spec"]["TaskTemplate"] if deployed else {}
-    mounted = {mount.get("Source") for mount in task.get("ContainerSpec", {}).get("Mounts", ())}
+    mounted = _mount_sources(task)
     had_constraints = bool((task.get("Placement") or {}).get("Constraints"))
     for mount in service.get("volumes", ()):
         if is_bind(mount):
             yield f"bind mount {mount_source(mount)} is not copied; it must exist on every node that runs the service"
         elif source := volume_key(mount):
             volume = plan.tables["volumes"][source]
-            name = external_name(source, volume) or volume.get("name") or plan.full_name(source)
+            name = plan.volume_name(source, volume)
             if name not in mounted:
                 yield f"no data is copied from this machine to volume {source}"
             is_local = volume.get("driver", "local") == "local" and not volume.get("driver_opts")

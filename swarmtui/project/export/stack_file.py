@@ -34,6 +34,7 @@ from swarmtui.project.export.translation import ComparingReader, Shell, Translat
 from swarmtui.project.export.wider_access import network_restriction_errors
 from swarmtui.project.file_text import FileText
 from swarmtui.project.loader import is_cluster_file
+from swarmtui.project.naming import Naming
 from swarmtui.project.normalize.services import is_in_active_profile
 
 _NUMBER_ADVICE = "Docker rewrites an unquoted number or date; put it in quotes to keep it as written"
@@ -69,9 +70,11 @@ def build_swarm_file(
     profiles: Collection[str] = (),
     to_deploy: bool = False,
     shell: Shell | None = None,
+    naming: Naming | None = None,
 ) -> SwarmFile:
     """Translate a project into a stack file. `name` is the default project name. Raises InvalidClusterFile.
 
+    `naming` gives built images the names that `build` gives them.
     With `to_deploy`, the caller must store the secrets and configs (`sources`), check the images, and report on both.
     """
     problems, shell = Problems(), shell or Shell(surroundings.environment, directory)
@@ -89,7 +92,8 @@ def build_swarm_file(
         )
         own_name = root.lookup("cluster.name").value
         project, services = own_name if isinstance(own_name, str) else name, _section(root, "services")
-        tables = _translate_tables(root, project, profiles, translation)
+        image_prefix = (naming.override or naming.compose_project) if naming else ""
+        tables = _translate_tables(root, image_prefix or project, profiles, translation)
         if to_deploy and not problems.found:
             translation.conversions.extend(interpolation_differences(reader.unlike_docker, root, tables))
             translation.conversions.extend(_unused_secret_conversions(root, tables))
