@@ -42,11 +42,32 @@ def predict_replacement(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -
     return Replacement.ALL if replaced == len(tasks) else Replacement.SOME
 
 
+def may_keep_old_ports(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -> bool:
+    """Whether an update to `spec`, or its rollback, may keep a task although its ports change.
+
+    The nodes do not matter: the one that a task moves to may also meet the constraints that a rollback restores.
+    """
+    return predict_replacement(spec, tasks) is not Replacement.JOB and any(
+        _differs_only_in_placement(task.template, spec["TaskTemplate"])
+        and _endpoint_settings(task.endpoint) != _endpoint_settings(spec.get("EndpointSpec"))
+        for task in tasks
+    )
+
+
+def _differs_only_in_placement(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+    return old != new and {**old, "Placement": None} == {**new, "Placement": None}
+
+
+def _endpoint_settings(endpoint: Mapping[str, Any] | None) -> tuple[str, set[frozenset[tuple[str, Any]]]]:
+    endpoint = endpoint or {}
+    return endpoint.get("Mode", "vip"), {frozenset(port.items()) for port in endpoint.get("Ports", ())}
+
+
 def _needs_replacement(task: CurrentTask, spec: Mapping[str, Any]) -> bool:
     template = spec["TaskTemplate"]
     if task.template == template:
         return task.endpoint != spec.get("EndpointSpec")
-    if {**task.template, "Placement": None} != {**template, "Placement": None} or task.node is None:
+    if not _differs_only_in_placement(task.template, template) or task.node is None:
         return True
     # If the node still fits, Docker keeps the task without looking at its ports.
     return not meets_placement(

@@ -213,3 +213,22 @@ def test_the_diff_holds_in_the_middle_of_an_update_of_ports(stack):
     wait_until("the first new task", lambda: stack.running()["app_web"] - old)
     write("0s", ports=ports)
     assert stack.deploy("--resolve-image=never") == {"web": "some"}
+
+
+def test_ports_that_change_with_the_placement_reach_the_tasks(stack):
+    def published():
+        (task,) = stack.running()["app_web"]
+        container = stack.swarm.get(f"/tasks/{task}")["Status"]["ContainerStatus"]["ContainerID"]
+        bindings = stack.swarm.inspect("container", container)["HostConfig"]["PortBindings"]
+        return [int(one["HostPort"]) for one in bindings["80/tcp"]]
+
+    def deploy(port, *constraints):
+        ports = [{"target": 80, "published": port, "mode": "host"}]
+        placed = {"placement": {"constraints": constraints}}
+        stack.write({"web": box(deploy=placed, ports=ports, labels=["tier=1"])})
+        return stack.deploy("--resolve-image=never")["web"]
+
+    deploy(8081)
+    assert (deploy(8082, "node.role==manager"), published()) == ("all", [8082])
+    assert deploy(8082) == "none"
+    assert (deploy(8083), published()) == ("all", [8083])  # the task still had the constraint

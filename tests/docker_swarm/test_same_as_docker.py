@@ -60,7 +60,7 @@ EXCEPTIONS = {
 """For `stacks/exceptions`: each value that a deploy must report, as `SERVICE: KEY`, and the stored field it affects."""
 
 
-WITH_OWN_TEST = {Reason.LINKED_FILE, Reason.KEPT, Reason.DIGEST, Reason.WIDER_ACCESS}
+WITH_OWN_TEST = {Reason.LINKED_FILE, Reason.KEPT, Reason.DIGEST, Reason.PORTS, Reason.WIDER_ACCESS}
 
 
 class Stack:

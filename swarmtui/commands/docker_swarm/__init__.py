@@ -7,6 +7,7 @@ services, nodes, removal, deploy  the commands that change the swarm
 deploy_plan, deploy_images        what a deploy checks first
 deploy_checks                     the settings that Docker would silently ignore
 deploy_secrets                    the secrets and configs that a deploy creates
+deploy_ports                      the label that makes Docker apply new ports
 deploy_preview, deploy_diff       the specs that a deploy would post, and how they differ from the swarm's
 deploy_report                     that diff as text and JSON
 deploy_wait, deploy_health        the wait after a deploy

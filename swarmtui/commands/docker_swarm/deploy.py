@@ -21,9 +21,10 @@ from swarmtui.commands.docker_swarm.deploy_checks import (
     placement_warnings,
     volume_warnings,
 )
-from swarmtui.commands.docker_swarm.deploy_diff import diff_service, read_deployed_stack
+from swarmtui.commands.docker_swarm.deploy_diff import Deployed, ServiceDiff, diff_service, read_deployed_stack
 from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, check_former_volumes, former_stack_warnings, plan_services
+from swarmtui.commands.docker_swarm.deploy_ports import label_port_changes
 from swarmtui.commands.docker_swarm.deploy_preview import Preview, preview_deploy
 from swarmtui.commands.docker_swarm.deploy_report import Report
 from swarmtui.commands.docker_swarm.deploy_secrets import ValueReader, Values, plan_secrets_and_configs, set_labels
@@ -118,20 +119,31 @@ async def _prepare_deploy(
     swarm, registries = context.swarm, Registries(context.swarm, context.place.environment)
     services = {one["Spec"]["Name"]: one for one in await swarm.get_unredacted("/services")}
     plan, values = await _make_plan(context, arguments, project, reader, services, registries)
+    known = set(credentials.find_in_pairs(project.variables))  # hidden even within a command line
+
+    async def compare() -> tuple[Preview, Deployed, list[ServiceDiff]]:
+        words = _docker_arguments(arguments, plan)
+        preview = await preview_deploy(swarm, plan, values.new, registries, words, _file_for_docker(plan))
+        specs = [preview.specs[name] for name in sorted(preview.specs)]
+        networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
+        updated = {name: service for name, service in services.items() if name in preview.specs}
+        deployed = await read_deployed_stack(swarm, updated, networks)
+        return preview, deployed, [diff_service(spec, deployed, known) for spec in specs]
+
     try:
         if not plan.errors:
-            file = _file_for_docker(plan)
-            preview = await preview_deploy(
-                swarm, plan, values.new, registries, _docker_arguments(arguments, plan), file
-            )
+            preview, deployed, diffs = await compare()
+            if to_replace := [diff.name for diff in diffs if diff.keeps_old_ports]:
+                label_port_changes(plan, to_replace)
+                preview, deployed, diffs = await compare()
             plan.warnings += _docker_warnings(preview)
             check_specs(plan, preview, version_numbers(swarm.api_version))
-            report = await _build_report(context, project, plan, preview, services)
+            report = _build_report(context, project, plan, preview, deployed, diffs)
             check_volume_subpaths(plan, preview.specs, report.services)
             check_networks(plan, preview.created)
             plan.warnings += [text for diff in report.services for text in volume_warnings(diff)]
             if not plan.errors:
-                return _Deploy(plan, values, file, preview, report)
+                return _Deploy(plan, values, _file_for_docker(plan), preview, report)
     finally:
         for warning in (warning for warning in plan.warnings if warning not in shown_warnings):
             context.out.show(Note(warning))
@@ -171,6 +183,7 @@ async def _make_plan(
         plan.warnings += former_stack_warnings(plan, project.former_names)
     check_former_volumes(plan, project.former_volumes)
     plan_services(plan, file, prune=prune)
+    label_port_changes(plan)
     check_ignored_restrictions(plan, file)
     values = plan_secrets_and_configs(plan, file.sources, reader, swarm.cluster_id, prune=prune)
     logins = [await registries.get_login(service.get("image", "")) for service in plan.tables["services"].values()]
@@ -184,15 +197,15 @@ async def _make_plan(
     return plan, values
 
 
-async def _build_report(
-    context: Context, project: Translated, plan: Plan, preview: Preview, services: Mapping[str, Any]
+def _build_report(
+    context: Context,
+    project: Translated,
+    plan: Plan,
+    preview: Preview,
+    deployed: Deployed,
+    diffs: Sequence[ServiceDiff],
 ) -> Report:
     specs = [preview.specs[name] for name in sorted(preview.specs)]
-    networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
-    updated = {name: service for name, service in services.items() if name in preview.specs}
-    deployed = await read_deployed_stack(context.swarm, updated, networks)
-    known = set(credentials.find_in_pairs(project.variables))  # hidden even within a command line
-    diffs = [diff_service(spec, deployed, known) for spec in specs]
     for diff in (diff for diff in diffs if diff.dropped):
         engine = f"Docker Engine {context.swarm.engine_version}"
         plan.warnings.append(f"{diff.name}: {engine} is too old for {', '.join(diff.dropped)}, and ignores it")

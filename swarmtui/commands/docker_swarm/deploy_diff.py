@@ -10,7 +10,7 @@ from typing import Any
 import attrs
 
 from swarmtui.docker_swarm.client import DockerSwarm, filters, version_numbers
-from swarmtui.docker_swarm.replacement import CurrentTask, Replacement, predict_replacement
+from swarmtui.docker_swarm.replacement import CurrentTask, Replacement, may_keep_old_ports, predict_replacement
 from swarmtui.docker_swarm.spec_diff import FieldChange, changed_fields
 from swarmtui.docker_swarm.spec_fields import field_name
 from swarmtui.docker_swarm.stored_spec import StoredForm
@@ -30,6 +30,7 @@ class ServiceDiff:
     fields: tuple[FieldChange, ...]
     replacement: Replacement | None
     dropped: tuple[str, ...] = ()
+    keeps_old_ports: bool = False
 
 
 @attrs.frozen
@@ -74,8 +75,11 @@ def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str])
     if (service := deployed.services.get(name)) is None:
         fields = changed_fields({"Name": name}, new, credentials)
         return ServiceDiff(name, tuple(one for one in fields if one.new != {} or one.field[0] == "Mode"), None, dropped)
-    fields = changed_fields(deployed.form.stored_service(service["Spec"]), new, credentials)
-    return ServiceDiff(name, tuple(fields), predict_replacement(new, list(_current_tasks(service, deployed))), dropped)
+    old, tasks = deployed.form.stored_service(service["Spec"]), list(_current_tasks(service, deployed))
+    after_rollback = CurrentTask(old["TaskTemplate"], old.get("EndpointSpec"), None)
+    keeps_old_ports = bool(tasks) and may_keep_old_ports(new, [*tasks, after_rollback])
+    fields = changed_fields(old, new, credentials)
+    return ServiceDiff(name, tuple(fields), predict_replacement(new, tasks), dropped, keeps_old_ports)
 
 
 def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:

@@ -21,6 +21,7 @@ class Reason(enum.StrEnum):
     UNUSED = "no service uses it"
     KEPT = "the service keeps the value that swarmtui 0.6 gave it"
     DIGEST = "Docker cannot change a value, so a label identifies it"
+    PORTS = "Docker would keep the tasks with their old ports"
     WIDER_ACCESS = "leaving it out would widen access"
 
 

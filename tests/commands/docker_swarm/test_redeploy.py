@@ -7,6 +7,7 @@ import pytest
 from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, _mount_warnings
 from swarmtui.docker_swarm.errors import Refused
+from swarmtui.docker_swarm.replacement import CurrentTask, may_keep_old_ports
 from swarmtui.objects.stacks import STACK_LABEL
 
 
@@ -43,3 +44,24 @@ MOUNTED = {"Mounts": [{"Source": "app_data"}]}
 def test_a_volume_gets_warnings_only_when_it_is_new_or_loses_its_constraint(before, count):
     plan = Plan("app", {"volumes": {"data": {}}}, {})
     assert len(list(_mount_warnings(plan, {"volumes": ["data:/data"]}, before))) == count
+
+
+PLACED = {"Placement": {"Constraints": ["node.role==manager"]}}
+HTTP, DNS = {"TargetPort": 80}, {"TargetPort": 53}
+
+
+@pytest.mark.parametrize(
+    ("template", "endpoint", "mode", "expected"),
+    [
+        (PLACED, {"Ports": [HTTP]}, "Replicated", True),
+        (PLACED, None, "Global", True),
+        (PLACED, {"Mode": "dnsrr", "Ports": [HTTP, DNS]}, "Replicated", True),
+        (PLACED, {"Mode": "vip", "Ports": [DNS, HTTP]}, "Replicated", False),
+        (PLACED, None, "ReplicatedJob", False),
+        ({}, None, "Replicated", False),
+        (PLACED | {"ForceUpdate": 1}, None, "Replicated", False),
+    ],
+)
+def test_a_task_keeps_its_old_ports_if_only_its_placement_differs(template, endpoint, mode, expected):
+    spec = {"Mode": {mode: {}}, "TaskTemplate": {}, "EndpointSpec": {"Ports": [HTTP, DNS]}}
+    assert may_keep_old_ports(spec, [CurrentTask(template, endpoint, None)]) is expected
