@@ -14,7 +14,7 @@ import base64
 import itertools
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 import attrs
@@ -26,7 +26,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import Refused
 from swarmtui.objects.secret_references import BYTES_MAX, CONFIG, KINDS
-from swarmtui.objects.stacks import STACK_LABEL
+from swarmtui.objects.stacks import STACK_LABEL, stack_of
 from swarmtui.parsing.tables import as_pairs
 from swarmtui.project.compose.secrets import ValueSource
 
@@ -109,6 +109,7 @@ def plan_secrets_and_configs(
     """Rewrite the plan's secrets and configs as external ones, and return the values to create or relabel."""
     missing, relabelled = [], []
     names: dict[tuple[str, str, bytes], str] = {}  # two keys may declare the same value
+    plan.warnings += [text for kind in KINDS for text in _outdated_external_warnings(plan, kind)]
     for source in sources:
         with collect_rejection(plan.errors):
             wanted = _declared_value(plan, source, reader.read(source), cluster_id)
@@ -119,6 +120,7 @@ def plan_secrets_and_configs(
                 else:
                     missing.append(_plan_new_value(plan, wanted))
                 names[identity] = stored["Spec"]["Name"] if stored else missing[-1].name
+                plan.warnings += _other_user_warnings(plan, wanted, names[identity])
             _declare_as_external(plan, source, names[identity])
     if prune:
         _plan_pruning(plan)
@@ -139,16 +141,48 @@ def _reusable_versions(plan: Plan, wanted: _DeclaredValue) -> list[Mapping[str, 
     versions = {
         name: one
         for name, one in plan.existing[f"{wanted.kind}s"].items()
-        if re.fullmatch(rf"{re.escape(wanted.base)}(\.v\d+)?", name) and (name in own or name in used)
+        if _is_version_of(wanted.base, name) and (name in own or name in used)
     }
     if wanted.kind != CONFIG and len(versions) > 1:  # skip unused secrets without a digest: they rarely match
         versions = {name: one for name, one in versions.items() if name in used or DIGEST_LABEL in get_labels(one)}
     return [versions[name] for name in sorted(versions, key=lambda name: name not in used)]
 
 
+def _is_version_of(base: str, name: str) -> bool:
+    return bool(re.fullmatch(rf"{re.escape(base)}(\.v\d+)?", name))
+
+
+def _other_user_warnings(plan: Plan, wanted: _DeclaredValue, name: str) -> Iterator[str]:
+    """Name the services outside the file that keep another version than `name`."""
+    updated = set(map(plan.full_name, plan.tables["services"]))
+    for service, one in sorted(plan.existing["services"].items()):
+        if service in updated or ("service", one) in plan.removals:
+            continue
+        for used in sorted(_referenced_names({service: one}, wanted.kind, "Spec") - {name}):
+            if _is_version_of(wanted.base, used):
+                problem = f"{service} is not part of this deploy, and keeps {wanted.kind} {used}"
+                yield f"{problem}; to give it this stack's value, make it use {name}"
+
+
+def _outdated_external_warnings(plan: Plan, kind: str) -> Iterator[str]:
+    """Warn of each external value of which another stack has stored, and now uses, a different version."""
+    for key, declared in plan.tables.get(f"{kind}s", {}).items():
+        if not (name := external_name(key, declared)):
+            continue
+        base = re.sub(r"\.v\d+$", "", name)
+        for version, stored in sorted(plan.existing[f"{kind}s"].items()):
+            if not _is_version_of(base, version) or DIGEST_LABEL not in get_labels(stored):
+                continue
+            owner = stack_of(get_labels(stored))
+            used = _referenced_names(attrs.evolve(plan, stack=owner).stack_objects("services"), kind, "Spec")
+            if owner != plan.stack and version in used and name not in used:
+                problem = f"external {kind} {name} does not have the value that stack {owner} now uses"
+                yield f"{problem}; for that value, set its name to {version}"
+
+
 def _plan_new_value(plan: Plan, wanted: _DeclaredValue) -> NewValue:
     name = _next_version_name(wanted.base, plan.existing[f"{wanted.kind}s"])
-    effect = " with a new value; tasks that use it are replaced" if name != wanted.base else ""
+    effect = " with a new value; the file's tasks that use it are replaced" if name != wanted.base else ""
     plan.changes.append(f"create {wanted.kind} {name}{effect}")
     options = (*wanted.docker_options(wanted.labels), f"--label={DIGEST_LABEL}={wanted.digest(wanted.labels)}")
     return NewValue(wanted.kind, name, options, wanted.data)

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 
 from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, _mount_warnings
+from swarmtui.commands.docker_swarm.deploy_secrets import DIGEST_LABEL, plan_secrets_and_configs
 from swarmtui.docker_swarm.errors import Refused
 from swarmtui.docker_swarm.replacement import CurrentTask, may_keep_old_ports
 from swarmtui.objects.stacks import STACK_LABEL
@@ -65,3 +68,40 @@ HTTP, DNS = {"TargetPort": 80}, {"TargetPort": 53}
 def test_a_task_keeps_its_old_ports_if_only_its_placement_differs(template, endpoint, mode, expected):
     spec = {"Mode": {mode: {}}, "TaskTemplate": {}, "EndpointSpec": {"Ports": [HTTP, DNS]}}
     assert may_keep_old_ports(spec, [CurrentTask(template, endpoint, None)]) is expected
+
+
+def swarm_with_values(kind, users):
+    """`users` maps each service, named STACK_KEY, to the value that it uses. The stack app has stored them all."""
+
+    def service(name, value):
+        container = {f"{kind.title()}s": [{f"{kind.title()}Name": value}]}
+        labels = {STACK_LABEL: name.partition("_")[0]}
+        return {"Spec": {"Name": name, "Labels": labels, "TaskTemplate": {"ContainerSpec": container}}}
+
+    labels = {STACK_LABEL: "app", DIGEST_LABEL: "old"}
+    return {
+        "services": {name: service(name, value) for name, value in users.items()},
+        f"{kind}s": {name: {"Spec": {"Name": name, "Labels": labels}} for name in users.values()},
+    }
+
+
+@pytest.mark.parametrize("kind", ["secret", "config"])
+def test_a_new_value_names_the_services_that_keep_the_old_one(kind):
+    users = dict.fromkeys(("app_web", "app_debug", "app_pruned", "other_web"), "shared") | {"other_db": "shared2"}
+    plan = Plan("app", {"services": {"web": {}}, f"{kind}s": {"key": {}}}, swarm_with_values(kind, users))
+    plan.add_removal("service", plan.existing["services"]["app_pruned"])
+    source = SimpleNamespace(kind=kind, key="key", name="shared", is_named=True)
+    plan_secrets_and_configs(plan, [source], SimpleNamespace(read=lambda _: b"new"), "id", prune=False)
+    assert [warning.split()[0] for warning in plan.warnings] == ["app_debug", "other_web"]
+    assert plan.warnings[0].endswith(f"keeps {kind} shared; to give it this stack's value, make it use shared.v2")
+
+
+@pytest.mark.parametrize(
+    ("external", "current", "is_warned"),
+    [("shared", "shared.v2", True), ("shared.v2", "shared.v3", True), ("shared.v2", "shared.v2", False)],
+)
+def test_an_external_secret_that_its_stack_has_replaced_gets_a_warning(external, current, is_warned):
+    existing = swarm_with_values("secret", {"app_web": current, "other_web": external})
+    plan = Plan("other", {"secrets": {"key": {"external": True, "name": external}}}, existing)
+    plan_secrets_and_configs(plan, [], None, "id", prune=False)
+    assert [warning.endswith(f"set its name to {current}") for warning in plan.warnings] == [True] * is_warned
