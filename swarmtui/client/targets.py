@@ -131,7 +131,7 @@ def resolve(argument: str, view: Names, kinds: Collection[Kind] = EVERY_KIND) ->
             raise NoSuchTarget(_no_such_role_message(argument, view))
         return role
     if not matches and Kind.NODE in kinds:
-        refuse_shared_host_name(argument, view.nodes)
+        matches = [NodeTarget(node.id, node.name) for node in nodes_with_host_name(argument, view.nodes)]
     if not matches and argument:
         matches = [target for target in candidates if target.id.startswith(argument)]
     if not matches:
@@ -145,12 +145,13 @@ def resolve(argument: str, view: Names, kinds: Collection[Kind] = EVERY_KIND) ->
     return attrs.evolve(target, is_slot=argument == target.name) if isinstance(target, TaskTarget) else target
 
 
-def refuse_shared_host_name(argument: str, nodes: Sequence[Node]) -> None:
-    """Raise SeveralTargets if several nodes have this host name, as when a machine rejoins a Docker swarm."""
-    twins = [node for node in nodes if node.description.hostname == argument]
-    if argument and len(twins) > 1:
+def nodes_with_host_name(argument: str, nodes: Sequence[Node]) -> list[Node]:
+    """Return the node with this host name, if any. Raises SeveralTargets, as when a machine rejoins a Docker swarm."""
+    twins = [node for node in nodes if argument and node.description.hostname == argument]
+    if len(twins) > 1:
         names = " or ".join(sorted(f"{node.name} ({node.status.state})" for node in twins))
         raise SeveralTargets(f"{argument} is ambiguous: {len(twins)} nodes have this host name; use {names}")
+    return twins
 
 
 def resolve_end(argument: str, view: Names) -> End:

@@ -83,7 +83,7 @@ def node_listing(
         is_self = node.id == responder_id
         values = {
             "ID": node.id,
-            "Hostname": node.name,
+            "Hostname": _host_name(node),
             "Status": node.status.state.value.capitalize(),
             "Availability": node.spec.availability.value.capitalize(),
             "ManagerStatus": manager_status(node, status),
@@ -93,6 +93,12 @@ def node_listing(
         }
         rows.append(Row(values, {"ID": f"{node.id} *" if is_self else node.id}))
     return Listing(NODE_COLUMNS, rows)
+
+
+def _host_name(node: Node) -> str:
+    """Return the host name. Keep the start of the ID that was appended to it because another node has it too."""
+    hostname = node.description.hostname
+    return node.name if not hostname or node.id.startswith(node.name.removeprefix(f"{hostname}-")) else hostname
 
 
 def manager_status(node: Node, status: ClusterStatus) -> str:

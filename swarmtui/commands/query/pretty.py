@@ -96,7 +96,7 @@ def pretty_node(node: Node, manager_status: str) -> str:
     lines = [
         ("ID", node.id),
         *_label_lines(node.spec.labels),
-        ("Hostname", node.name),
+        ("Hostname", description.hostname or node.name),
         ("Joined at", format_api_time(node.created_at)),
         ("Status", ""),
         (" State", node.status.state.value.capitalize()),

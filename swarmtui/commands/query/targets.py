@@ -74,7 +74,7 @@ def find_node(word: str, nodes: Sequence[Node]) -> Node:
     exact = [node for node in nodes if word in (node.id, node.name)]
     if not exact:
         with as_command_errors():
-            targets.refuse_shared_host_name(word, nodes)
+            exact = targets.nodes_with_host_name(word, nodes)
     matches = exact or [node for node in nodes if word and node.id.startswith(word)]
     if not matches:
         raise UnknownTarget(f"no such node: {word or repr(word)}{_suggest_names(word, [node.name for node in nodes])}")

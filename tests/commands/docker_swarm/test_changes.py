@@ -141,6 +141,13 @@ def test_an_ambiguous_host_name_is_rejected_with_both_nodes(shell, fake_swarm):
     shell(f"--write drain n4-{new}")
 
 
+def test_a_node_with_a_name_shows_its_host_name_and_answers_to_both(shell, fake_swarm):
+    fake_swarm.find("nodes", "n4")["Spec"]["Name"] = "nick"
+    assert shell("node ls --format {{.Hostname}}").out.split() == ["n1", "n2", "n3", "n4"]
+    pretty = shell("node inspect --pretty nick n4").out
+    assert [line.split()[1] for line in pretty.splitlines() if line.startswith("Hostname:")] == ["n4", "n4"]
+
+
 def test_a_manager_that_fails_while_the_question_is_open_stops_a_demotion(shell, fake_swarm):
     shell.on_terminal(lambda: fake_swarm.kill_node("n2") or True)
     assert "cannot demote n3" in shell("--write node demote n3", expect=1).err
