@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
+from http import HTTPStatus
 
 import trio
 
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
-from swarmtui.docker_swarm.errors import NoLeader, OutcomeUnknown, Unreachable
+from swarmtui.docker_swarm.errors import NoLeader, OutcomeUnknown, Refused, SwarmError, Unreachable
 from swarmtui.health.convergence import Convergence
 from swarmtui.objects.records import Service, Task
 from swarmtui.placement.node_usage import has_failed
@@ -28,7 +29,15 @@ async def retry_through_outages(context: Context, wait: Callable[[], Awaitable[N
         except (NoLeader, Unreachable) as error:
             context.out.show(Note(f"{error}; still waiting"))
             if not await _wait_for_recovery(context):
-                raise OutcomeUnknown(f"the change was accepted, but its result is unknown: {error}") from None
+                raise _unknown_outcome(error) from None
+        except Refused as error:
+            if error.status == HTTPStatus.SERVICE_UNAVAILABLE:  # the engine is no longer a manager
+                raise _unknown_outcome(error) from None
+            raise
+
+
+def _unknown_outcome(error: SwarmError) -> OutcomeUnknown:
+    return OutcomeUnknown(f"the change was accepted, but its result is unknown: {error}")
 
 
 async def wait_until(context: Context, condition: Callable[[], Awaitable[bool]]) -> None:
@@ -47,6 +56,8 @@ async def _wait_for_recovery(context: Context) -> bool:
                 await context.swarm.snapshot(tasks=False)
             except (NoLeader, Unreachable):
                 continue
+            except Refused:
+                pass  # the engine responds again, and only the wait knows what its refusal means
             return True
     return False
 

@@ -5,6 +5,7 @@ import copy
 import pytest
 
 from tests.commands.docker_swarm.conftest import writes
+from tests.docker_swarm.fake_engine import NO_LEADER
 from tests.docker_swarm.fake_state import now
 
 CHANGES = (
@@ -153,6 +154,20 @@ def test_a_manager_that_fails_while_the_question_is_open_stops_a_demotion(shell,
     assert "cannot demote n3" in shell("--write node demote n3", expect=1).err
     assert "managers 3 -> 2" in shell.questions[0]
     assert not writes(fake_swarm)
+
+
+@pytest.mark.parametrize(("line", "code"), [("node demote n1", 0), ("service scale solo=2", 3)])
+def test_an_accepted_change_does_not_fail_when_its_manager_becomes_a_worker(shell, fake_swarm, monkeypatch, line, code):
+    monkeypatch.setattr("swarmtui.commands.docker_swarm.waiting.POLL_S", 0)
+    outage = iter([(500, {"message": NO_LEADER})])
+
+    def answer(request):
+        if request.method == "GET" and writes(fake_swarm):
+            return next(outage, (503, {"message": "This node is not a swarm manager."}))
+        return None
+
+    fake_swarm.intercept = answer
+    assert "still waiting" in shell(f"--write {line}", expect=code).err
 
 
 def test_a_leader_lost_during_the_write_gives_exit_code_3(shell, fake_swarm):
