@@ -46,11 +46,14 @@ class Change:
     def with_values(self, values: Mapping[Field, Any]) -> Change:
         return attrs.evolve(self, values={**self.values, **values})
 
+    @property
+    def new_spec(self) -> Mapping[str, Any]:
+        """The unredacted spec after the change."""
+        return dict(self.seen["PreviousSpec"]) if self.is_rollback else _patch_spec(self.seen["Spec"], self.values)
+
     def describe(self) -> list[str]:
         """Return a line for each field that changes. Environment values are left out."""
-        spec = self.seen["Spec"]
-        after = self.seen["PreviousSpec"] if self.is_rollback else _patch_spec(spec, self.values)
-        return [_describe_change(change) for change in changed_fields(spec, after)]
+        return [_describe_change(change) for change in changed_fields(self.seen["Spec"], self.new_spec)]
 
 
 def _describe_change(change: FieldChange) -> str:

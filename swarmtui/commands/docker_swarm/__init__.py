@@ -11,6 +11,7 @@ deploy_ports                      the label that makes Docker apply new ports
 deploy_preview, deploy_diff       the specs that a deploy would post, and how they differ from the swarm's
 deploy_report                     that diff as text and JSON
 deploy_wait, deploy_health        the wait after a deploy
+moves                             the tasks that a change moves, and the volumes that stay behind
 confirmation, waiting             the prompt before a change, and the wait after it
 patching, docker_cli              write a change through the API, or through the docker command
 """

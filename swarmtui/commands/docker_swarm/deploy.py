@@ -21,7 +21,13 @@ from swarmtui.commands.docker_swarm.deploy_checks import (
     placement_warnings,
     volume_warnings,
 )
-from swarmtui.commands.docker_swarm.deploy_diff import Deployed, ServiceDiff, diff_service, read_deployed_stack
+from swarmtui.commands.docker_swarm.deploy_diff import (
+    Deployed,
+    ServiceDiff,
+    diff_service,
+    moved_volume_warnings,
+    read_deployed_stack,
+)
 from swarmtui.commands.docker_swarm.deploy_images import Registries, check_images
 from swarmtui.commands.docker_swarm.deploy_plan import Plan, check_former_volumes, former_stack_warnings, plan_services
 from swarmtui.commands.docker_swarm.deploy_ports import label_port_changes
@@ -210,6 +216,7 @@ def _build_report(
         engine = f"Docker Engine {context.swarm.engine_version}"
         plan.warnings.append(f"{diff.name}: {engine} is too old for {', '.join(diff.dropped)}, and ignores it")
     plan.warnings += [text for spec in specs for text in placement_warnings(spec, deployed.nodes.values())]
+    plan.warnings += [text for spec in specs for text in moved_volume_warnings(spec, deployed)]
     changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
     conversions = defaultdict[str, list[str]](list)
     for one in plan.conversions:

@@ -9,10 +9,13 @@ from typing import Any
 
 import attrs
 
+from swarmtui.commands.docker_swarm.moves import constraint_change_warnings
 from swarmtui.docker_swarm.client import DockerSwarm, filters, version_numbers
+from swarmtui.docker_swarm.fields import Fields
 from swarmtui.docker_swarm.replacement import CurrentTask, Replacement, may_keep_old_ports, predict_replacement
 from swarmtui.docker_swarm.spec_diff import FieldChange, changed_fields
 from swarmtui.docker_swarm.spec_fields import field_name
+from swarmtui.docker_swarm.specs import read_task_spec
 from swarmtui.docker_swarm.stored_spec import StoredForm
 from swarmtui.objects.records import Node
 
@@ -80,6 +83,14 @@ def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str])
     keeps_old_ports = bool(tasks) and may_keep_old_ports(new, [*tasks, after_rollback])
     fields = changed_fields(old, new, credentials)
     return ServiceDiff(name, tuple(fields), predict_replacement(new, tasks), dropped, keeps_old_ports)
+
+
+def moved_volume_warnings(posted: Json, deployed: Deployed) -> Iterator[str]:
+    service, new = deployed.services.get(posted["Name"]), read_task_spec(Fields(posted["TaskTemplate"]))
+    if service and new.placement.constraints:  # the plan already warns of a service that loses all its constraints
+        old = read_task_spec(Fields(service["Spec"]["TaskTemplate"]))
+        in_use = {task.node.id for task in _current_tasks(service, deployed) if task.node}
+        yield from constraint_change_warnings(posted["Name"], old, new, in_use, deployed.nodes.values())
 
 
 def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:

@@ -6,9 +6,12 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from http import HTTPStatus
 
+import attrs
+import msgspec
 import trio
 
 from swarmtui.commands.docker_swarm.confirmation import confirm, describe_unchanged_quorum
+from swarmtui.commands.docker_swarm.moves import node_change_warnings
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import wait_until
@@ -26,10 +29,11 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options import node as node_options
 from swarmtui.commands.query.drain_losses import drain_warnings
-from swarmtui.commands.query.targets import resolve_node
+from swarmtui.commands.query.targets import find_node, resolve_node
 from swarmtui.docker_swarm.changes import Change, begin_change
 from swarmtui.docker_swarm.errors import OutcomeUnknown, Refused
 from swarmtui.docker_swarm.spec_fields import Field
+from swarmtui.docker_swarm.specs import read_node_spec
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole, NodeState, UpdateOrder
 
@@ -91,8 +95,9 @@ async def _change_nodes(
             details.append(
                 f"the context {context.swarm.context} will stop working, because it points to a demoted node"
             )
+        changed = [_node_after(changes[name], view) for name in names]
         await confirm(
-            context, arguments, f"{verb} {', '.join(names)}", details, partial(_describe_effects, values, names)
+            context, arguments, f"{verb} {', '.join(names)}", details, partial(_describe_effects, values, changed)
         )
 
     async def change_one(name: str) -> None:
@@ -117,11 +122,18 @@ def _check_role_change(values: Values, names: Sequence[str], view: View) -> None
             raise CommandFailed(f"cannot promote {node.name} while its status is {node.status.state}")
 
 
-def _describe_effects(values: Values, names: Sequence[str], view: View) -> list[str]:
+def _node_after(change: Change, view: View) -> Node:
+    node, spec = find_node(change.seen["ID"], view.nodes), read_node_spec(msgspec.to_builtins(change.new_spec))
+    return attrs.evolve(node, spec=attrs.evolve(spec, name=node.name), role=spec.role)
+
+
+def _describe_effects(values: Values, changed: Sequence[Node], view: View) -> list[str]:
+    names = [node.name for node in changed]
     _check_role_change(values, names, view)  # a manager may have failed during the prompt
     lines = []
     if values.get(AVAILABILITY) is Availability.DRAIN:
         lines = _drain_effects(view, names)
+    lines += node_change_warnings(changed, view)
     if ROLE in values and (
         text := (predict_promotion if values[ROLE] is NodeRole.MANAGER else predict_demotion)(view, names).text
     ):

@@ -12,6 +12,7 @@ import attrs
 from swarmtui.commands.docker_swarm.confirmation import confirm, make_effects_callback
 from swarmtui.commands.docker_swarm.deploy_images import find_login
 from swarmtui.commands.docker_swarm.docker_cli import docker_command_line, run_docker
+from swarmtui.commands.docker_swarm.moves import rollback_warnings
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import wait_until_converged
@@ -90,8 +91,13 @@ async def rollback(context: Context, arguments: Arguments) -> None:
     if not change.seen.get("PreviousSpec"):
         raise CommandFailed(f"service {service.name} has no previous spec to roll back to")
     details = change.describe() or ["the previous spec is the same as the current one"]
+    effects = make_effects_callback(rollback_effect, arguments)
     await confirm(
-        context, arguments, f"roll back {service.name}", details, make_effects_callback(rollback_effect, arguments)
+        context,
+        arguments,
+        f"roll back {service.name}",
+        details,
+        lambda view: [*rollback_warnings(service, view), *effects(view)],
     )
     await write_change(context, change)
     context.out.show(Line(arguments.get_text("service")))

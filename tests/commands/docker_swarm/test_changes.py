@@ -108,6 +108,31 @@ def test_the_question_before_a_drain_says_which_services_stay_down(shell, fake_s
     assert "until" not in shell.questions[-1]
 
 
+@pytest.mark.parametrize(
+    ("line", "constraint", "stops", "leaves"),
+    [
+        ("node update --label-rm db n1", "node.labels.db==1", True, True),
+        ("node update --role manager --label-add a=b n1", "node.role==manager", False, False),
+        ("node demote n1", "node.role==manager", True, True),
+        ("drain n1", "node.role==manager", False, True),
+        ("service rollback solo", "node.role==manager", False, True),
+    ],
+)
+def test_the_question_names_a_service_that_must_leave_its_node_and_volume(
+    shell, fake_swarm, line, constraint, stops, leaves
+):
+    fake_swarm.find("nodes", "n1")["Spec"]["Labels"] = {"db": "1"}
+    service = fake_swarm.find("services", "solo")
+    service["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"] = [{"Type": "volume", "Source": "data", "Target": "/d"}]
+    service["PreviousSpec"] = copy.deepcopy(service["Spec"])
+    service["PreviousSpec"]["TaskTemplate"]["Placement"] = {"Constraints": ["node.role==worker"]}
+    service["Spec"]["TaskTemplate"]["Placement"] = {"Constraints": [constraint]}
+    shell.on_terminal(lambda: False)
+    shell(f"--write {line}", expect=1)
+    assert ("this stops the tasks of solo on n1" in shell.questions[0]) is stops
+    assert ("solo must leave n1; the data in volume data is not copied" in shell.questions[0]) is leaves
+
+
 @pytest.mark.parametrize("state", ["paused", "rollback_completed"])
 def test_a_failed_update_names_the_error_of_its_task(shell, fake_swarm, state):
     service, update = fake_swarm.find("services", "solo"), fake_swarm.update_service

@@ -281,6 +281,28 @@ def test_new_options_of_a_volume_come_with_a_warning_unless_it_is_renamed(shell,
     assert not is_warned(driver_opts={"device": ":/new"}, name="data2")
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("constraint", "volume", "warning"),
+    [
+        ("node.hostname!=n2", {}, "shop_web must leave n2; the data in volume shop_data"),
+        ("node.platform.os==linux", {}, "may start on other nodes than n1, n2, n3; the data in volume shop_data"),
+        ("node.hostname!=n4", {}, ""),
+        ("node.hostname!=n2", {"driver_opts": {"type": "nfs"}}, ""),
+    ],
+)
+def test_a_constraint_that_leads_away_from_a_volume_gets_a_warning(shell, fake_swarm, constraint, volume, warning):
+    fake_swarm.add_node("n4")
+    for template in templates(fake_swarm):
+        template["ContainerSpec"]["Mounts"] = [{"Type": "volume", "Source": "shop_data", "Target": "/data"}]
+        template["Placement"] = {"Constraints": ["node.role==manager"]}
+    placed = {"volumes": ["data:/data"], "deploy": {"replicas": 3, "placement": {"constraints": [constraint]}}}
+    write({"web": WEB | placed}, volumes={"data": volume})
+    errors = shell(DRY_RUN).err
+    assert warning in errors
+    assert ("is not copied" in errors) is bool(warning)
+
+
 @pytest.mark.parametrize(
     ("old", "new", "shown"),
     [

@@ -1,0 +1,66 @@
+"""Says which tasks a change moves off their nodes, and which volumes stay behind. No I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from swarmtui.commands.framework.effects import View
+from swarmtui.objects.constraints import meets_placement
+from swarmtui.objects.records import Node, Service
+from swarmtui.objects.specs import TaskSpec
+from swarmtui.objects.states import Availability, MountType, TaskState
+
+
+def constraint_change_warnings(
+    name: str, old: TaskSpec, new: TaskSpec, in_use: Collection[str], nodes: Collection[Node]
+) -> Iterator[str]:
+    """Warn if new constraints lead a service away from its volumes. `in_use` holds the IDs of its tasks' nodes."""
+    volumes = _local_volumes(old) & _local_volumes(new)
+    before, after = ({node.id for node in nodes if meets_placement(node, spec.placement)} for spec in (old, new))
+    used = {node.id: node.name for node in nodes if node.id in in_use}
+    if not volumes or not used or not after or before == after:
+        return
+    if left := [used[id] for id in used.keys() - after]:
+        yield f"{name} must leave {_join(left)}; {_describe_volumes(volumes)}"
+    elif after - before - used.keys():
+        yield f"new tasks of {name} may start on other nodes than {_join(used.values())}; {_describe_volumes(volumes)}"
+
+
+def rollback_warnings(service: Service, view: View) -> Iterator[str]:
+    if service.previous_spec is not None:
+        old, new = service.spec.task_template, service.previous_spec.task_template
+        yield from constraint_change_warnings(service.name, old, new, _nodes_in_use(service, view), view.nodes)
+
+
+def node_change_warnings(changed: Collection[Node], view: View) -> Iterator[str]:
+    """Name the services that must leave these nodes, given as they are after the change.
+
+    After a drain every service must, so only those with volumes are named.
+    """
+    for service in view.services:
+        spec, in_use = service.spec.task_template, _nodes_in_use(service, view)
+        used, volumes = [node for node in changed if node.id in in_use], _local_volumes(spec)
+        if unfit := [node.name for node in used if not meets_placement(node, spec.placement)]:
+            yield f"this stops the tasks of {service.name} on {_join(unfit)}, because of its placement constraints"
+        drained = [node.name for node in used if node.spec.availability is Availability.DRAIN]
+        if volumes and (left := {*unfit, *drained}):
+            yield f"{service.name} must leave {_join(left)}; {_describe_volumes(volumes)}"
+
+
+def _nodes_in_use(service: Service, view: View) -> set[str]:
+    own = (task for task in view.tasks if task.service_id == service.id)
+    return {task.node_id for task in own if task.desired_state <= TaskState.RUNNING}
+
+
+def _local_volumes(spec: TaskSpec) -> set[str]:
+    """Return the named volumes of which each node has its own. A driver or its options may share a volume."""
+    volumes = (one for one in spec.container_spec.mounts if one.type is MountType.VOLUME and one.source)
+    return {one.source for one in volumes if one.driver in ("", "local") and not one.driver_opts}
+
+
+def _describe_volumes(volumes: Collection[str]) -> str:
+    return f"the data in {'volume' if len(volumes) == 1 else 'volumes'} {_join(volumes)} is not copied to other nodes"
+
+
+def _join(names: Collection[str]) -> str:
+    return ", ".join(sorted(names))
