@@ -401,6 +401,7 @@ def test_help_and_usage_errors_import_no_slow_package(words: str):
     assert process.stderr.splitlines()[-1] == b"[]"
 
 
+@pytest.mark.slow
 def test_a_command_imports_no_console():
     code = "import sys; from swarmtui.cli.main import main; main(['status']); print(*sys.modules, file=sys.stderr)"
     process = subprocess.run([sys.executable, "-c", code], capture_output=True, check=True, cwd="/")
@@ -422,6 +423,7 @@ def test_a_closed_output_pipe_is_no_error():
     assert process.stderr == b""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("closed", [*slow("<&-", ">&-", "2>&-"), "<&- >&- 2>&-"])
 @pytest.mark.parametrize("words", ["--help", "ls", "ls --format json"])
 def test_closed_standard_streams_are_no_error(words: str, closed: str, tmp_path):
@@ -431,6 +433,7 @@ def test_closed_standard_streams_are_no_error(words: str, closed: str, tmp_path)
     assert (process.returncode, process.stderr) == (0, b"")
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not os.path.exists("/dev/full"), reason="no /dev/full here")
 @pytest.mark.parametrize("words", ["--help", "ls"])
 def test_output_that_cannot_be_written_is_one_line(words: str):

@@ -98,6 +98,7 @@ def test_a_fork_has_the_attributes_of_an_ordinary_process(run, before: str, chan
     assert json.loads(forked) == json.loads(alone)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("words", ["node ls", "--cluster nope node ls", "service ls --help", "--version"])
 def test_output_and_exit_code_match_those_of_an_ordinary_process(run, tmp_path: Path, words: str) -> None:
     (tmp_path / "cluster.toml").write_text("")  # makes the error message name this directory
@@ -144,6 +145,7 @@ def test_a_handover_causes_no_resource_warning(run) -> None:
     assert b"ResourceWarning" not in run("ask", "ps", PYTHONWARNINGS="default")[1]
 
 
+@pytest.mark.slow
 def test_a_finished_fork_has_left_the_callers_directory(run) -> None:
     """The caller must be able to unmount its working directory at once."""
     look = "; read forked < key; here=$PWD; cd /; [[ ! /proc/$forked/cwd -ef $here ]]"

@@ -127,6 +127,7 @@ async def test_a_revoked_lease_cancels_the_body_and_raises_lock_lost(world, clus
     assert cancelled.is_set()
 
 
+@pytest.mark.slow
 async def test_a_partitioned_holder_is_cancelled_before_its_lease_expires(world):
     await world.start()
     ttl_s, grace_s = 3.0, 1.0  # the grace period is the margin for a slow machine

@@ -198,6 +198,7 @@ async def test_cancelled_writes_do_not_fill_the_session(world, cluster):
 # ---- numbers ----
 
 
+@pytest.mark.slow
 @given(st.lists(st.booleans()), st.randoms())
 def test_lowest_is_always_the_lowest_unanswered_serial(steps: list[bool], random) -> None:
     session, open_serials, given_out = Session(1), set(), 0

@@ -97,6 +97,7 @@ async def test_concurrent_writers_share_one_search_for_the_leader(world, cluster
     assert all(node.calls["GetStatus"] <= 1 for node in world.nodes.values())
 
 
+@pytest.mark.slow
 async def test_an_unanswered_write_is_unknown_after_its_timeout(world, cluster):
     await cluster.kv.put("a", "1")
     world.nodes["n1"].ignores = (Propose,)

@@ -49,6 +49,7 @@ def caught_up(real: RealCluster, name: str) -> dict | None:
     return node if node["state"] == "follower" and node["commit"] == commit else None
 
 
+@pytest.mark.slow
 def test_leadership_is_handed_over_before_a_leader_stops(healed: RealCluster):
     leader = healed.leader()
     healed.run("stop", leader)

@@ -57,6 +57,7 @@ services:
     assert page(port) == "below"
 
 
+@pytest.mark.slow
 def test_a_procfile_comes_up_and_is_scaled(cluster: RealCluster) -> None:
     port = free_ports(2)
     (cluster.directory / "page.txt").write_text("hello")

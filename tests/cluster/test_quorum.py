@@ -40,6 +40,7 @@ def test_without_a_quorum_nothing_is_scheduled_and_running_tasks_go_on(healed: R
     healed.run("service", "scale", "-d", "web=7")
 
 
+@pytest.mark.slow
 def test_a_partitioned_leader_steps_down_and_its_entries_are_overwritten(healed: RealCluster):
     leader = healed.leader()
     with_it = healed.followers()[0]

@@ -256,6 +256,7 @@ def test_a_failed_start_shows_the_last_output(
     assert "swarmtui " not in str(raised.value), "no command works on a cluster that is gone"
 
 
+@pytest.mark.slow
 def test_a_missing_file_is_a_failed_start(project: RealCluster) -> None:
     with pytest.raises(StartFailed, match=r"^no such file: other\.yaml$"), swarmtui.start("other.yaml"):
         pytest.fail("it started")

@@ -103,6 +103,7 @@ def test_fitted_text_has_exactly_the_requested_width(text: str, width: int) -> N
     assert Pen(width).write(clean).column <= width
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.integers(1, 60), st.integers(0, 60), st.integers(0, 60), st.integers(0, 60)), max_size=20))
 def test_no_row_shows_an_entry_that_its_node_does_not_have(steps) -> None:
     book = LogBook()

@@ -77,6 +77,7 @@ def test_three_broken_nodes_are_all_named_on_a_narrow_screen(ui) -> None:
     ui(scene, size=(80, 24))
 
 
+@pytest.mark.slow
 def test_a_long_filter_is_truncated_but_still_shown(ui) -> None:
     async def scene(app, cluster, pilot):
         for size in ((80, 24), (60, 20)):
@@ -91,6 +92,7 @@ def test_a_long_filter_is_truncated_but_still_shown(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_the_filter_and_the_last_command_are_both_shown(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("5", "slash", *"web", "enter", "0", "down", "K")
@@ -252,6 +254,7 @@ def test_in_a_new_epoch_indexes_and_terms_show_the_digits_that_differ() -> None:
     assert texts[0].count("…211 ") == 6
 
 
+@pytest.mark.slow
 def test_the_focus_is_restored_after_a_typed_command_unless_it_opened_a_pane(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("3", "down", "colon", *"status", "enter")
@@ -285,6 +288,7 @@ def test_a_confirmation_about_many_services_keeps_its_buttons_visible(ui, size) 
     ui(scene, size=size)
 
 
+@pytest.mark.slow
 def test_an_error_is_shortened_and_not_parsed_as_markup(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["kill [/] [bold"] = Answer(1, error="no such node, task or service: [/] [bold, " + "n1, " * 500)
@@ -306,6 +310,7 @@ def test_an_error_is_shortened_and_not_parsed_as_markup(ui) -> None:
     ui(scene, toasts=True)
 
 
+@pytest.mark.slow
 def test_titles_are_not_parsed_as_markup(ui) -> None:
     """A title that was parsed as invalid markup would crash the console."""
 
@@ -323,6 +328,7 @@ def test_titles_are_not_parsed_as_markup(ui) -> None:
     ui(scene, toasts=True)
 
 
+@pytest.mark.slow
 def test_escape_sequences_are_stripped_from_command_output(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["kv get a"] = Answer(0, ("\x1b[2J\x1b[Hone", "\x1b]0;title\x07two\x00"))
@@ -337,6 +343,7 @@ def test_escape_sequences_are_stripped_from_command_output(ui) -> None:
     ui(scene, toasts=True)
 
 
+@pytest.mark.slow
 def test_colon_closes_an_output_page_and_starts_the_next_command(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["ps"] = Answer(0, ("one", "two", "three"))

@@ -49,6 +49,7 @@ def test_slow_motion_does_not_hide_a_partition(ui):
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_notification_does_not_cover_the_header_when_a_dialog_opens(ui):
     async def scene(app, cluster, pilot):
         app.notify("an old answer")

@@ -93,6 +93,7 @@ def test_the_result_of_up_keeps_its_notes_and_drops_its_progress_lines():
     assert answer.error == notes
 
 
+@pytest.mark.slow
 def test_output_wraps_and_keeps_its_position_when_not_following(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")

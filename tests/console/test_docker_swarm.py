@@ -78,6 +78,7 @@ def test_the_screen_has_dockers_facts_and_nothing_of_raft(console, fake_swarm, s
     console(scene, size=size)
 
 
+@pytest.mark.slow
 def test_errors_updates_and_logs_are_shown(console, fake_swarm):
     async def scene(screen):
         fake_swarm.set_task(fake_swarm.tasks_of("solo")[0], "rejected", "No such image: box:1")
@@ -99,6 +100,7 @@ def test_errors_updates_and_logs_are_shown(console, fake_swarm):
     console(scene)
 
 
+@pytest.mark.slow
 def test_the_output_pane_says_if_the_log_driver_keeps_nothing(console, fake_swarm):
     async def scene(screen):
         await screen.type("logs solo")
@@ -108,6 +110,7 @@ def test_the_output_pane_says_if_the_log_driver_keeps_nothing(console, fake_swar
     console(scene)
 
 
+@pytest.mark.slow
 def test_the_output_pane_follows_a_stack(console, fake_swarm):
     async def scene(screen):
         await screen.type("logs shop")
@@ -119,6 +122,7 @@ def test_the_output_pane_follows_a_stack(console, fake_swarm):
     console(scene)
 
 
+@pytest.mark.slow
 def test_a_task_that_moves_is_not_blamed_on_an_older_failure(console, fake_swarm):
     async def scene(screen):
         with fake_swarm.changed:
@@ -132,6 +136,7 @@ def test_a_task_that_moves_is_not_blamed_on_an_older_failure(console, fake_swarm
     console(scene)
 
 
+@pytest.mark.slow
 def test_a_pending_promotion_and_a_managers_fallback_address_are_shown(console, fake_swarm):
     async def scene(screen):
         with fake_swarm.changed:
@@ -142,6 +147,7 @@ def test_a_pending_promotion_and_a_managers_fallback_address_are_shown(console, 
     console(scene)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("fault", "word"), [("lose_leader", "NO LEADER"), ("disconnect", "NO CONNECTION")])
 def test_the_last_picture_stays_and_keys_work_during_an_outage(console, fake_swarm, fault, word):
     async def scene(screen):
@@ -182,6 +188,7 @@ def test_without_write_no_key_or_command_sends_a_change(console, fake_swarm):
     assert not writes(fake_swarm)
 
 
+@pytest.mark.slow
 def test_with_write_each_key_asks_first(console, fake_swarm):
     async def scene(screen):
         await screen.press("N", "3", "enter")
@@ -198,6 +205,7 @@ def test_with_write_each_key_asks_first(console, fake_swarm):
     assert [request.body["Role"] for request in writes(fake_swarm)] == ["worker"]
 
 
+@pytest.mark.slow
 def test_the_past_and_a_recording_show_a_failover_without_values(console, fake_swarm, tmp_path):
     async def scene(screen):
         await screen.type("record incident.rec")

@@ -102,6 +102,7 @@ def test_a_long_reason_is_wrapped_without_losing_words(width):
     assert "its log ends at 41 in term 6, n2's at 39 in the older term 5" in words
 
 
+@pytest.mark.slow
 def test_d_opens_the_election_of_the_displayed_time(ui):
     async def scene(app, cluster, pilot):
         cluster.apply_command("kill", "n1")

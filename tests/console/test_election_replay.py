@@ -65,6 +65,7 @@ def test_a_long_election_keeps_its_first_step_and_its_end():
     assert (steps[0].text[:17], steps[-1].text) == ("n2 started term 1", "n2 won term 20")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("keys", [(), ("v",), ("5", "f")], ids=["Raft layout", "services layout", "full screen"])
 def test_the_key_is_offered_after_a_kill_and_plays_the_election_on_the_cards(ui, keys):
     async def scene(app, cluster, pilot):
@@ -88,6 +89,7 @@ def test_the_key_is_offered_after_a_kill_and_plays_the_election_on_the_cards(ui,
     ui(scene)
 
 
+@pytest.mark.slow
 def test_any_other_move_of_the_view_ends_the_replay(ui):
     async def scene(app, cluster, pilot):
         await run_for(app, cluster, 7)
@@ -192,6 +194,7 @@ def test_the_old_leader_is_shown_well_before_the_fault():
     assert first.moment <= kill.moment - REPORT_DELAY_S
 
 
+@pytest.mark.slow
 def test_an_election_without_a_winner_is_not_replaced_by_an_older_one(ui):
     async def scene(app, cluster, pilot):
         await run_for(app, cluster, 7)

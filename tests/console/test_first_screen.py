@@ -57,6 +57,7 @@ def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_partition_shows_a_wall_and_the_index_where_the_logs_diverge(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.apply_command("partition", "n1", "n4")
@@ -142,6 +143,7 @@ def test_more_than_seven_managers_get_a_table() -> None:
     on_cluster(scene, 9, 0, (120, 36))
 
 
+@pytest.mark.slow
 def test_colon_describes_commands_before_anything_is_typed(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("colon")

@@ -56,6 +56,7 @@ def test_a_progress_bar_shows_its_final_state(printed, shown):
     assert book.rows[0].text == shown
 
 
+@pytest.mark.slow
 def test_stopping_a_service_opens_a_confirmation_that_stays_centred(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("v", "end", "S")

@@ -50,6 +50,7 @@ def test_every_column_can_be_sorted(ui, number: int) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_click_in_the_key_bar_presses_the_key(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.click(offset=(position_of(app, ": command")[0] - 2, 23))  # between the keys

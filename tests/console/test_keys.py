@@ -42,6 +42,7 @@ def test_change_keys_run_and_echo_their_command(ui, key, words) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_change_keys_toggle_with_the_nodes_state(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("down", "down", "down", "P")
@@ -88,6 +89,7 @@ def test_undo_and_heal_run_only_if_there_is_a_fault(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_losing_the_quorum_asks_for_confirmation_and_defaults_to_no(ui) -> None:
     async def scene(app, cluster, pilot):
         for name in ("n4", "n5"):
@@ -176,6 +178,7 @@ def test_the_partition_dialog_runs_the_command_and_both_sides_are_shown(ui) -> N
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_task_is_the_target_while_its_pane_has_the_focus(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("3", "end", "K")
@@ -199,6 +202,7 @@ def test_output_of_a_node_is_merged_and_marked(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_services_new_task_is_followed_too(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("2", "end", "l")
@@ -214,6 +218,7 @@ def test_a_services_new_task_is_followed_too(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_enter_opens_the_details_of_a_node_task_or_service(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("enter")
@@ -291,6 +296,7 @@ def test_filter_shows_matching_rows_and_esc_shows_all(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_the_log_is_filtered_and_scrolled_and_follows_again(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("1", "pageup")
@@ -312,6 +318,7 @@ def test_the_log_is_filtered_and_scrolled_and_follows_again(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_the_command_line_runs_commands_and_shows_what_they_print(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["status"] = Answer(0, ("demo: 5 of 5", "n1 leads"))
@@ -367,6 +374,7 @@ def test_tab_accepts_the_suggestion(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_typed_command_that_loses_the_quorum_asks_for_confirmation(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("colon", *"kill n1 n2 n3", "enter")
@@ -375,6 +383,7 @@ def test_a_typed_command_that_loses_the_quorum_asks_for_confirmation(ui) -> None
     ui(scene)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [
@@ -441,6 +450,7 @@ def test_q_exits_with_code_0(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_small_window_says_how_large_it_must_be(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.resize_terminal(50, 12)
@@ -482,6 +492,7 @@ def test_keys_typed_fast_after_a_colon_are_text(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("leave", ["n", "escape"])
 def test_keys_typed_fast_after_declining_a_confirmation_are_text(ui, leave: str) -> None:
     async def scene(app, cluster, pilot):

@@ -151,6 +151,7 @@ def test_task_output_is_followed(live: RealCluster) -> None:
     run_console(live, scene)
 
 
+@pytest.mark.slow
 def test_typed_commands_run_on_the_cluster(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         for replicas in (3, 4):
@@ -179,6 +180,7 @@ def test_an_observer_sees_the_host_but_cannot_kill_a_node(live: RealCluster) -> 
     run_console(live, scene, watch=True)
 
 
+@pytest.mark.slow
 def test_the_console_stays_live_while_the_host_is_stopped(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         os.kill(live.host_pid(), signal.SIGSTOP)
@@ -233,6 +235,7 @@ class Terminal:
 LEFT = b"\x1b[?1049l"  # the sequence that leaves the alternate screen
 
 
+@pytest.mark.slow
 def test_leaving_says_that_the_cluster_keeps_running(live: RealCluster) -> None:
     terminal = Terminal(live)
     terminal.until(b"HEALTHY")
@@ -243,6 +246,7 @@ def test_leaving_says_that_the_cluster_keeps_running(live: RealCluster) -> None:
     assert live.status()["leader"]
 
 
+@pytest.mark.slow
 def test_ctrl_z_gives_the_terminal_back_until_the_console_is_continued(live: RealCluster) -> None:
     terminal = Terminal(live)
     terminal.until(b"HEALTHY")
@@ -268,6 +272,7 @@ def test_a_signal_leaves_the_terminal_clean(live: RealCluster, number: signal.Si
     assert b"Traceback" not in terminal.output
 
 
+@pytest.mark.slow
 def test_a_terminal_that_is_closed_leaves_no_console_behind(live: RealCluster) -> None:
     """The process has its own session and gets no SIGHUP, so it must notice that its writes fail."""
     terminal = Terminal(live)

@@ -47,18 +47,22 @@ def test_calm_80x24(picture) -> None:
     picture(calm)
 
 
+@pytest.mark.slow
 def test_calm_160x48(picture) -> None:
     picture(calm, LARGE)
 
 
+@pytest.mark.slow
 def test_leader_killed_80x24(picture) -> None:
     picture(leader_killed)
 
 
+@pytest.mark.slow
 def test_both_sides_of_a_partition_80x24(picture) -> None:
     picture(leader_cut_off)
 
 
+@pytest.mark.slow
 def test_both_sides_of_a_partition_160x48(picture) -> None:
     picture(leader_cut_off, LARGE)
 
@@ -67,6 +71,7 @@ def test_no_quorum_80x24(picture) -> None:
     picture(quorum_lost)
 
 
+@pytest.mark.slow
 def test_disconnected_80x24(picture) -> None:
     picture(everything_lost)
 
@@ -75,22 +80,27 @@ def test_connecting_80x24(picture) -> None:
     picture(not_yet_connected)
 
 
+@pytest.mark.slow
 def test_services_in_trouble_80x24(picture) -> None:
     picture(pressing(troubled, "2"))
 
 
+@pytest.mark.slow
 def test_tasks_in_trouble_120x36(picture) -> None:
     picture(pressing(troubled, "3"), NORMAL)
 
 
+@pytest.mark.slow
 def test_the_layout_for_services_120x35(picture) -> None:
     picture(pressing(troubled, "v", "end"), (120, 35))
 
 
+@pytest.mark.slow
 def test_output_of_a_node_80x24_on_paper(picture) -> None:
     picture(pressing(calm, "l"), theme="paper")
 
 
+@pytest.mark.slow
 def test_a_question_before_the_quorum_is_lost_80x24(picture) -> None:
     async def two_dead(app: ConsoleApp, cluster: ScriptedCluster, pilot: Any) -> None:
         await calm(app, cluster, pilot)
@@ -101,6 +111,7 @@ def test_a_question_before_the_quorum_is_lost_80x24(picture) -> None:
     picture(pressing(two_dead, "K"))
 
 
+@pytest.mark.slow
 def test_held_and_monochrome_80x24(picture) -> None:
     async def held(app: ConsoleApp, cluster: ScriptedCluster, pilot: Any) -> None:
         await pressing(leader_killed, "5", "space")(app, cluster, pilot)
@@ -110,6 +121,7 @@ def test_held_and_monochrome_80x24(picture) -> None:
     picture(held, theme="mono")
 
 
+@pytest.mark.slow
 def test_ascii_80x24(picture) -> None:
     picture(leader_killed, ascii_only=True)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import attrs
+import pytest
 
 from swarmtui.commands.framework.effects import Effect
 from swarmtui.console.keys.commands import Target, confirmation_for, invocation_for
@@ -64,6 +65,7 @@ def test_keys_in_the_output_pane_act_on_the_followed_service(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_change_keys_do_nothing_without_a_selection(ui) -> None:
     async def scene(app, cluster, pilot):
         for pane in ("1", "5"):
@@ -111,6 +113,7 @@ def test_notifications_are_converted_in_ascii_mode(ui) -> None:
     ui(scene, ascii_only=True, toasts=True)
 
 
+@pytest.mark.slow
 def test_exactly_one_title_is_highlighted_whatever_has_the_focus(ui) -> None:
     async def scene(app, cluster, pilot):
         for size in ((80, 24), (160, 48)):
@@ -142,6 +145,7 @@ def test_esc_leaves_the_target_as_it_is(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_held_view_asks_before_it_kills_what_it_shows(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("down", "down", "down", "space")
@@ -162,6 +166,7 @@ def test_a_held_view_asks_before_it_kills_what_it_shows(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_confirmation_is_repeated_if_the_risk_has_changed(ui) -> None:
     """The first question is only about ticker's last task. Two managers die while it is open."""
 
@@ -187,6 +192,7 @@ def test_a_confirmation_is_repeated_if_the_risk_has_changed(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_read_only_console_refuses_typed_changes_and_runs_reads(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["ps"] = Answer(0, ("one", "two"))

@@ -188,6 +188,7 @@ def test_the_line_about_a_killed_task_goes_when_the_task_is_started_again(ui):
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_full_output_says_where_the_older_lines_are(ui):
     async def scene(app, cluster, pilot):
         await press(app, pilot, "v", "down", "down", "l")

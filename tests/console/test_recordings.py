@@ -144,6 +144,7 @@ def test_another_file_is_neither_opened_nor_overwritten(tmp_path: Path, content:
         RecordingWriter(path, MANIFEST, 1.0)
 
 
+@pytest.mark.slow
 def test_a_recording_too_long_for_memory_plays_to_its_end_and_opens_anywhere(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(timeline_module, "TIMELINE_BYTES_MAX", 150_000)
     monkeypatch.setattr(timeline_module, "CHUNK_WEIGHT", 30)

@@ -42,6 +42,7 @@ def test_a_catastrophic_pattern_falls_back_to_plain_text():
     assert chosen.problem == "pattern too slow"
 
 
+@pytest.mark.slow
 def test_a_search_stays_at_its_hit_with_context_while_output_continues(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
@@ -63,6 +64,7 @@ def test_a_search_stays_at_its_hit_with_context_while_output_continues(ui):
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_search_shows_the_hit_in_a_long_line_and_ignores_the_time(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
@@ -83,6 +85,7 @@ def test_a_search_shows_the_hit_in_a_long_line_and_ignores_the_time(ui):
     ui(scene)
 
 
+@pytest.mark.slow
 def test_clearing_a_filter_shows_the_context_of_the_selected_line(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("4", "f")
@@ -96,6 +99,7 @@ def test_clearing_a_filter_shows_the_context_of_the_selected_line(ui):
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_line_a_selection_and_a_pane_are_copied_whole_and_without_colours(ui):
     long = "x" * 200 + "END"
 
@@ -116,6 +120,7 @@ def test_a_line_a_selection_and_a_pane_are_copied_whole_and_without_colours(ui):
     ui(scene)
 
 
+@pytest.mark.slow
 def test_rows_are_selected_with_the_mouse_and_a_page_is_copied(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("v", "3")

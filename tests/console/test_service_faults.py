@@ -64,6 +64,7 @@ def test_a_partition_of_nodes_marks_the_tasks_on_its_smaller_side(observed) -> N
     assert marks(observed) == {task.name: "cut" for task in observed.picture().node("n2").tasks} != {}
 
 
+@pytest.mark.slow
 def test_x_cuts_off_a_service_or_some_tasks(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.apply_command = lambda *words: None
@@ -77,6 +78,7 @@ def test_x_cuts_off_a_service_or_some_tasks(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_cards_services_and_tasks_show_the_fault(ui) -> None:
     async def scene(app, cluster, pilot):
         inject(cluster, SLOW)

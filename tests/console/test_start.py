@@ -64,6 +64,7 @@ def test_commands_fail_as_not_connected_before_the_backend_starts():
     asyncio.run(lazy.stop())
 
 
+@pytest.mark.slow
 def test_the_first_frame_does_not_import_the_client():
     code = (
         "import sys; import swarmtui.client.discovery, swarmtui.console.app, swarmtui.console.backend;"

@@ -224,6 +224,7 @@ def test_the_style_sheet_has_no_colour_of_its_own() -> None:
     assert "#" not in "".join(line.split("color:")[1] for line in sheet.splitlines() if "color:" in line)
 
 
+@pytest.mark.slow
 def test_the_last_choice_is_remembered(ui) -> None:
     async def choose(app, cluster, pilot):
         assert app.theme == "dark"
@@ -237,6 +238,7 @@ def test_the_last_choice_is_remembered(ui) -> None:
     ui(find)
 
 
+@pytest.mark.slow
 def test_a_broken_theme_keeps_the_old_one_and_says_so(ui, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     folder = tmp_path / "swarmtui" / "themes"
     folder.mkdir(parents=True)

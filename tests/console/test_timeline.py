@@ -90,6 +90,7 @@ def test_seeking_in_any_order_gives_the_state_folded_from_the_start(acts, chunk_
         assert state_of(timeline.state_at(moment)[0], moment) == state_of(folded(in_order, moment), moment)
 
 
+@pytest.mark.slow
 @settings(max_examples=10, deadline=None)
 @given(ACTS)
 @example([("partition", "n1", 3.0), ("heal", "n1", 0.7), ("silence", "n2", 40.0)])

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 
 def test_the_banner_says_who_won_and_why_a_task_has_not_moved(observed):
     observed.cluster.step(1)
@@ -49,6 +51,7 @@ def test_a_drain_is_summed_up_as_its_tasks_move(observed):
     assert observed.picture().banner.parts[0].startswith("n2 no longer drained")
 
 
+@pytest.mark.slow
 def test_e_explains_what_is_shown_and_not_what_has_happened_since(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("0", "space")

@@ -129,6 +129,7 @@ async def test_a_host_whose_lock_was_deleted_takes_it_again(machine: Machine) ->
     await until(machine.layout.manifest.exists, "cluster.json is written again")
 
 
+@pytest.mark.slow
 @pytest.mark.cluster
 async def test_the_sweep_spares_the_tasks_of_a_restarted_node(machine: Machine) -> None:
     """The sweep for leftovers runs a second after a node exits, when its successor has already started tasks."""

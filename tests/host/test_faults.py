@@ -228,6 +228,7 @@ def in_force(table: FaultTable) -> tuple[object, ...]:
     return table.faults, table.link_faults_by_node(IDS)
 
 
+@pytest.mark.slow
 @given(st.data(), tables())
 def test_undo_takes_back_exactly_the_last_link_fault(data: st.DataObject, table: FaultTable) -> None:
     after = data.draw(orders(table, 50.0))
@@ -236,6 +237,7 @@ def test_undo_takes_back_exactly_the_last_link_fault(data: st.DataObject, table:
         assert in_force(after.undo()) == in_force(table)
 
 
+@pytest.mark.slow
 @given(tables())
 def test_repeated_undo_and_heal_both_end_all_faults(table: FaultTable) -> None:
     undone = table
@@ -244,6 +246,7 @@ def test_repeated_undo_and_heal_both_end_all_faults(table: FaultTable) -> None:
     assert in_force(undone) == in_force(table.heal()) == in_force(EMPTY)
 
 
+@pytest.mark.slow
 @given(tables(), st.permutations(NODES))
 def test_healing_every_node_one_by_one_is_healing_all(table: FaultTable, order: list[str]) -> None:
     healed = table
@@ -252,6 +255,7 @@ def test_healing_every_node_one_by_one_is_healing_all(table: FaultTable, order: 
     assert in_force(healed) == in_force(EMPTY)
 
 
+@pytest.mark.slow
 @given(tables(), nodes)
 def test_no_fault_involves_a_healed_node(table: FaultTable, name: str) -> None:
     healed = table.heal([name])
@@ -260,6 +264,7 @@ def test_no_fault_involves_a_healed_node(table: FaultTable, name: str) -> None:
     assert not any(name in report.nodes for report in healed.reports())
 
 
+@pytest.mark.slow
 @given(tables())
 def test_a_cut_is_enforced_at_both_ends(table: FaultTable) -> None:
     for one in NODES:
@@ -268,6 +273,7 @@ def test_a_cut_is_enforced_at_both_ends(table: FaultTable) -> None:
             assert (fault.cut_out, fault.cut_in) == (back.cut_in, back.cut_out)
 
 
+@pytest.mark.slow
 @given(tables(), st.floats(0, 200))
 def test_no_fault_outlives_its_time_limit(table: FaultTable, now: float) -> None:
     left = table.expire(now)
@@ -275,6 +281,7 @@ def test_no_fault_outlives_its_time_limit(table: FaultTable, now: float) -> None
     assert [fault for fault in table.faults if fault.limit_s is None] == [f for f in left.faults if f.limit_s is None]
 
 
+@pytest.mark.slow
 @given(tables())
 def test_a_table_survives_a_json_round_trip(table: FaultTable) -> None:
     assert decode_json(encode_json(table), FaultTable) == table

@@ -30,6 +30,7 @@ async def test_a_suspended_host_is_resumed_and_shut_down(machine: Machine) -> No
     assert await clean_up_after_host(machine.layout.directory, machine.manifest.id) == []
 
 
+@pytest.mark.slow
 async def test_a_host_that_is_starting_or_lost_its_host_json_is_awaited(machine: Machine) -> None:
     directory = machine.layout.directory
     with subprocess.Popen(dummy_host_command(directory), start_new_session=True, cwd="/") as host:  # noqa: ASYNC220

@@ -72,6 +72,7 @@ async def test_a_stale_host_json_is_ignored(machine: Machine) -> None:
     assert info.pid != own.pid
 
 
+@pytest.mark.slow
 async def test_a_running_host_is_found_again_when_its_host_json_was_damaged_or_deleted(machine: Machine) -> None:
     info = await machine.up()
     for what, harm in (("damaged", lambda path: path.write_text("{")), ("deleted", lambda path: path.unlink())):
@@ -125,6 +126,7 @@ async def test_host_and_nodes_killed_together_leave_tasks_that_the_next_up_sweep
     assert not any(alive(pid) for pid in strays)
 
 
+@pytest.mark.slow
 async def test_the_host_exits_when_its_directory_is_deleted(machine: Machine) -> None:
     info = await machine.up()
     pids = [node.pid for node in (await machine.report()).nodes]
@@ -133,6 +135,7 @@ async def test_the_host_exits_when_its_directory_is_deleted(machine: Machine) ->
     await until(lambda: not any(alive(pid) for pid in pids), "so have its nodes")
 
 
+@pytest.mark.slow
 async def test_renaming_the_directory_shuts_the_host_down_and_up_works_under_the_new_name(machine: Machine) -> None:
     info = await machine.up()
     pids = [node.pid for node in (await machine.report()).nodes]
@@ -165,6 +168,7 @@ async def test_shut_down_stops_everything_and_up_starts_it_again(machine: Machin
     assert (await machine.report()).faults == ()
 
 
+@pytest.mark.slow
 async def test_sigterm_shuts_the_cluster_down(machine: Machine) -> None:
     machine.forks_hosts = False
     info = await machine.up()
@@ -175,6 +179,7 @@ async def test_sigterm_shuts_the_cluster_down(machine: Machine) -> None:
     assert "SIGTERM received" in machine.layout.host_log.read_text()
 
 
+@pytest.mark.slow
 @linux_only("/proc")
 async def test_the_host_resets_inherited_ignored_and_blocked_signals(machine: Machine) -> None:
     """`up &` in a script ignores SIGINT and SIGQUIT."""
@@ -196,6 +201,7 @@ async def test_starting_a_host_without_a_cluster_fails(machine: Machine) -> None
         await ensure_host(machine.layout.directory / "absent")
 
 
+@pytest.mark.slow
 async def test_a_host_that_cannot_read_its_cluster_says_why(machine: Machine) -> None:
     machine.layout.manifest.write_text("{}")
     for birth in machine.layout.nodes.glob("*/node.json"):  # otherwise cluster.json is rebuilt from these files
@@ -209,6 +215,7 @@ async def test_a_host_that_cannot_read_its_cluster_says_why(machine: Machine) ->
     assert "restore it from a copy" in said
 
 
+@pytest.mark.slow
 @linux_only("/proc")
 async def test_nodes_inherit_no_pipe_or_socket_of_the_host(machine: Machine) -> None:
     machine.forks_hosts = False
@@ -221,6 +228,7 @@ async def test_nodes_inherit_no_pipe_or_socket_of_the_host(machine: Machine) -> 
         assert not (set(held) - {stdin}) & written
 
 
+@pytest.mark.slow
 async def test_stop_is_graceful_and_kill_interrupts_a_hanging_stop(machine: Machine) -> None:
     machine.behave("n2", "deaf")
     await machine.up()
@@ -301,6 +309,7 @@ async def test_nodes_outlive_the_fork_server_and_restart_as_fresh_interpreters(m
     assert psutil.Process((await machine.node("n1")).pid).ppid() == info.pid
 
 
+@pytest.mark.slow
 async def test_without_a_fork_server_nodes_are_fresh_interpreters(machine: Machine) -> None:
     machine.behave("n3", "crash")
     info = await ensure_host(machine.layout.directory, command=fresh_host_command)

@@ -180,6 +180,7 @@ def test_a_rejection_shows_the_hint_by_which_the_leader_skips_back():
     assert "from 6 to 3 and retries: the hint says that their logs cannot match after index 2" in caption(run)
 
 
+@pytest.mark.slow
 def test_a_long_script_copies_the_cluster_only_a_few_times(monkeypatch):
     copies, dumps = [], pickle.dumps
     monkeypatch.setattr(pickle, "dumps", lambda cluster: copies.append(cluster) or dumps(cluster))
@@ -213,6 +214,7 @@ def without_later_moves(run: Run) -> list[str]:
     return [line for line in screen_lines(run)[:-1] if "─ move " not in line]
 
 
+@pytest.mark.slow
 def test_stepping_back_and_reopening_give_the_same_screens():
     run, rng, screens = Run(Script(nodes=5)), random.Random(1), {}
     for position in range(1, 121):
@@ -238,6 +240,7 @@ def play_randomly(seed: int, without: str) -> Run:
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [1, pytest.param(20, marks=pytest.mark.slow)], ids=["500", "10000"])
 def test_random_moves_violate_nothing_and_the_cluster_recovers(seeds):
     acknowledged = 0

@@ -103,6 +103,7 @@ def test_values_and_joined_nodes_are_not_reported_as_unknown_nodes():
     )
 
 
+@pytest.mark.slow
 def test_lesson_show_prints_the_variable_placeholders(tmp_path):
     script = subprocess.check_output([sys.executable, "-m", "swarmtui", "lesson", "show", "4"], cwd=tmp_path, text=True)
     assert "answer   {n1.last}" in script

@@ -41,6 +41,7 @@ def test_a_new_leader_pauses_after_each_batch(large: MiniCluster):
     assert not any(looked)
 
 
+@pytest.mark.slow
 def test_a_change_during_a_pause_is_reconciled_afterwards(large: MiniCluster):
     """The service is scaled down during a reconciliation, whose decision is then rejected and made again."""
     steps = large.manager.reconcile_incrementally(large.moment)
@@ -52,6 +53,7 @@ def test_a_change_during_a_pause_is_reconciled_afterwards(large: MiniCluster):
     assert len([task for task in large.store.tasks() if task.desired_state <= TaskState.RUNNING]) == 3
 
 
+@pytest.mark.slow
 def test_many_services_at_once_do_not_flood_the_log():
     """Applying 10,000 tasks at once would delay every manager's heartbeats."""
     cluster = MiniCluster(5)

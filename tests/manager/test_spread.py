@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import attrs
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -93,6 +94,7 @@ def test_placement_matches_a_naive_oracle(spots: list[FakeNode], count: int, dep
     assert placed == sum(each.placed for each in spots) == min(count, sum(each.room for each in spots))
 
 
+@pytest.mark.slow
 @given(st.lists(spot, min_size=1, max_size=8), st.integers(0, 40))
 def test_branches_with_room_end_up_level(spots: list[FakeNode], count: int) -> None:
     """A branch that got a task has at most one more than any branch that still has room."""

@@ -68,6 +68,7 @@ of_file = st.builds(
 )
 
 
+@pytest.mark.slow
 @given(of_file, of_file, of_file, st.integers(0, 2))
 def test_merging_loses_nothing_that_only_one_side_changed(
     base: ServiceSpec, file: ServiceSpec, by_hand: ServiceSpec, force: int

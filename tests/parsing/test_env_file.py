@@ -88,6 +88,7 @@ def test_the_number_of_reported_errors_is_limited() -> None:
     assert read.faults[-1] == f"and {1000 - FAULTS_MAX} more lines"
 
 
+@pytest.mark.slow
 def test_a_large_invalid_file_is_parsed_quickly() -> None:
     began = time.process_time()
     read_env_file("no such thing\n" * 70_000)

@@ -75,6 +75,7 @@ def test_the_documents_of_a_file_are_merged() -> None:
     assert env(project(f"{with_variable('A: a')}---\n{with_variable('B: b')}---\n")) == {"A": "a", "B": "b"}
 
 
+@pytest.mark.slow
 def test_config_escapes_what_an_ascii_terminal_cannot_show(tmp_path: Path) -> None:
     (tmp_path / "compose.yaml").write_text(with_variable("É: café 🙂"), "utf-8")
     environment = {**os.environ, "PYTHONIOENCODING": "ascii"}

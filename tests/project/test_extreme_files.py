@@ -76,6 +76,7 @@ def test_extreme_values_in_cluster_toml_cause_no_internal_error(tmp_path):
         read(tmp_path / "cluster.toml", text)
 
 
+@pytest.mark.slow
 def test_extreme_values_in_a_lesson_cause_no_internal_error():
     for text in variants(packaged_lessons()["kill-leader"].read_text()):
         with contextlib.suppress(InvalidClusterFile):

@@ -169,6 +169,7 @@ def test_a_file_that_is_included_twice_counts_once() -> None:
     assert len(file.services["db"].task_template.container_spec.post_start) == 1
 
 
+@pytest.mark.slow
 def test_many_services_may_each_have_a_file_and_extend_one_base() -> None:
     service = "{extends: {file: base.yaml, service: base}}"
     files = {f"s{number}.yaml": f"services: {{s{number}: {service}}}" for number in range(120)}

@@ -6,6 +6,8 @@ import json
 import math
 from pathlib import Path
 
+import pytest
+
 from swarmtui.cli.main import main
 from swarmtui.client.recording_file import RecordingReader
 from swarmtui.console.history.replay import Replay
@@ -35,6 +37,7 @@ def test_the_recording_replays_its_partition_and_failover() -> None:
     assert replay.show(replay.ends).picture.quorum.health is QuorumHealth.HEALTHY
 
 
+@pytest.mark.slow
 def test_the_recordings_frames_and_events_can_be_exported(tmp_path: Path, capfd, monkeypatch) -> None:
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))

@@ -124,6 +124,7 @@ def test_any_change_is_refused_or_safe(now, requested):
     check_step(now, then)
 
 
+@pytest.mark.slow
 @given(configurations(), change_sets)
 def test_a_change_gives_each_member_the_requested_role(now, requested):
     """After all promotions, each ID has the role that was requested."""
@@ -157,6 +158,7 @@ def test_a_change_gives_each_member_the_requested_role(now, requested):
             assert (one.id in voters) == (one in now.voters), "nobody else's vote changes"
 
 
+@pytest.mark.slow
 @given(configurations(), st.data())
 def test_promotions_are_safe_steps(now, data):
     ids = [promotion.id for promotion in now.promotions]
@@ -168,6 +170,7 @@ def test_promotions_are_safe_steps(now, data):
     assert {member.id for member in then.voters} >= set(ready)
 
 
+@pytest.mark.slow
 @given(configurations(), configurations())
 def test_the_safety_check_permits_only_intersecting_quorums(now, then):
     if not why_unsafe_step(now, then):

@@ -7,6 +7,8 @@ import re
 from functools import cache
 from pathlib import Path
 
+import pytest
+
 from tests.mutations.__main__ import load
 from tests.raft.script import scripts
 
@@ -64,6 +66,7 @@ def test_what_the_page_names_exists():
     assert [name for name in sorted(set(quoted(PAGE))) if not exists(name)] == []
 
 
+@pytest.mark.slow
 def test_each_row_of_a_scenario_names_exactly_the_tests_of_its_number():
     tested = {
         scenario: sorted(name for name in named_tests() if re.match(rf"(test_)?{scenario}_", name))

@@ -80,6 +80,7 @@ def test_a_seed_gives_the_same_valid_script_in_every_interpreter(variant: Varian
     subprocess.run(["bash", "-n"], input=printed, text=True, check=True)
 
 
+@pytest.mark.slow
 def test_every_kind_of_step_is_generated() -> None:
     kinds = {step.kind for seed in range(30) for variant in Variant for step in generate(seed, variant)}
     assert kinds >= {name for name in vars(User) if not name.startswith("_")}

@@ -63,6 +63,7 @@ def test_reporting_a_timeout_as_a_refusal_is_noticed(monkeypatch: pytest.MonkeyP
     assert "histories are linearizable" in first_failure()
 
 
+@pytest.mark.slow
 def test_a_retry_without_a_session_is_noticed(monkeypatch: pytest.MonkeyPatch):
     """Without a session, a retry after a timeout may be applied twice."""
     arrive = Client._on_request_received

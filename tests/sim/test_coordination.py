@@ -52,12 +52,14 @@ def test_watchers_do_not_change_a_run():
     assert (watched.digest, watched.simulated_s) == (unwatched.digest, unwatched.simulated_s)
 
 
+@pytest.mark.slow
 def test_a_gap_without_its_marker_is_noticed(monkeypatch: pytest.MonkeyPatch):
     receive = ChangeReader.receive
     monkeypatch.setattr(ChangeReader, "receive", lambda reader, part: [one for one in receive(reader, part) if one.key])
     assert re.search("a watch reports every gap|a gap leaves no outdated key", first_failure())
 
 
+@pytest.mark.slow
 def test_a_waiter_that_overlooks_its_own_lease_is_noticed(monkeypatch: pytest.MonkeyPatch):
     standing = Claim.standing
 
@@ -68,6 +70,7 @@ def test_a_waiter_that_overlooks_its_own_lease_is_noticed(monkeypatch: pytest.Mo
     assert "every waiter gets the lock" in first_failure()
 
 
+@pytest.mark.slow
 def test_taking_the_lock_without_a_comparison_is_noticed(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(Claim, "_create", lambda claim, key: Put(key, b"", None, claim.lease.id))
     assert re.search("a lock has one holder|fencing tokens increase", first_failure())

@@ -48,6 +48,7 @@ def failover(seed: int, nodes: int, wait_s: float = 0.0) -> tuple[float, int]:
     return cluster.now - died_at, max(node.core.term for node in cluster.nodes.values() if node.core) - term
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [3, 5])
 def test_next_leader_writes_within_tens_of_milliseconds(nodes):
     stops, terms = zip(*(failover(seed, nodes) for seed in range(DEATHS)), strict=True)

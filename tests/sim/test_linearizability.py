@@ -134,6 +134,7 @@ def test_bad_history_is_refused_and_explained(name):
     assert "one of these had to come next" in explain(BAD[name])
 
 
+@pytest.mark.slow
 @given(st.integers(0, 2**40), st.integers(1, 60), st.sampled_from([0.0, 0.1, 0.4]))
 @settings(max_examples=200, deadline=None)
 def test_sequential_run_with_overlap_is_linearizable(seed, count, unknown):
@@ -144,6 +145,7 @@ def test_sequential_run_with_overlap_is_linearizable(seed, count, unknown):
     assert placed >= {one.client for one in history if not one.has_unknown_outcome}
 
 
+@pytest.mark.slow
 @given(st.integers(0, 2**40), st.integers(1, 7))
 @settings(max_examples=400, deadline=None)
 def test_the_checker_agrees_with_brute_force(seed, count):
@@ -155,6 +157,7 @@ def test_the_checker_agrees_with_brute_force(seed, count):
         assert check_key_history(history).verdict is expected, [str(one) for one in history]
 
 
+@pytest.mark.slow
 @given(st.integers(0, 2**40))
 @settings(max_examples=60, deadline=None)
 def test_a_shrunk_history_is_still_not_linearizable(seed):
@@ -197,6 +200,7 @@ def test_the_verdict_is_undecided_at_the_step_limit():
     assert judgement.steps < 20_000
 
 
+@pytest.mark.slow
 def test_long_history_with_many_unknown_writes_is_quick():
     history = overlapping_run(random.Random(5), 3000, 0.1, repeated=0.0)
     assert sum(1 for one in history if one.has_unknown_outcome and one.kind is not Kind.GET) > 100

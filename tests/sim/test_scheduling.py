@@ -38,6 +38,7 @@ OVERLOADED = attrs.evolve(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_services_converge_despite_faults(seed):
     cluster = SimulatedCluster(seed, WILD)
@@ -93,6 +94,7 @@ def test_proposals_refused_by_an_overloaded_leader_are_retried(seed):
     assert cluster.counts["leaderships"] == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(1, 4))
 def test_promotions_and_demotions_complete_despite_faults(seed):
     cluster = SimulatedCluster(seed, attrs.evolve(WILD, roles_rate=1.5))
@@ -114,6 +116,7 @@ def test_deleting_a_members_log_before_its_removal_is_noticed(monkeypatch: pytes
         SimulatedCluster(0, attrs.evolve(WILD, roles_rate=1.5)).run()
 
 
+@pytest.mark.slow
 def test_a_manager_that_does_nothing_is_noticed(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(ReplicatedOrchestrator, "step", lambda orchestrator, moment: [])
     with pytest.raises(SimulationFailure, match="runs at its count"):

@@ -155,6 +155,7 @@ def cuts(make_node: type[Node], seed: int, steps: int) -> Iterator[tuple[int, Sc
             return
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_a_power_cut_at_every_step_loses_nothing_and_invents_nothing(
     make_node: type[Node], seed: int, monkeypatch: pytest.MonkeyPatch
@@ -184,6 +185,7 @@ def test_a_killed_process_leaves_what_the_next_one_makes_durable(make_node: type
         assert agrees(again, run.before) or agrees(again, run.after), step
 
 
+@pytest.mark.slow
 def test_a_second_cut_during_recovery_loses_nothing_either(make_node: type[Node]) -> None:
     for step, run in cuts(make_node, seed=3, steps=8):
         run.node.disk.lose_power(random.Random(step).random)
@@ -201,6 +203,7 @@ def test_a_second_cut_during_recovery_loses_nothing_either(make_node: type[Node]
             assert agrees(survivor, run.before) or agrees(survivor, run.after), (step, second)
 
 
+@pytest.mark.slow
 def test_a_write_cut_at_every_byte_is_there_whole_or_not_at_all(node: Node, make_node: type[Node]) -> None:
     node.write(node.run(2, 4))
     path = node.directory / node.segments()[-1]

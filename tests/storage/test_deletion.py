@@ -139,6 +139,7 @@ def test_a_failed_unlink_is_a_disk_failure(node: Node, step: str) -> None:
     assert not node.storage.discarded
 
 
+@pytest.mark.slow
 def test_concurrent_unlinking_and_freeing_leaks_no_descriptor(tmp_path: Path) -> None:
     deletion = Discarded(REAL)
     over = threading.Event()

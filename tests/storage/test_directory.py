@@ -41,6 +41,7 @@ def test_a_directory_cannot_be_opened_twice(path: Path) -> None:
     open_node_directory(path).close()
 
 
+@pytest.mark.slow
 def test_the_lock_ends_with_its_process(path: Path) -> None:
     program = (
         "import sys, pathlib; from swarmtui.storage.directory import BIRTH_FILE, open_node_directory;"

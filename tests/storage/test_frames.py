@@ -112,6 +112,7 @@ def test_a_frame_of_which_any_sectors_are_missing_is_torn(some: list[bytes], las
         assert found == [*some, last]
 
 
+@pytest.mark.slow
 @given(st.lists(bodies, min_size=1, max_size=3), st.data())
 @settings(deadline=None)
 def test_a_flipped_bit_is_damage_or_harmless(some: list[bytes], data: st.DataObject) -> None:

@@ -179,6 +179,7 @@ async def test_an_attempt_does_not_block_behind_other_jobs() -> None:
     assert sorted(done) == ["first", "second"]
 
 
+@pytest.mark.slow
 async def test_an_attempt_that_races_its_timeout_gets_exactly_one_result() -> None:
     """The timeout is about as long as the work, so either side may win the race."""
     at_once = later = 0

@@ -145,6 +145,7 @@ def test_replicas_agree_whether_they_replayed_the_log_or_began_from_a_snapshot(
     assert replica.digest() == replay(log).digest()
 
 
+@pytest.mark.slow
 @given(logs)
 @settings(deadline=None)
 def test_the_compact_form_of_a_put_behaves_like_the_general_one(log: list[bytes]) -> None:
@@ -168,6 +169,7 @@ def _as_a_map(encoded: bytes) -> bytes:
     return msgspec.msgpack.encode(codec.plain(codec.decode(encoded, Transaction)))
 
 
+@pytest.mark.slow
 @given(logs)
 @settings(deadline=None)
 def test_an_entry_sets_the_version_of_exactly_the_objects_it_changes(log: list[bytes]) -> None:
@@ -249,6 +251,7 @@ def test_entries_out_of_order_are_refused() -> None:
 # ---- batching ----
 
 
+@pytest.mark.slow
 @given(st.lists(transactions, max_size=12), st.integers(1, 400))
 def test_split_keeps_the_order_and_no_entry_writes_an_object_twice(some: list[Transaction], bytes_max: int) -> None:
     pairs = [(codec.encode(each), each) for each in some]

@@ -1,6 +1,7 @@
 """The sorted key index, compared with a sorted list."""
 
 import msgspec
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -50,6 +51,7 @@ def filled(count: int) -> Store:
     return store
 
 
+@pytest.mark.slow
 def test_a_prefix_listing_does_not_scan_all_keys(monkeypatch):
     """Scanning a million keys would block the event loop for half a second."""
     store = filled(20_000)

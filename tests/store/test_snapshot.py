@@ -50,6 +50,7 @@ def test_a_restored_store_knows_the_keys_of_leases(filled: Log) -> None:
     assert filled.store.get(KeyValue, "a") is not None
 
 
+@pytest.mark.slow
 @given(st.integers(1, 4096))
 def test_chunks_may_be_cut_anywhere(size: int) -> None:
     store = Store()

@@ -286,6 +286,7 @@ values = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(
     st.sampled_from(sorted({*_BARE_MESSAGES, *CALLS, *ANSWERS, "Request", "Reply"})),
     st.lists(values, max_size=4),
@@ -297,6 +298,7 @@ def test_random_fields_raise_only_malformed_message(name, rest, blob):
         decode_message(len(head).to_bytes(4, "big") + head + blob)
 
 
+@pytest.mark.slow
 @given(st.sampled_from(MESSAGES), st.data())
 def test_a_message_with_one_value_changed_is_read_or_refused(message, data):
     """Whatever is accepted must have the declared types, because Raft and the store rely on them."""

@@ -115,6 +115,7 @@ async def test_hanging_up_during_the_handshake_is_not_reported_as_a_refusal(serv
     assert not server.refused
 
 
+@pytest.mark.slow
 async def test_simultaneous_dials_are_all_admitted(server, certified):
     n1, let_in = certified.credentials(PeerRole.ADMIN), 0
 

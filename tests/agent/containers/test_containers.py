@@ -348,6 +348,7 @@ async def test_a_pause_waits_for_the_health_check_in_progress(
         await workload.apply_action(TaskAction.RESUME)
 
 
+@pytest.mark.slow
 async def test_a_dying_node_removes_only_its_own_containers(tmp_path: Path, engine: OwnEngine) -> None:
     """The launcher removes its node's containers when the node dies, but not those of the node's next run."""
     engine.docker("run", "--detach", "--name", "stranger", "--network", "none", IMAGE, "sleep", "100")

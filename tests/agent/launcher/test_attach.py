@@ -93,6 +93,7 @@ async def test_a_task_with_a_pipe_receives_all_input_and_eof(link: LauncherLink,
     assert attachment.seen.encode("latin-1").decode() == "HÄL" + "LO" * 100_000
 
 
+@pytest.mark.slow
 async def test_a_stalled_or_closed_client_does_not_block_the_task(link: LauncherLink, tmp_path: Path) -> None:
     program = (
         f"import sys\nsys.stdin.readline(); print('x' * {3 * UNREAD_BYTES_MAX}); print('done'); sys.stdin.readline()"

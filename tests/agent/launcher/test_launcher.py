@@ -114,6 +114,7 @@ def run_inherited(directory: Path, program: str, **environment: str) -> None:
     subprocess.run(command, env={**os.environ, **environment}, check=True, timeout=30)
 
 
+@pytest.mark.slow
 @linux_only("/proc")
 def test_a_task_ignores_and_blocks_no_signal_whatever_its_node_inherited(tmp_path: Path) -> None:
     run_inherited(tmp_path, "exec grep -E '^Sig(Blk|Ign)' /proc/self/status")
@@ -121,6 +122,7 @@ def test_a_task_ignores_and_blocks_no_signal_whatever_its_node_inherited(tmp_pat
     assert [(name, int(signals, 16)) for name, signals in output] == [("SigBlk:", 0), ("SigIgn:", 0)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "locale", [{"PYTHONUTF8": "0", "LC_ALL": "POSIX", "PYTHONCOERCECLOCALE": "0"}, {"PYTHONUTF8": "1", "LC_ALL": "C"}]
 )
@@ -158,6 +160,7 @@ async def test_a_program_that_daemonizes_gets_a_hint_in_its_exit_reason(tmp_path
         assert (await child.wait()).reason == ""
 
 
+@pytest.mark.slow
 async def test_the_end_of_one_task_leaves_the_children_of_another_alone(tmp_path: Path, sleepers: Sleepers) -> None:
     other = Sleepers()
     (tmp_path / "a").mkdir()
@@ -325,6 +328,7 @@ async def test_a_launcher_ignores_sigterm_sigint_and_sighup(tmp_path: Path, numb
         assert (await (await spawn(link, tmp_path, "exit 4")).wait()).status == 4
 
 
+@pytest.mark.slow
 def test_killing_a_node_kills_all_its_processes(sleepers: Sleepers, start_node) -> None:
     node = start_node("c", detached_sleepers(sleepers) + "wait", detached_sleepers(sleepers) + "wait")
     wait_for("all of them to run", lambda: len(sleepers.pids()) == 2 * DETACHED_COUNT)
@@ -341,6 +345,7 @@ def test_killing_a_node_kills_processes_that_are_stopped_or_ignore_signals(sleep
     wait_for("all of them to be gone", lambda: not sleepers.pids())
 
 
+@pytest.mark.slow
 @linux_only("a subreaper")
 def test_killing_a_node_kills_processes_that_keep_changing_sessions(tmp_path: Path, start_node) -> None:
     hoppers = Hoppers(tmp_path)
@@ -361,6 +366,7 @@ def test_killing_a_paused_node_with_a_paused_launcher_kills_all_its_processes(sl
     wait_for("all of them to be gone", lambda: not sleepers.pids())
 
 
+@pytest.mark.slow
 @linux_only("the setsid command")
 def test_when_launcher_and_node_are_killed_at_once_the_sweep_finds_the_rest(sleepers: Sleepers, start_node) -> None:
     cluster = "cluster" + secrets.token_hex(4)
@@ -396,6 +402,7 @@ def environment_of(pid: int) -> bytes | None:
         return None
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="labels are Linux's")
 def test_the_sweep_finds_processes_that_overwrote_their_environment(sleepers: Sleepers, start_node) -> None:
     """nginx, PostgreSQL and other callers of setproctitle do this."""
@@ -428,6 +435,7 @@ def test_a_reused_pid_is_not_signalled() -> None:
         assert stranger.wait(10) == -signal.SIGKILL
 
 
+@pytest.mark.slow
 @linux_only("a subreaper")
 async def test_a_killed_launcher_loses_its_tasks_is_swept_and_replaced(tmp_path: Path, sleepers: Sleepers) -> None:
     cluster = "cluster" + secrets.token_hex(4)

@@ -200,6 +200,7 @@ time.sleep(60)
 """
 
 
+@pytest.mark.slow
 @only_root
 async def test_a_task_that_became_root_is_reported_as_unkillable(own_directory: Path) -> None:
     """The launcher runs as an ordinary user, and cannot signal a task that became root, as with sudo."""
@@ -242,6 +243,7 @@ trio.run(main)
 """
 
 
+@pytest.mark.slow
 async def test_a_failed_launcher_restart_is_retried(tmp_path: Path, monkeypatch) -> None:
     """The launcher dies while the system is out of processes, and the node survives that."""
     start, refusals = launcher_module._start, [1, 2, 3]
@@ -262,6 +264,7 @@ async def test_a_failed_launcher_restart_is_retried(tmp_path: Path, monkeypatch)
         assert not refusals
 
 
+@pytest.mark.slow
 async def test_a_launcher_works_and_restarts_after_its_package_is_removed(own_directory: Path) -> None:
     """Upgrading the package does not affect a running cluster, because the launcher's code was read at the start."""
     copy = own_directory / "swarmtui"

@@ -177,6 +177,7 @@ def test_three_files_at_most_are_kept(tmp_path: Path, pipes: Pipes) -> None:
     assert kept == [f"line {number}" for number in range(300 - len(kept), 300)]
 
 
+@pytest.mark.slow
 def test_a_task_that_floods_its_output_is_throttled(tmp_path: Path) -> None:
     pipes = Pipes(tmp_path, 100 * 1024 * 1024)
     now = pipes.recorder._refilled_at

@@ -96,6 +96,7 @@ def overlaid(base, top):
     return top
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("runtime", Runtime)
 def test_any_value_in_any_field_is_refused_or_survives_a_round_trip(runtime):
     accepted = 0

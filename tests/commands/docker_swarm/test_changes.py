@@ -83,6 +83,7 @@ def test_a_rollback_names_its_changes_without_values(shell, fake_swarm):
     assert service["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"] == ["PASSWORD=hunter2"]
 
 
+@pytest.mark.slow
 def test_nodes_are_drained_labelled_promoted_and_demoted(shell, fake_swarm):
     shell("--write drain n4")
     shell("--write node update --label-add disk=ssd n4")

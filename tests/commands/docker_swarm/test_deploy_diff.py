@@ -129,6 +129,7 @@ def test_a_driver_secret_is_created_and_an_unsupported_field_is_reported(shell):
     assert "Docker Engine 20.10.24 is too old for Healthcheck.StartInterval" in result.err
 
 
+@pytest.mark.slow
 def test_an_override_is_named_and_warned_of_unless_it_was_asked_for(shell, monkeypatch):
     write({"web": {"command": ["--no-auth"]}}, "compose.override.yaml")
     warning = "compose.override.yaml is merged although it was not asked for; to leave it out, use: -c compose.yaml"
@@ -266,6 +267,7 @@ def test_a_network_name_that_is_taken_is_refused_before_anything_is_pruned(shell
     assert not writes(fake_swarm)
 
 
+@pytest.mark.slow
 def test_new_options_of_a_volume_come_with_a_warning_unless_it_is_renamed(shell, fake_swarm):
     options = {"Labels": {"com.docker.stack.namespace": "shop"}, "DriverConfig": {"Options": {"device": ":/old"}}}
     for template in templates(fake_swarm):
@@ -303,6 +305,7 @@ def test_a_constraint_that_leads_away_from_a_volume_gets_a_warning(shell, fake_s
     assert ("is not copied" in errors) is bool(warning)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "shown"),
     [
@@ -322,6 +325,7 @@ def test_the_value_that_a_credential_replaces_is_hidden_too(shell, fake_swarm, o
     assert not re.search("hunter2|swordfish", shell(f"{DRY_RUN} --format json").out)
 
 
+@pytest.mark.slow
 def test_a_secret_that_is_edited_while_the_question_is_open_is_deployed_as_it_was_read(shell, fake_swarm):
     fake_swarm.intercept = lambda request: (400, {"message": "stop"}) if request.method == "POST" else None
     write_text("token", "agreed")

@@ -144,6 +144,7 @@ async def test_the_quorum_and_fault_tolerance_are_described(five):
     assert describe_tolerance(await five.status()) == "no quorum"
 
 
+@pytest.mark.slow
 @given(st.integers(1, 9), st.sets(st.integers(1, 9)), st.sets(st.integers(1, 9)))
 async def test_quorum_is_lost_exactly_when_too_few_are_left(managers, down, killed):
     cluster = FakeCluster(Path(), managers, 0)

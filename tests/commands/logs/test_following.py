@@ -148,6 +148,7 @@ async def test_following_stops_at_until(followed, streams, autojump_clock, monke
         assert await followed(60.0, until=lambda now: now + 1.0) == ["web.1@n1 0"]
 
 
+@pytest.mark.slow
 async def test_long_past_output_is_streamed_with_bounded_buffers(followed, streams, autojump_clock, monkeypatch):
     told = dict.fromkeys((1, 2), 0)
     ahead = 0

@@ -109,6 +109,7 @@ def test_the_exit_code_is_passed_on_if_sigchld_is_ignored():
     assert start_parent("exit 7", before="signal.signal(signal.SIGCHLD, signal.SIG_IGN)").wait(TIMEOUT_S) == 7
 
 
+@pytest.mark.slow
 def test_a_program_runs_however_many_descriptors_are_open():
     """select() handles only descriptors below 1,024."""
     many = (
@@ -119,6 +120,7 @@ def test_a_program_runs_however_many_descriptors_are_open():
     assert start_parent("exit 7", before=many).wait(TIMEOUT_S) == 7
 
 
+@pytest.mark.slow
 def test_a_program_gets_the_callers_descriptors_and_none_of_ours(tmp_path: Path):
     program = "import os; print(*(n for n in range(3, 999) if os.path.exists(f'/dev/fd/{n}')))"
     with (tmp_path / "out").open("w") as out:
@@ -127,6 +129,7 @@ def test_a_program_gets_the_callers_descriptors_and_none_of_ours(tmp_path: Path)
         assert (tmp_path / "out").read_text() == f"{out.fileno()}\n"
 
 
+@pytest.mark.slow
 def test_the_exit_is_noticed_if_signals_are_blocked():
     before = "signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD, signal.SIGTERM})"
     assert start_parent("exit 7", before=before).wait(TIMEOUT_S) == 7
@@ -163,6 +166,7 @@ async def test_all_descendants_are_killed_when_the_parent_is_killed(tmp_path: Pa
         await wait_for_host_exit(pid)
 
 
+@pytest.mark.slow
 @linux_only("the setsid command")
 async def test_all_descendants_are_killed_at_the_deadline_even_if_the_parent_is_stopped(tmp_path: Path):
     """This happens after Ctrl-Z on a command that holds a lock."""
@@ -197,6 +201,7 @@ def terminal() -> Iterator[tuple[int, str]]:
     os.close(keyboard)
 
 
+@pytest.mark.slow
 def test_a_program_with_redirected_input_can_prompt_on_the_terminal(terminal: tuple[int, str]):
     keyboard, use_terminal = terminal
     os.write(keyboard, b"7\n")
@@ -207,6 +212,7 @@ def test_a_program_with_redirected_input_can_prompt_on_the_terminal(terminal: tu
         parent.kill()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_typed", [True, False])
 async def test_an_interrupt_reaches_a_program_on_a_terminal_once(tmp_path: Path, terminal, is_typed: bool):
     (keyboard, use_terminal), marker = terminal, tmp_path / "said"
@@ -221,6 +227,7 @@ async def test_an_interrupt_reaches_a_program_on_a_terminal_once(tmp_path: Path,
     assert parent.wait(TIMEOUT_S) == 1
 
 
+@pytest.mark.slow
 async def test_sigterm_also_ends_the_programs_children_on_a_terminal(tmp_path: Path, terminal: tuple[int, str]):
     """On a terminal the program has no process group of its own, so its children must be found another way."""
     marker = tmp_path / "said"

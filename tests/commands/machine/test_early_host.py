@@ -61,6 +61,7 @@ async def test_it_serves_the_directory_and_is_found_by_it(machine: Machine, earl
     assert os.readlink(f"/proc/{early.pid}/fd/0") == os.devnull
 
 
+@pytest.mark.slow
 async def test_it_is_killed_if_the_cluster_has_a_host(machine: Machine, early: psutil.Process) -> None:
     with subprocess.Popen(dummy_host_command(machine.layout.directory)) as other:  # noqa: ASYNC220
         try:
@@ -81,12 +82,14 @@ async def test_it_is_killed_if_another_host_takes_the_lock_first(machine: Machin
     assert not alive(early.pid)
 
 
+@pytest.mark.slow
 async def test_another_host_starts_if_it_was_killed(machine: Machine, early: psutil.Process) -> None:
     early.kill()
     await until(lambda: not alive(early.pid))
     assert await start(machine) != early.pid
 
 
+@pytest.mark.slow
 async def test_it_starts_nothing_after_the_command_has_stopped_waiting(machine: Machine, early: psutil.Process) -> None:
     early.suspend()
     async with trio.open_nursery() as nursery:
@@ -99,6 +102,7 @@ async def test_it_starts_nothing_after_the_command_has_stopped_waiting(machine: 
     assert machine.layout.host_log.read_text() == ""
 
 
+@pytest.mark.slow
 async def test_an_error_in_its_imports_is_reported(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
     broken = "import sys; from swarmtui.host.main import main; main(sys.argv[1:], program='not_installed')"
     monkeypatch.setattr(

@@ -44,6 +44,7 @@ def test_durations_are_clamped_to_the_range_of_the_api(ttl_s: float, shown: int)
     assert to_api_json(Lease(id="l", ttl_s=ttl_s))["Spec"]["TTL"] == shown
 
 
+@pytest.mark.slow
 @given(stored(AnyRecord))
 def test_every_object_is_shown_as_json_with_its_id_and_version(record: AnyRecord) -> None:
     shown = json.loads(json.dumps(to_api_json(record)))

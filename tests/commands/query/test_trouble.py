@@ -169,6 +169,7 @@ async def test_up_fails_as_soon_as_a_task_fails_for_good(run_command, empty, tmp
     assert 3 < trio.current_time() < 4
 
 
+@pytest.mark.slow
 async def test_up_keeps_waiting_while_tasks_make_progress(run_command, empty, tmp_path, autojump_clock):
     """The timeout counts from the last progress, so that a large service or a slow machine does not fail."""
     (tmp_path / "cluster.toml").write_text(FILE)

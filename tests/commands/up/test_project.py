@@ -189,6 +189,7 @@ async def test_files_with_crlf_a_bom_or_utf_16_are_read(run_command, empty, tmp_
     assert [item.text for item in out.items if isinstance(item, Line)] == ["web", "db"]
 
 
+@pytest.mark.slow
 def test_config_does_not_read_its_own_output_file(tmp_path):
     """With `config > cluster.toml`, the shell creates an empty file that would hide the real project."""
     (tmp_path / "Procfile").write_text("web: serve\n")

@@ -145,6 +145,7 @@ async def test_up_waits_as_long_as_a_health_check_allows(run_command, tasks, aut
     assert states(run_command, "app") == ["waiting", "running"]
 
 
+@pytest.mark.slow
 async def test_up_waits_for_the_health_check_of_an_image(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "compose.yaml").write_text("services: {db: {image: postgres}}")
     tasks.plans = {"db": Plan(healthy_after_s=45)}
@@ -152,6 +153,7 @@ async def test_up_waits_for_the_health_check_of_an_image(run_command, tasks, aut
     assert code == 0, text
 
 
+@pytest.mark.slow
 async def test_up_fails_when_the_health_check_gives_up(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(DATABASE + APP + AFTER_DATABASE)
     tasks.plans = {"db": Plan(healthy_after_s=math.inf, unhealthy_after_s=40)}
@@ -161,6 +163,7 @@ async def test_up_fails_when_the_health_check_gives_up(run_command, tasks, autoj
     assert states(run_command, "db") == ["starting", "unhealthy"]
 
 
+@pytest.mark.slow
 async def test_up_times_out_if_a_health_check_never_reports(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(DATABASE.replace("retries = 30", 'retries = 2, timeout = "1s"'))
     tasks.plans = {"db": Plan(healthy_after_s=math.inf)}
@@ -180,6 +183,7 @@ async def test_an_explicit_timeout_is_not_extended(run_command, tasks, autojump_
     assert took_s < 8
 
 
+@pytest.mark.slow
 async def test_a_timeout_of_zero_is_no_limit(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(DATABASE)
     tasks.plans = {"db": Plan(healthy_after_s=40)}
@@ -199,6 +203,7 @@ async def test_the_host_gets_the_timeout_to_start(run_command, tasks, autojump_c
     assert timeouts == [120]
 
 
+@pytest.mark.slow
 async def test_up_waits_for_a_chain_of_slow_dependencies(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(DATABASE + MIGRATION + AFTER_DATABASE + APP + AFTER_MIGRATION)
     tasks.plans = {"db": Plan(healthy_after_s=35), "migrate": Plan(exits_after_s=35)}
@@ -207,6 +212,7 @@ async def test_up_waits_for_a_chain_of_slow_dependencies(run_command, tasks, aut
     assert states(run_command, "migrate") == ["waiting", "running", "completed"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["up -d", "stack deploy --detach=false"])
 @pytest.mark.parametrize("exit_code", [0, 2])
 async def test_a_migration_that_runs_again_is_waited_for(
@@ -236,6 +242,7 @@ async def test_a_one_shot_that_nothing_depends_on_is_not_waited_for(run_command,
     assert (code, took_s < 5) == (0, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("exit_code", [0, 2])
 async def test_start_waits_for_a_slow_migration_and_fails_with_it(
     run_command, tasks, autojump_clock, tmp_path, exit_code

@@ -217,6 +217,7 @@ async def test_start_names_the_dependency_that_has_failed(run_command, cluster, 
         await run_command("start web")
 
 
+@pytest.mark.slow
 async def test_a_dependency_that_is_met_is_not_shown_as_awaited(run_command, cluster, autojump_clock):
     await create_web_after_db(run_command, cluster, DependencyCondition.STARTED)
     freeze_managers(cluster)

@@ -77,6 +77,7 @@ async def test_run_enables_the_profile_of_the_named_service(run_command, output_
         await run_command("run wep")
 
 
+@pytest.mark.slow
 async def test_run_keeps_manual_changes_unless_the_file_overrides_them(
     run_command, output_file, tmp_path, autojump_clock
 ):
@@ -143,6 +144,7 @@ async def test_run_does_not_inherit_the_variable_of_a_secret(run_command, output
     assert output_file.read_text() == "[]\n"
 
 
+@pytest.mark.slow
 async def test_a_variable_is_inherited_again_once_its_secret_is_gone(
     run_command, output_file, tmp_path, autojump_clock
 ):
@@ -173,6 +175,7 @@ async def test_a_replaced_dotenv_is_not_inherited(run_command, output_file, tmp_
     assert output_file.read_text() == said
 
 
+@pytest.mark.slow
 async def test_run_updates_a_dependency_whose_config_has_changed(
     run_command, machine, output_file, tmp_path, autojump_clock
 ):

@@ -434,6 +434,7 @@ def test_a_failure_does_not_equal_a_note_with_the_same_text():
     assert Failure("x") != Note("x")
 
 
+@pytest.mark.slow
 async def test_a_change_that_changes_nothing_is_refused_without_a_quorum_too(run_command, cluster):
     """Otherwise the command would wait forever, because stale state never counts as converged."""
     await run_command("service create -d --name web --replicas 2 -- sleep 1")

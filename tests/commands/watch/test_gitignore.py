@@ -115,6 +115,7 @@ def test_single_patterns_match_as_in_git(tmp_path: Path) -> None:
     compare(tmp_path, [(pattern, "") for pattern in PATTERNS])
 
 
+@pytest.mark.slow
 def test_negations_and_nested_files_match_as_in_git(tmp_path: Path) -> None:
     rng = random.Random(0)
 

@@ -90,6 +90,7 @@ async def test_a_service_is_restarted_when_its_files_have_changed(run_command, c
     assert force_update_count(cluster, "db") == 0
 
 
+@pytest.mark.slow
 async def test_a_restart_loop_causes_a_warning(run_command, cluster, tmp_path):
     (tmp_path / "cluster.toml").write_text(FILE)
     (tmp_path / "src").mkdir()

@@ -76,6 +76,7 @@ def imported_in_functions(path: Path) -> Iterator[str]:
         yield match[1] or match[2]
 
 
+@pytest.mark.slow
 @linux_only("the fork server")
 def test_lazily_imported_modules_are_preloaded() -> None:
     package = launcher_program.PACKAGE_PARENT / "swarmtui"
@@ -108,6 +109,7 @@ def test_a_leader_that_cannot_load_a_module_plans_a_job_later(monkeypatch, modul
     assert with_next_run(status, mode, 1.0).next_at
 
 
+@pytest.mark.slow
 def test_the_removal_program_of_a_running_0_5_0_cluster_still_starts(tmp_path: Path) -> None:
     engine = f"unix://{tmp_path}/engine.sock"
     script = launcher_program.PACKAGE_PARENT / "swarmtui" / "program.py"

@@ -148,6 +148,7 @@ def test_a_rebalance_respects_constraints_and_paused_nodes(cluster):
     assert [move.node_id for move in cluster.rebalance("web")] == ["n3", "n3"]
 
 
+@pytest.mark.slow
 @settings(max_examples=20, deadline=None)
 @given(replicas=st.integers(1, 12), zones=st.text("abc", min_size=2, max_size=5), by_zone=st.booleans())
 def test_a_rebalance_makes_the_planned_moves_and_a_second_makes_none(replicas, zones, by_zone):

@@ -75,6 +75,7 @@ def test_one_to_fifty_needs_few_transactions(cluster: MiniCluster) -> None:
     assert len(cluster.transactions) - before < 12
 
 
+@pytest.mark.slow
 def test_scale_of_a_thousand_is_cut_into_transactions(cluster: MiniCluster) -> None:
     cluster.service(replicas=1000)
     cluster.run(1.0)

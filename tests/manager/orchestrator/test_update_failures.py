@@ -136,6 +136,7 @@ def test_failure_action_continue_replaces_every_task(cluster: MiniCluster) -> No
     assert "old" not in versions(cluster)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("ratio", "taken"), [(0.0, 1), (0.2, 1), (0.25, 2), (0.5, 3)])
 @pytest.mark.parametrize("leaders", [1, pytest.param(9, marks=pytest.mark.slow)])
 def test_an_update_pauses_above_the_failure_ratio_across_leader_changes(ratio: float, taken: int, leaders: int) -> None:
