@@ -8,13 +8,16 @@ from __future__ import annotations
 
 import os
 import shlex
+from collections.abc import Sequence
 from contextlib import suppress
+from pathlib import Path
 
 import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.deploy.project import LoadedProject, describe_files, load_project, short_path
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.identity import defaults_are_another_project, stated_name
@@ -39,12 +42,27 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
         way_back = f"that has another project name; to switch, first delete this cluster's data: {delete}"
         context.out.show(Note(f"{difference}; {way_back}"))
     elif context.confirm is None:
-        words = shlex.join(word for path in selection.defaults for word in ("-f", short_path(path, start)))
+        words = _file_options(selection.defaults, start)
         context.out.show(Note(f"{difference}; to return to the default: swarmtui up {words}"))
     elif context.confirm(f"T{difference[1:]}.\nUse the default from now on?"):
         named = attrs.evolve(options, file=tuple(map(str, selection.defaults)))
         return load_project(attrs.evolve(context, place=attrs.evolve(context.place, selector=None)), named)
     return project
+
+
+def refuse_unused_compose_file(project: LoadedProject, start: Path) -> None:
+    """Raise CommandFailed if `.env` names other files than the cluster keeps, which may mount other volumes."""
+    selection = project.selection
+    if selection is not None and selection.are_defaults_listed and selection.defaults not in ((), selection.files):
+        kept, listed = describe_files(selection.files, start), describe_files(selection.defaults, start)
+        raise CommandFailed(
+            f"COMPOSE_FILE in .env names {listed}, but this cluster keeps the files of an earlier up, {kept}; "
+            f"name the files with -f, or switch with: swarmtui up {_file_options(selection.defaults, start)}"
+        )
+
+
+def _file_options(paths: Sequence[Path], start: Path) -> str:
+    return shlex.join(word for path in paths for word in ("-f", short_path(path, start)))
 
 
 def remember_project_files(context: Context, options: UpOptions, project: LoadedProject, *, is_new: bool) -> None:

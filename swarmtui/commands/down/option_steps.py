@@ -17,6 +17,7 @@ from swarmtui.commands.images.pins import remove_pin_tags
 from swarmtui.commands.images.transfer import local_images, missing_images, run_docker_per_image, used_images
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.selection.files import COMPOSE_FILE
 from swarmtui.commands.waiting.all_services import for_all_services
 from swarmtui.commands.waiting.stop_start import stop_service
 from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
@@ -28,6 +29,8 @@ from swarmtui.util.errors import ExpectedError
 
 def _read_cluster_project(context: Context, directory: Path, options: DownOptions) -> ClusterFile:
     place = attrs.evolve(context.place, selector=str(directory))
+    if context.place.selector or place.project.name:  # COMPOSE_FILE may be another project's
+        place = attrs.evolve(place, environment={**place.environment, COMPOSE_FILE: ""})
     return read_project(attrs.evolve(context, place=place), UpOptions(profile=options.profiles))[0]
 
 

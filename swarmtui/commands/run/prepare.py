@@ -9,6 +9,7 @@ import attrs
 
 from swarmtui.agent.task.volumes import uses_volumes
 from swarmtui.commands.deploy.data_rules import record_data_rules
+from swarmtui.commands.deploy.file_choice import refuse_unused_compose_file
 from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import TryLater
@@ -30,6 +31,7 @@ async def prepared_for_run(
     context: Context, options: UpOptions, name: str, project: LoadedProject, *, no_deps: bool
 ) -> AsyncIterator[LoadedProject]:
     """Provide what the service `name` needs for the duration of the block. Raises CommandFailed for a refusal."""
+    refuse_unused_compose_file(project, context.place.start)
     quiet = attrs.evolve(context, out=StderrOutput(context.out))
     service = project.services.get(name) if project.paths else None
     state = await read_state(quiet, project)

@@ -40,6 +40,7 @@ class FoundFiles(Struct, frozen=True):
 
     paths: tuple[Path, ...]
     is_listed: bool = False
+    is_from_dot_env: bool = False  # COMPOSE_FILE is set there, and not only for this command
 
     @property
     def base(self) -> Path:
@@ -117,7 +118,7 @@ def find_project_files(directories: Sequence[Path], env_files: EnvFiles) -> Foun
             return listed
         for base in directories if named is None else ():
             if listed := _files_from_variable(_trusted_dot_env(base, env_files.shell), base):
-                return listed
+                return FoundFiles(listed.paths, is_listed=True, is_from_dot_env=True)
             if found is not None and base == found.parent:
                 break
     return FoundFiles((found,)) if found else None

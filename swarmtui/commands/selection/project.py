@@ -8,6 +8,7 @@
     a project here or above       that project's default files
     otherwise                     the built-in default cluster
 
+A COMPOSE_FILE that is set for this command replaces a cluster's files as -f does.
 Nothing is written, and no project is validated.
 """
 
@@ -35,6 +36,7 @@ from swarmtui.datadir.cluster_records import is_remainder
 from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import BYTES_MAX
+from swarmtui.project.file_text import is_yaml
 
 
 class ProjectNotStarted(NoCluster):
@@ -48,7 +50,8 @@ class Selection(Struct, frozen=True):
     files: tuple[Path, ...] = ()
     piped: Mapping[Path, str] = {}  # the text of the file that came from standard input
     defaults: tuple[Path, ...] = ()  # the directory's default project files
-    is_named: bool = False  # `files` were named with -f
+    is_named: bool = False  # `files` were named with -f, or with a COMPOSE_FILE that replaces the cluster's
+    are_defaults_listed: bool = False  # COMPOSE_FILE names `defaults`
     is_through_link: bool = False  # -f named a link, and an earlier release created the cluster beside its target
     is_packaged: bool = False  # the built-in default cluster
 
@@ -152,8 +155,14 @@ class _Selector:
 
     def _cluster_project(self, directory: Path) -> Selection:
         found, piped = self._surroundings.cluster_files(directory)
-        paths = found.trusted_paths(directory.parent if self._context.place.selector else self._start) if found else ()
-        return Selection(directory, paths, piped, self._surroundings.default_paths(directory.parent))
+        start = directory.parent if self._context.place.selector else self._start
+        paths = found.trusted_paths(start) if found else ()
+        listed = self._surroundings.listed_files(directory.parent) if paths and is_yaml(paths[0].name) else None
+        if listed is not None and not listed.is_from_dot_env and listed.paths != paths:
+            # Without `defaults`, the cluster does not switch to these files for later commands.
+            return Selection(directory, listed.trusted_paths(start), self._read_piped(listed.paths), is_named=True)
+        defaults = self._surroundings.default_paths(directory.parent)
+        return Selection(directory, paths, piped, defaults, are_defaults_listed=listed is not None)
 
     def _read_piped(self, paths: Sequence[Path]) -> dict[Path, str]:
         if not (piped := [path for path in paths if path.name == PIPED_NAME]):

@@ -51,6 +51,15 @@ class Surroundings:
         found = self.try_find_files([base])
         return found if found and found.base == base else None
 
+    def listed_files(self, base: Path) -> FoundFiles | None:
+        """Return the files that COMPOSE_FILE names for the project in `base`. Raises CommandFailed if one is missing.
+
+        From outside the project, the variable may be meant for another one, so a missing file is ignored.
+        """
+        is_inside = self.start.is_relative_to(base)
+        found = files.find_project_files([base], self._env_files) if is_inside else self.try_find_files([base])
+        return found if found and found.is_listed and found.base == base else None
+
     def default_paths(self, base: Path) -> tuple[Path, ...]:
         found = self._default_files(base)
         with suppress(CommandFailed):

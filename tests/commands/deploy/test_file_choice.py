@@ -8,6 +8,7 @@ import attrs
 import pytest
 
 from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Document, Line, Note, Recorder
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.bring_up import bring_up
@@ -63,9 +64,19 @@ async def test_other_files_apply_once(run_command, up_again):
     assert await up_again() == (DEFAULT, [])
 
 
-async def test_compose_file_counts_as_the_default(run_command, up_again):
+async def test_compose_file_in_the_shell_applies_once(run_command, up_again):
     await run_command("up -d")
     run_command.environment["COMPOSE_FILE"] = "compose.yaml:prod.yaml"
+    assert await up_again() == (PRODUCTION, [])
+    del run_command.environment["COMPOSE_FILE"]
+    assert await up_again() == (DEFAULT, [])
+
+
+async def test_compose_file_in_dot_env_counts_as_the_default(run_command, up_again, tmp_path):
+    await run_command("up -d")
+    (tmp_path / ".env").write_text("COMPOSE_FILE=compose.yaml:prod.yaml")
+    with pytest.raises(CommandFailed, match=r"COMPOSE_FILE in \.env .* up -f compose.yaml -f prod.yaml$"):
+        await run_command("run web true")
     used, (warning,) = await up_again()
     assert used == DEFAULT
     assert warning.endswith("swarmtui up -f compose.yaml -f prod.yaml")

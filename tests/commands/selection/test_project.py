@@ -125,6 +125,15 @@ def test_compose_file_selects_the_project_of_another_directory(selected, shell, 
     assert shell(shop, "ps", COMPOSE_FILE="e2e/compose.yaml").used == e2e
 
 
+@pytest.mark.parametrize("options", ["", "-p shop", "--cluster ."])
+def test_compose_file_replaces_the_files_of_a_cluster(selected, shell, shop, options):
+    project(shop, "mock", "ci.yaml")
+    write(shop / "ci.env", "COMPOSE_FILE=compose.yaml:ci.yaml")
+    assert selected(shop, options, "up -d", COMPOSE_FILE="compose.yaml:ci.yaml") == (["db", "mock"], shop)
+    assert selected(shop, f"{options} --env-file ci.env", "up -d") == (["db", "mock"], shop)
+    assert "no such file: typo.yaml" in shell(shop, f"{options} run db", COMPOSE_FILE="compose.yaml:typo.yaml").error
+
+
 def test_compose_file_may_name_the_parent(selected, shop):
     assert selected(project(shop / "e2e", "mock"), COMPOSE_FILE=str(shop / "compose.yaml")) == (["db"], shop)
 
