@@ -56,6 +56,7 @@ class LoadedProject:
     former: ClusterRecord | None = None  # the directory's deleted cluster, whose volumes a new one takes back
     name_in_compose: str = ""  # the name that Compose gives these files, whatever the cluster is named
     directory_name: str = ""  # as Compose sees it, which may be the name of a link
+    states_name: bool = False  # the command or its files state a name that is not the directory's
 
     @property
     def first_path(self) -> Path | None:
@@ -214,7 +215,7 @@ def _identify(context: Context, selection: Selection, *, may_take_back: bool) ->
         cluster = former.manifest
     identity = read_identity(context, directory, cluster, selection) if cluster is not None else None
     is_compose = bool(selection.files) and is_yaml(selection.files[0].name)
-    stated = stated_name(context, selection) if is_compose else None
+    stated = stated_name(context, selection)
     directory_name = entered_project(context, selection.base).name
     project = LoadedProject(
         selection.base,
@@ -224,6 +225,7 @@ def _identify(context: Context, selection: Selection, *, may_take_back: bool) ->
         former=former,
         name_in_compose=compose_name(stated.name if stated else directory_name) if is_compose else "",
         directory_name=directory_name,
+        states_name=stated is not None and compose_name(stated.name) != compose_name(directory_name),
     )
     return project, None if identity is not None and identity.other_name else cluster
 

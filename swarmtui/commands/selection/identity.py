@@ -2,7 +2,8 @@
 
 In Compose, another name or file in the same directory is another project, with volumes of its own. Here a directory
 holds one cluster, so such a command would reach this cluster's data. It is refused instead. A command that states no
-name means the directory's cluster, and --cluster selects a cluster whatever the files and variables say.
+name means the directory's cluster, unless only a `run` has named that. --cluster selects a cluster whatever the files
+and variables say.
 """
 
 from __future__ import annotations
@@ -21,6 +22,7 @@ from swarmtui.commands.framework.command import Arguments, Command, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.refusal import Reason, Refusal
 from swarmtui.commands.selection.files import COMPOSE_FILE
+from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.project import Selection, explicit_selector, select, select_files_of
 from swarmtui.commands.selection.scopes import Scope, command_scope
 from swarmtui.commands.selection.surroundings import Surroundings
@@ -34,6 +36,7 @@ from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.stated_name import NAME_VARIABLE, StatedName, read_stated_name
 
 OTHER_FILES = "was created with another file"
+DIRECTORY_SOURCE = "the directory's name"
 _STOPPING = (
     *("stop", "kill", "pause", "service rm", "stack rm", "secret rm", "config rm", "node rm", "swarm leave"),
     *("docker", "stack deploy"),  # with the arguments that give them the scope OWN_CLUSTER
@@ -65,6 +68,9 @@ def identity_refusal(identity: Identity, intent: Intent) -> Refusal | None:
     if stated := identity.other_name:
         problem = f"{stated.source} is {stated.name}, but this directory's cluster is named {name}"
         advice = f"to use that cluster and its data: {by_name}"
+        if stated.source == DIRECTORY_SOURCE:
+            problem += " after the `run` that created it"
+            advice += f"; to delete them: swarmtui -p {shlex.quote(name)} down --volumes"
         return Refusal(Reason.OTHER_NAME, f"{problem}; {advice}; a second project needs its own directory")
     if intent >= Intent.STOP and identity.included_file:
         problem = f"{identity.included_file} is only a part of the project in {identity.base}"
@@ -100,7 +106,10 @@ def read_identity(context: Context, directory: Path, cluster: Manifest, selectio
         return Identity(cluster=cluster.name, base=base)
     selection = files_in_compose(context, selection or select_files_of(context, directory), cluster)
     stated = None if is_selected else stated_name(context, selection, cluster)
-    own = [os.path.realpath(base / name) for name in read_kept_files(directory, cluster).names[:1]]
+    kept = read_kept_files(directory, cluster)
+    if stated is None and kept.is_named_by_run and not is_selected:
+        stated = StatedName(entered_project(context, base).name, DIRECTORY_SOURCE)
+    own = [os.path.realpath(base / name) for name in kept.names[:1]]
     has_own_file = any(os.path.realpath(path) in own for path in selection.files) and selection.base == base
     return Identity(
         cluster=cluster.name,
@@ -118,7 +127,7 @@ def defaults_are_another_project(context: Context, selection: Selection, cluster
         return False
     stated = stated_name(context, replace(selection, files=selection.defaults), cluster)
     if stated is None and stated_name(context, selection, cluster) is not None:
-        stated = StatedName(selection.base.name, "the directory")
+        stated = StatedName(selection.base.name, DIRECTORY_SOURCE)
     return stated is not None and not stated.is_name_of(cluster, selection.base.name)
 
 

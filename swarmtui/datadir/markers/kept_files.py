@@ -21,6 +21,7 @@ class KeptFiles:
     names: tuple[str, ...] = ()  # relative to the directory that holds `.swarmtui/`
     piped_text: str = ""  # the contents of the file that was read from standard input
     is_from_run: bool = False  # `swarmtui run` created the cluster, so the first `up` replaces this list
+    is_named_by_run: bool = False  # that `run` stated a name, so until then a command without one is another project
 
 
 def read_kept_files(directory: Path, manifest: Manifest) -> KeptFiles:

@@ -108,3 +108,14 @@ async def test_a_cluster_keeps_the_latest_file_from_standard_input(run_command, 
     used, (warning,) = await up_again()
     assert used == "using the file from standard input"
     assert warning.endswith("swarmtui up -f compose.yaml -f compose.override.yaml")
+
+
+@pytest.mark.parametrize("line", ["up -d", "run web true", "down -v"])
+async def test_a_run_does_not_give_its_name_to_commands_without_one(run_command, machine, tmp_path, line):
+    context = Context(out=Recorder(), place=Place(None, tmp_path, {}), machine=machine)
+    await bring_up(context, UpOptions(project_name="ci", names=("web",), detach=True, for_run=True))
+    machine.cluster.manifest = attrs.evolve(machine.cluster.manifest, compose_project="ci")
+    with pytest.raises(CommandFailed, match=r"named ci after the `run`.* swarmtui -p ci down --volumes"):
+        await run_command(line)
+    await run_command("-p ci up -d")
+    await run_command("up -d")
