@@ -24,6 +24,7 @@ from swarmtui.commands.selection.project import Selection
 from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
 from swarmtui.commands.up.hints import hosts_hint, inactive_venv_note
 from swarmtui.commands.up.plan import DataFacts, Source, State, UpFacts
+from swarmtui.commands.up.shell_changes import changed_shell_note
 from swarmtui.commands.waiting.polling import POLL_S
 from swarmtui.datadir.cluster_records import former_clusters
 from swarmtui.datadir.host_info import is_same_directory
@@ -78,6 +79,7 @@ async def read_up_facts(context: Context, project: LoadedProject, options: UpOpt
         f"this is a new cluster; the one in {earlier} keeps its data, and --cluster selects it" if earlier else "",
         "" if is_running else hosts_hint(services),
         inactive_venv_note(project.base, project.services, context.place.environment),
+        changed_shell_note(project, context.place.environment) if is_running else "",
         unwritable and f"{unwritable}; otherwise its managers will eventually fail",
     )
     return facts, attrs.evolve(survey, notes=(*survey.notes, *renamed, *filter(None, hints)))

@@ -1,7 +1,7 @@
 """Keeps the PATH and VIRTUAL_ENV of the last `up`, which determine the program that a task's command runs.
 
 `up` writes them to the cluster's directory, and each task reads them when it starts. They are not replicated. All other
-shell variables come from the `up` that started the cluster.
+shell variables come from the `up` or `run` that started the cluster.
 
 Variables that are the source of a secret are withheld from tasks. Each has a file in `withheld/`, with a line
 for each project file or stack that declares such a secret. A file from 0.7.0 is empty.
