@@ -5,6 +5,7 @@ manifest_file                `cluster.json`: the cluster's settings and local no
 host_info, host_lock         which host serves the directory; process_identity recognises its process
 directory_identity           whether the directory was moved or copied; directory_id identifies a directory
 cluster_records, removal     what is remembered of a cluster when the directory is deleted, and deleting it
+built_images                 which project directory built the image of a name
 volume_lock                  keeps `down --volumes` from deleting what a `run` is using
 credentials, certificates    loading and renewing certificates
 task_copies                  the copies of private files for tasks that run as another user

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 
 import pytest
 
@@ -117,6 +118,12 @@ def test_a_rebuild_leaves_the_images_that_a_restart_and_a_rollback_need(
     built.run("up", "-d")
     built.run("service", "rollback", "web")
     assert built.word() == built.run("run", "web", "sh", "-c", "echo -n $WORD").stdout == "one"
+
+    other = project.directory.parent / "other checkout" / project.directory.name
+    shutil.copytree(project.directory, other, ignore=lambda *_: [".swarmtui"])
+    (other / "Dockerfile").write_text(f"FROM {IMAGE}\nENV WORD=other\n")
+    built.run("-f", str(other), "build")
+    assert f"was built in {other}" in built.run("service", "update", "--force", "web", expect=1).stderr
 
 
 @pytest.mark.parametrize("flags", [("--volumes",), ("--rmi", "local")], ids=["volumes", "rmi"])

@@ -14,7 +14,14 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.build import tagged_image
 from swarmtui.commands.images.pins import remove_pin_tags
-from swarmtui.commands.images.transfer import local_images, missing_images, run_docker_per_image, used_images
+from swarmtui.commands.images.transfer import (
+    built_images,
+    images_built_elsewhere,
+    local_images,
+    missing_images,
+    run_docker_per_image,
+    used_images,
+)
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.selection.files import COMPOSE_FILE
@@ -68,5 +75,6 @@ async def remove_images(context: Context, directory: Path, options: DownOptions)
     images = used_images(file) if options.rmi == "all" else local_images(file)
     services = [name for name, spec in file.services.items() if tagged_image(spec) in images]
     await remove_pin_tags(context, image_engines(directory), context.machine.manifest(directory), services)
-    present = images - await missing_images(context, images)
+    others = await images_built_elsewhere(context, images & built_images(file), directory.parent)
+    present = images - others - await missing_images(context, images)
     await run_docker_per_image(context, "rmi", present, quiet=False, may_fail=True)

@@ -27,6 +27,7 @@ from swarmtui.commands.machine.docker_command import (
     passable_by_name,
     run_docker,
 )
+from swarmtui.datadir.built_images import other_builder, record_build
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
@@ -50,10 +51,12 @@ async def with_built_images(
     message_type: type[Line | Note] = Line,
     flags: Sequence[str] = (),
     always: Sequence[str] = (),
+    no_build: bool = False,
 ) -> ClusterFile:
     """Build the missing images, and return the file with each image's ID in its services' labels.
 
-    `rebuild` rebuilds all images, and `always` names services to rebuild in any case. Raises CommandFailed.
+    `rebuild` rebuilds all images, and `always` names services to rebuild in any case. An image that another checkout
+    built counts as missing, except with `no_build` or without a Dockerfile here. Raises CommandFailed.
     """
     services = dict(file.services)
     used = {tagged_image(spec) for spec in services.values()}
@@ -73,13 +76,17 @@ async def with_built_images(
         name: "" if rebuild or name in always else await image_id(context.place.environment, build.image)
         for name, build in builds.items()
     }
+    for name, build in builds.items():
+        other = other_builder(with_default_tag(build.image), images[name], directory)
+        if other and not no_build and _has_dockerfile(build, directory):
+            context.out.show(Note(f"the image {build.image} was built in {other}, so {name} is built again"))
+            images[name] = ""
     _require_dockerfiles({name: build for name, build in builds.items() if not images[name]}, directory)
     for name, build in builds.items():
         image = images[name]
         if not image:
             context.out.show(message_type(f"building {name}"))
-            await build_image(context, name, build, directory, flags)
-            image = await image_id(context.place.environment, build.image)
+            image = await build_and_record(context, name, build, directory, flags)
         for user, spec in file.services.items():  # several services may use the built image
             if tagged_image(spec) == with_default_tag(build.image):
                 services[user] = _with_built_image_label(spec, image)
@@ -98,13 +105,27 @@ def _require_dockerfiles(builds: Mapping[str, Build], directory: Path) -> None:
     """Raise CommandFailed naming every missing Dockerfile, before any time is spent on building."""
     missing = []
     for name, build in builds.items():
-        if build.dockerfile_inline or build.is_remote:
-            continue
-        if not os.path.exists(BuildContext.of(build, directory).dockerfile):
+        if not _has_dockerfile(build, directory):
             missing.append(f"{name} (no {Path(build.context, build.dockerfile or DOCKERFILES[0])})")
     if missing:
         advice = "fix `build`, or run the service as a process with x-swarmtui: {command: …}"
         raise CommandFailed(f"cannot build {', '.join(missing)}; {advice}")
+
+
+def _has_dockerfile(build: Build, directory: Path) -> bool:
+    if build.dockerfile_inline or build.is_remote:
+        return True
+    return os.path.exists(BuildContext.of(build, directory).dockerfile)
+
+
+async def build_and_record(
+    context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = ()
+) -> str:
+    """Build the image, record it as this directory's, and return its ID."""
+    await build_image(context, name, build, directory, flags)
+    image = await image_id(context.place.environment, build.image)
+    record_build(with_default_tag(build.image), image, directory)
+    return image
 
 
 async def build_image(context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = ()) -> None:

@@ -11,10 +11,12 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.newer_images import engine_addresses
+from swarmtui.datadir.built_images import other_builder
 from swarmtui.engine.pin_tags import is_tag_of, pin_repository
-from swarmtui.objects.image_pins import describe_lost_image
+from swarmtui.objects.image_pins import built_image, describe_lost_image
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Service
+from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.updates import apply_rollback
 
 CHECK_TIMEOUT_S = 5.0
@@ -33,6 +35,17 @@ async def refuse_rollback_without_image(context: Context, service: Service) -> N
                 if await engine.image(back.image_id) is None:
                     lost = describe_lost_image(back.spec.task_template.container_spec.image, back.image_id)
                     raise CommandFailed(f"cannot roll back {service.name}: {lost}")
+
+
+def refuse_image_of_other_checkout(context: Context, service: Service, image_id: str) -> None:
+    """Raise CommandFailed if the project builds this service's image, but another checkout has built this one."""
+    from swarmtui.commands.images.build import tagged_image  # loads the project's parsers
+
+    cluster, image = context.cluster, tagged_image(service.spec)
+    if not built_image(service.spec) or stack_of(service.spec.labels):  # a stack's files may be anywhere
+        return
+    if other := other_builder(image, image_id, cluster.directory / cluster.manifest.base_directory):
+        raise CommandFailed(f"the image {image} was built in {other}; build it here with: swarmtui build")
 
 
 async def remove_pin_tags(

@@ -9,7 +9,14 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.images.build import with_built_images
 from swarmtui.commands.images.pull_policy import images_due_for_pull
-from swarmtui.commands.images.transfer import built_images, local_images, missing_images, pull_images, used_images
+from swarmtui.commands.images.transfer import (
+    built_images,
+    images_built_elsewhere,
+    local_images,
+    missing_images,
+    pull_images,
+    used_images,
+)
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.project.cluster_file import ClusterFile
 
@@ -26,11 +33,21 @@ async def provide_images(
     if options.no_build:
         if missing := await missing_images(context, local_images(file)):
             raise CommandFailed(f"no such image: {', '.join(sorted(missing))}; build it with: swarmtui build")
+        if others := await images_built_elsewhere(context, local_images(file), directory):
+            problem = f"another checkout has built {', '.join(sorted(others))}"
+            raise CommandFailed(f"{problem}; build it here with: swarmtui build")
         await pull_images(
             context, file, built - local_images(file), options.pull or "missing", quiet=options.quiet_pull
         )
     flags = ("--quiet",) if options.quiet_build else ()
     always = [name for name, spec in file.services.items() if spec.task_template.container_spec.pull_policy == "build"]
     return await with_built_images(
-        context, file, directory, options.build, message_type, flags, () if options.no_build else always
+        context,
+        file,
+        directory,
+        options.build,
+        message_type,
+        flags,
+        () if options.no_build else always,
+        options.no_build,
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import subprocess
 from collections.abc import Iterable, Mapping
+from pathlib import Path
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -11,6 +12,7 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.build import ERROR_OUTPUT, tagged_image, with_default_tag
 from swarmtui.commands.machine.docker_command import docker_argv_for_shell, image_id, run_docker
+from swarmtui.datadir.built_images import other_builder
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import default_image
 
@@ -33,6 +35,12 @@ def local_images(file: ClusterFile) -> set[str]:
 
 async def missing_images(context: Context, images: Iterable[str]) -> set[str]:
     return {image for image in images if not await image_id(context.place.environment, image)}
+
+
+async def images_built_elsewhere(context: Context, images: Iterable[str], directory: Path) -> set[str]:
+    """Return the images that another project directory has built, such as a second checkout."""
+    shell = context.place.environment
+    return {image for image in images if other_builder(image, await image_id(shell, image), directory)}
 
 
 async def run_docker_per_image(

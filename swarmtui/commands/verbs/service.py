@@ -23,7 +23,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.images.newer_images import newer_images
-from swarmtui.commands.images.pins import refuse_rollback_without_image
+from swarmtui.commands.images.pins import refuse_image_of_other_checkout, refuse_rollback_without_image
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 from swarmtui.commands.options.scale import SCALES
 from swarmtui.commands.options.secrets import make_id_resolver
@@ -119,6 +119,8 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
     """Update a service for --force or --image, which both resolve the image name again."""
     found = find_service(word, (await fetch(context, "service", consistent=True)).services)
     newer = (await newer_images(context, [found])).get(found.id)
+    if newer and uses_same_image(found.spec, change(found.spec)):
+        refuse_image_of_other_checkout(context, found, newer)
     is_forced = change(found.spec).task_template.force_update != found.spec.task_template.force_update
     renewal = Renewal.of([found.name]) if is_forced else NO_RENEWAL
 

@@ -17,7 +17,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
-from swarmtui.commands.images.build import build_image
+from swarmtui.commands.images.build import build_and_record
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.watch.container_sync import container_paths, existing_files, record_synced_files, sync_containers
 from swarmtui.commands.watch.file_changes import follow_changes
@@ -156,7 +156,7 @@ async def _rebuild_and_restart(
             synced = await record_synced_files(context, name, {}) if copied else {}
             kept = existing_files(synced)
             if is_built := not copied or kept != synced:
-                await build_image(context, name, build, base)
+                await build_and_record(context, name, build, base)
                 await record_synced_files(context, name, kept, replace=True)
         service = await restart_service(context, name, has_new_image=is_built)
         outcome = f"{name} waits for its next run" if service.schedule else f"restarted {name}"

@@ -10,9 +10,17 @@ from typing import Any
 
 import pytest
 
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Recorder
 from swarmtui.commands.images.build import build_image
+from swarmtui.commands.images.provide import provide_images
+from swarmtui.commands.images.transfer import images_built_elsewhere
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.objects.image_pins import BUILT_LABEL
+from swarmtui.project.cluster_file import parse_project
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.build_flags import CONTEXT_FLAG, BuildFlag
+from swarmtui.project.file_text import FileText
 
 
 async def build_with(script: str, project: Path, **fields: Any) -> None:
@@ -70,3 +78,31 @@ async def test_other_additional_contexts_are_not_copied(tmp_path: Path) -> None:
     flags = BuildFlag(CONTEXT_FLAG, "lib=", "lib"), BuildFlag(CONTEXT_FLAG, "db=docker-image://db")
     await build_with(f'echo "$*" > {tmp_path}/call', tmp_path, flags=flags)
     assert f"--build-context=lib={tmp_path}/lib --build-context=db=docker-image://db" in (tmp_path / "call").read_text()
+
+
+async def test_a_checkout_does_not_use_the_image_of_another(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    tag, main, branch = tmp_path / "tag", tmp_path / "main", tmp_path / "branch"
+    script = f"case $1 in build) cat Dockerfile > {tag};; image) cat {tag};; *) false;; esac"
+    (tmp_path / "docker").write_text(f"#!/bin/sh\n{script}\n")
+    (tmp_path / "docker").chmod(0o755)
+    environment = {"PATH": f"{tmp_path}:{os.defpath}", "DOCKER_HOST": os.environ["DOCKER_HOST"]}
+    context = SimpleNamespace(place=SimpleNamespace(environment=environment), out=Recorder())
+    file = parse_project([FileText("compose.yaml", "services: {web: {build: .}}")], environment={}, name="shop")
+
+    async def image_in(directory: Path, source: str, **options: bool) -> str:
+        (directory / "Dockerfile").write_text(source)
+        provided = await provide_images(context, file, directory, UpOptions(**options))
+        return provided.services["web"].task_template.container_spec.labels[BUILT_LABEL]
+
+    main.mkdir()
+    branch.mkdir()
+    tag.write_text("earlier")
+    assert await image_in(main, "main") == "earlier", "an image without a record is used"
+    assert await image_in(branch, "branch", build=True) == "branch"
+    with pytest.raises(CommandFailed, match="another checkout has built shop-web"):
+        await image_in(main, "main", no_build=True)
+    assert await images_built_elsewhere(context, ["shop-web:latest"], main) == {"shop-web:latest"}
+    assert await image_in(main, "main") == "main"
+    assert await image_in(branch, "main") == "main"
+    assert await image_in(main, "edited") == "main", "both have built this image"

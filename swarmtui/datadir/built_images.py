@@ -1,0 +1,68 @@
+"""Remembers which project directory built an image, because checkouts of one project give their images the same names.
+
+    STATE/builds/DIGEST_OF_THE_NAME.json     the last image built under that name, and the directories that built it
+
+A label would change the image and be pushed with it. An image without a record, such as Compose's, is anybody's.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from contextlib import suppress
+from pathlib import Path
+
+import attrs
+
+from swarmtui.datadir.directory_id import DirectoryId, directory_id
+from swarmtui.datadir.files import PRIVATE_DIRECTORY
+from swarmtui.datadir.user_state import state_directory
+from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.storage.files import replace_file
+
+BUILDERS_MAX = 100  # per image; a directory that is forgotten builds it again
+
+
+@attrs.frozen
+class _Builder:
+    path: str
+    id: DirectoryId | None
+
+    def is_at(self, directory: Path) -> bool:
+        """Whether this is the directory, which may have been renamed since."""
+        is_same = self.id is not None and self.id.is_proof and self.id == directory_id(directory)
+        return is_same or self.path == str(directory.resolve())
+
+
+@attrs.frozen
+class _Record:
+    image_id: str
+    builders: tuple[_Builder, ...]
+
+
+def record_build(name: str, image_id: str, directory: Path) -> None:
+    """Record that the project in `directory` has built this image. A failure is ignored, as the build succeeded."""
+    others = [one for one in _builders(name, image_id) if not one.is_at(directory)]
+    builders = (_Builder(str(directory.resolve()), directory_id(directory)), *others)
+    path = _record_path(name)
+    with suppress(OSError):
+        for parent in (state_directory(), path.parent):
+            parent.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
+        replace_file(path, encode_json(_Record(image_id, builders[:BUILDERS_MAX])).encode())
+
+
+def other_builder(name: str, image_id: str, directory: Path) -> str:
+    """Return the path of the project that built this image, or "" if the one in `directory` did or none is known."""
+    builders = _builders(name, image_id)
+    return builders[0].path if builders and not any(one.is_at(directory) for one in builders) else ""
+
+
+def _builders(name: str, image_id: str) -> tuple[_Builder, ...]:
+    try:
+        record = decode_json(_record_path(name).read_bytes(), _Record)
+    except (OSError, MalformedObject):
+        return ()
+    return record.builders if image_id and record.image_id == image_id else ()
+
+
+def _record_path(name: str) -> Path:
+    return state_directory() / "builds" / f"{hashlib.sha256(name.encode()).hexdigest()}.json"
