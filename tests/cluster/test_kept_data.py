@@ -236,11 +236,12 @@ def test_a_second_checkout_does_not_start_on_the_first_ones_data(project: RealCl
     project.run("up", "-d", "db")
 
 
-def test_a_renamed_service_is_warned_of_its_old_self(project: RealCluster) -> None:
+def test_a_renamed_service_does_not_start_beside_its_old_self(project: RealCluster) -> None:
     enter(project, "rename")
-    for name, is_warned in (("db", False), ("db", False), ("postgres", True)):
+    for name, is_refused in (("db", False), ("db", False), ("postgres", True)):
         compose(project, {name: box(volumes=["data:/data"])}, volumes={"data": {}})
-        assert ("db is not in the file, but still writes to volume" in project.run("up", "-d").stderr) == is_warned
+        said = project.run("up", "-d", expect=int(is_refused)).stderr
+        assert ("db is not in the file, but still writes to volume" in said) == is_refused
 
 
 def test_an_unrelated_project_is_only_warned(project: RealCluster, second: RealCluster) -> None:

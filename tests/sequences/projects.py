@@ -83,8 +83,9 @@ class Files:
     def main_text(self) -> str:
         services = self.services.values()
         cluster = {"managers": self.managers} if self.compose else {"managers": self.managers, "restart_delay": "300ms"}
+        shared = {"allow_volumes": ["files"]}  # a new worker starts on it while a dropped one still runs
         tables = {
-            "x-swarmtui" if self.compose else "cluster": cluster,
+            "x-swarmtui" if self.compose else "cluster": cluster | shared,
             "services": {name: self._service(name, service) for name, service in self.services.items()},
             "volumes": {service.volume: {} for service in services if service.volume and self.containers},
             "secrets": {"password": {"file": SECRET_FILE}} if any(service.secret for service in services) else {},

@@ -92,6 +92,13 @@ async def find_data_uses(
     return await run_in_thread(lambda: list(_compare(wanted, others, devices, env, shared)))
 
 
+def is_shared_directory(mount: Mount, env: TaskEnvironment, shared: SharedVolumes) -> bool:
+    """Whether a bind mount may have several writers."""
+    path = _real_path(mount.source, env)
+    declared = _declared_sharing(_Wanted(mount, _Place(path=path)), env, shared)
+    return (declared or _directory_sharing(env, shared, path, "")) is not None
+
+
 async def _locate(engine: Engine, mount: Mount, env: TaskEnvironment) -> _Wanted:
     if mount.type is MountType.BIND:
         return _Wanted(mount, _Place(path=_real_path(mount.source, env)))

@@ -17,6 +17,7 @@ from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
 from swarmtui.commands.deploy.cluster_files import Choice, ProjectTexts, read_project_files, read_project_texts
 from swarmtui.commands.deploy.data_rules import record_data_rules
 from swarmtui.commands.deploy.network_check import find_network_problem, with_cluster_networks
+from swarmtui.commands.deploy.orphan_writers import prevent_second_writers
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
@@ -60,9 +61,10 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     for warning in warnings:
         context.out.show(Note(warning))
     record_data_rules(cluster.directory, file, stack)
+    services = (await fetch(context, "service", consistent=True)).services
     if arguments.get_flag("prune"):
-        services = (await fetch(context, "service", consistent=True)).services
         await remove_services(context, find_orphans(services, {*file.services, *file.others}, stack))
+    await prevent_second_writers(context, file, services, stack)
     reset = tuple(file.services) if stack else ()
     if await apply_file(context, file, reset, stack):
         raise SomeFailed(1)

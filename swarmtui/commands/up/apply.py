@@ -9,6 +9,7 @@ from functools import partial
 import trio
 
 from swarmtui.commands.deploy.apply_file import apply_file, describe_node_differences, describe_setting_differences
+from swarmtui.commands.deploy.orphan_writers import prevent_second_writers
 from swarmtui.commands.deploy.orphans import remove_orphans, stop_removed_services
 from swarmtui.commands.deploy.spec_change import change_spec
 from swarmtui.commands.framework.command import Context
@@ -113,6 +114,7 @@ async def _apply_steps(
             case Apply.REMOVE_ORPHANS:
                 await remove_orphans(context, file, deployment.project.identity)
             case Apply.WRITE_SERVICES:
+                await prevent_second_writers(context, file, tables.services)
                 rejected += await _write_services(context, deployment, file)
             case Apply.RESTART_CHANGED_PROGRAMS:
                 await _restart_changed_programs(context, deployment.changed_programs)

@@ -59,7 +59,7 @@ async def prepare(context: Context, options: UpOptions, project: LoadedProject) 
 
 
 async def _decide(context: Context, options: UpOptions, project: LoadedProject) -> tuple[DataSurvey, UpPlan]:
-    facts, survey = await read_up_facts(context, project, options)
+    facts, survey = await read_up_facts(context, project)
     plan = plan_up(facts, options)
     if isinstance(plan, Refusal):
         raise plan.error

@@ -21,7 +21,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.shared_volumes import SharedVolumes
 from swarmtui.engine.adopted_volumes import RANDOM_NAME
 from swarmtui.engine.api import Engine
-from swarmtui.engine.labels import CLUSTER, COMPOSE_DIRECTORY, COMPOSE_PROJECT, SERVICE, Owner
+from swarmtui.engine.labels import CLUSTER, COMPOSE_DIRECTORY, COMPOSE_PROJECT, Owner
 from swarmtui.engine.named_volumes import find_volume, is_named_volume
 from swarmtui.engine.one_writer import DataUse
 from swarmtui.objects.manifest import Manifest
@@ -87,28 +87,6 @@ async def describe_existing_data(
             notes += await _orphan_volume_notes(context, engine, manifest)
             notes += await _anonymous_volume_notes(engine, manifest)
         return notes
-
-    return await ask_engine(context, ask) or []
-
-
-async def describe_renamed_writers(context: Context, project: LoadedProject, manifest: Manifest) -> list[str]:
-    """Warn if a service that has left the file still writes to a volume on which a new service is about to start."""
-    assert project.file is not None
-    declared = {*project.file.services, *project.file.others}
-
-    async def ask(engine: Engine) -> list[str]:
-        running = await engine.list_containers({CLUSTER: manifest.id}, status=["running"])
-        names = {one["Labels"].get(SERVICE) for one in running}
-        new = [spec for name, spec in project.services.items() if name not in names]
-        wanted = {(await find_volume(engine, one, manifest)).name for one in named_mounts(new) if not one.read_only}
-        return [
-            f"{service} is not in the file, but still writes to volume {mount['Name']}, on which a new service starts; "
-            "if it was renamed, run: swarmtui up --remove-orphans"
-            for container in running
-            for mount in container.get("Mounts") or ()
-            if (service := container["Labels"].get(SERVICE)) not in declared and mount.get("RW")
-            if mount.get("Name") in wanted
-        ]
 
     return await ask_engine(context, ask) or []
 

@@ -17,7 +17,6 @@ from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.machine.deleted_cluster import wait_until_ended
 from swarmtui.commands.machine.machine import permission_advice
-from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.identity import stated_name
 from swarmtui.commands.selection.links import earlier_cluster_beside_target
 from swarmtui.commands.selection.project import Selection
@@ -53,7 +52,7 @@ class DataSurvey:
     notes: tuple[str, ...] = ()
 
 
-async def read_up_facts(context: Context, project: LoadedProject, options: UpOptions) -> tuple[UpFacts, DataSurvey]:
+async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFacts, DataSurvey]:
     state, host_version = await _ask_host(context, project)
     survey = await survey_data(context, project, state)
     services = project.file.services if project.file is not None else {}
@@ -69,11 +68,6 @@ async def read_up_facts(context: Context, project: LoadedProject, options: UpOpt
         permission_problem=unwritable,
         port_problem="" if is_running else await _find_port_problem(context, services, project.directory),
     )
-    renamed = []
-    if is_running and facts.has_containers and not options.remove_orphans:
-        from swarmtui.commands.up.engine_facts import describe_renamed_writers  # loads an HTTP client
-
-        renamed = await describe_renamed_writers(context, project, context.machine.manifest(project.directory))
     earlier = earlier_cluster_beside_target(context, project.first_path) if project.first_path else None
     hints = (
         f"this is a new cluster; the one in {earlier} keeps its data, and --cluster selects it" if earlier else "",
@@ -82,7 +76,7 @@ async def read_up_facts(context: Context, project: LoadedProject, options: UpOpt
         changed_shell_note(project, context.place.environment) if is_running else "",
         unwritable and f"{unwritable}; otherwise its managers will eventually fail",
     )
-    return facts, attrs.evolve(survey, notes=(*survey.notes, *renamed, *filter(None, hints)))
+    return facts, attrs.evolve(survey, notes=(*survey.notes, *filter(None, hints)))
 
 
 async def read_state(context: Context, project: LoadedProject) -> State:
