@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from swarmtui.client.power import carry_out
 from swarmtui.client.power_plan import RestartTask, Revive, Start, Stop, plan_power, why_no_task_runs
+from swarmtui.commands.deploy.finished_services import services_to_skip
 from swarmtui.commands.deploy.restart import Restarts, spec_for_restart
 from swarmtui.commands.framework.command import (
     YES,
@@ -106,7 +107,8 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
         ordered = in_dependency_order(words, action, view) if view is not None and has_order else words
         await for_each(context, ordered, apply_to_target, before_raising=restarts.wait)
     else:
-        await for_all_services(context, action, apply_to_target, before_raising=restarts.wait)
+        skipped = services_to_skip(context, view) if view is not None and action in _START_ACTIONS else ()
+        await for_all_services(context, action, apply_to_target, skipped=skipped, before_raising=restarts.wait)
 
 
 async def _fetch_full_view(context: Context) -> View:

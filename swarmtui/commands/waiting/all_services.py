@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
 
 import trio
@@ -38,10 +38,12 @@ async def for_all_services(
     action: str,
     handler: Callable[[str], Awaitable[None]],
     *,
+    skipped: Collection[str] = (),
     before_raising: Callable[[], Awaitable[None]] | None = None,
 ) -> None:
     """Call `handler` with each service's ID. Skip services that `up` left out, and never run a scheduled job early."""
-    included = (one for one in (await fetch(context, "service")).services if one.run_state is not RunState.LEFT_OUT)
+    every = (await fetch(context, "service")).services
+    included = (one for one in every if one.run_state is not RunState.LEFT_OUT and one.name not in skipped)
     services = {one.name: one for one in included if action == "stop" or one.stopped or not one.schedule}
     errors = []
 

@@ -1,0 +1,65 @@
+"""Finds the finished services that a `start` or `restart` of all services must not run again."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.effects import View
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.selection.project import select_files_of
+from swarmtui.objects.dependencies import starting_order
+from swarmtui.objects.file_labels import is_from_project
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.states import RestartCondition, TaskState
+
+
+def services_to_skip(context: Context, view: View) -> set[str]:
+    """Report and return the finished services outside the command's files and profiles, such as a job that seeds.
+
+    Their dependents outside those files and profiles are skipped too, if starting one would start them.
+    """
+    own = [one for one in view.services if is_from_project(one) and one.run_state is not RunState.LEFT_OUT]
+    finished = {one.name for one in own if _has_finished(one, view.tasks)}
+    if not finished:
+        return set()
+    if active := _active_services(context):
+        inactive = {one.name for one in own} - active
+    else:  # without the files, only a dependent shows that a finished service is needed
+        inactive = finished - {need.service for one in own for need in one.spec.depends_on}
+    skipped: dict[str, Service] = {}
+    for service in (one for group in starting_order(own, view.services) for one in group if one.name in inactive):
+        needs = (skipped.get(one.service) for one in service.spec.depends_on)
+        if service.name in finished or (service.stopped and any(one and one.stopped for one in needs)):
+            skipped[service.name] = service
+            context.out.show(Note(f"not starting {service.name}; to run it again: swarmtui start {service.name}"))
+    return set(skipped)
+
+
+def _has_finished(service: Service, tasks: Sequence[Task]) -> bool:
+    """Whether the service's last task ended by itself, and not because it was stopped."""
+    own = [task.status for task in tasks if task.service_id == service.id]
+    runs_once = service.is_job or service.spec.task_template.restart_policy.condition is not RestartCondition.ANY
+    if service.schedule or not runs_once or not own or not all(status.state.is_terminal for status in own):
+        return False
+    return max(own, key=lambda status: status.timestamp).state in (TaskState.COMPLETE, TaskState.FAILED)
+
+
+def _active_services(context: Context) -> set[str]:
+    """Return the services of the command's files and profiles, or none if the files cannot be read."""
+    from swarmtui.commands.deploy.cluster_files import Choice, read_project_files  # loads the project's parsers
+
+    place, manifest = context.place, context.cluster.manifest
+    try:
+        selection = select_files_of(context, context.cluster.directory)
+        if not selection.files:
+            return set()
+        choice = Choice(place.project.env_files, place.project.profiles, piped=selection.piped, may_be_empty=True)
+        file = read_project_files(
+            selection.files, choice, place.start, place.environment, manifest.name, existing=manifest
+        )
+    except CommandFailed:
+        return set()
+    return set(file.services)

@@ -1,0 +1,54 @@
+"""`start` and `restart` of all services do not run a finished service of another profile again."""
+
+from __future__ import annotations
+
+import attrs
+import pytest
+
+from swarmtui.objects.operations import Advance, Remove
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.states import TaskState
+
+FILE = """
+services:
+  db: {command: db}
+  migrate: {command: migrate}
+  debug: {command: debug, profiles: [tools]}
+  seed: {command: seed, profiles: [tools]}
+  viewer: {command: viewer, profiles: [tools], depends_on: [seed]}
+"""
+
+
+@pytest.mark.parametrize(
+    ("lines", "expected"),
+    [
+        (["restart"], "db debug migrate viewer"),
+        (["stop", "start"], "db debug migrate"),
+        (["stop", "restart"], "db debug migrate"),
+        (["--profile tools restart"], "db debug migrate seed viewer"),
+        (["restart seed"], "seed"),
+        (["stop", "break the file", "start"], "db debug seed viewer"),
+    ],
+)
+async def test_a_finished_service_runs_again_only_if_it_is_selected(
+    run_command, empty, tmp_path, monkeypatch, autojump_clock, lines, expected
+):
+    (tmp_path / "compose.yaml").write_text(FILE)
+    await run_command("up -d --profile tools")
+    cluster, write = empty.cluster, empty.cluster.write
+    tasks = {one.service_name: one for one in cluster.store.all(Task)}
+    for task in (tasks["migrate"], tasks["seed"]):
+        write(Advance(task.id, attrs.evolve(task.status, state=TaskState.COMPLETE), TaskState.SHUTDOWN))
+
+    def write_and_keep_history(*operations):
+        stopped = (name for name in ("migrate", "seed") if cluster.store.by_name(Service, name).stopped)
+        return None if operations in [(Remove("task", tasks[name].id),) for name in stopped] else write(*operations)
+
+    monkeypatch.setattr(cluster, "write", write_and_keep_history)
+    for line in lines:
+        if line == "break the file":
+            (tmp_path / "compose.yaml").write_text("services: [")
+        else:
+            await run_command(line)
+    restarted = (one.name for one in cluster.store.all(Service) if one.spec.task_template.force_update)
+    assert sorted(restarted) == expected.split()
