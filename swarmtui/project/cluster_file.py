@@ -36,7 +36,7 @@ from swarmtui.project.compose.networks import with_networks
 from swarmtui.project.compose.ports import shared_port_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
 from swarmtui.project.compose.service import ReadFile, ServiceInputs, read_service
-from swarmtui.project.compose.volumes import check_declared_volumes, protected_volumes
+from swarmtui.project.compose.volumes import check_declared_volumes, protected_volumes, volume_names
 from swarmtui.project.file_text import FileText
 from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_relative_source_paths
@@ -87,6 +87,7 @@ class ClusterFile:
     builds: Mapping[str, Build] = {}  # images to build, by service
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
     protected_volumes: frozenset[str] = frozenset()  # see `compose.volumes.protected_volumes`
+    volume_names: Mapping[str, str] = {}  # the `name` of each volume that has one, by its key
     allow_volumes: tuple[str, ...] = ()  # the volumes and directories that other runs of the project may share
     tables: Mapping[str, Any] = attrs.field(default={}, eq=False, repr=False)  # the normalized input
     notes: tuple[str, ...] = ()
@@ -153,7 +154,7 @@ def parse_project(
                 cluster=(root.get("cluster") or root.with_value({})).with_entries(name=name_override)
             )
         check_declared_volumes(root, problems)
-        protected = protected_volumes(root)
+        protected, names = protected_volumes(root), volume_names(root)
         own_name = root.lookup("cluster.name").value
         services = normalize_services(
             root, own_name if isinstance(own_name, str) else image_prefix or name, profiles, named, reader, is_stack
@@ -172,6 +173,7 @@ def parse_project(
         sources=tuple(_with_variable_value(source, root) for source in read.sources),
         others=services.inactive,
         protected_volumes=protected,
+        volume_names=names,
         builds=services.builds,
         service_profiles=services.profiles,
         notes=tuple(notes),

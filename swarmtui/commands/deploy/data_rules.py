@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import re
+import shlex
 from contextlib import suppress
 from pathlib import Path
 
-from swarmtui.datadir.markers.kept_volumes import keep_volume
+from swarmtui.datadir.markers.kept_volumes import DIRECTORY_NAME, keep_volume, record_volume_name, recorded_volume_name
 from swarmtui.datadir.markers.shared_volumes import SharedVolumes, record_shared_volumes
 from swarmtui.objects.stacks import prefix_of
+from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.project.cluster_file import ClusterFile
 
 _VOLUME_NAME = re.compile(r"[\w-][\w.-]{0,180}")  # no volume has another name, and it could not name a file
@@ -24,4 +26,32 @@ def record_data_rules(directory: Path, file: ClusterFile, stack: str = "") -> No
         for name in filter(_VOLUME_NAME.fullmatch, file.protected_volumes):
             keep_volume(directory, name)
             keep_volume(directory, prefix_of(stack) + name)
+        for key, name in _process_volume_names(file).items():
+            record_volume_name(directory, prefix_of(stack) + key, name)
         record_shared_volumes(directory, shared_volumes_of(file), stack)
+
+
+def find_changed_volume_names(directory: Path, file: ClusterFile, stack: str = "") -> list[str]:
+    """Return an error for each volume of a process whose directory holds the data of another `name`."""
+    errors = []
+    for key, name in _process_volume_names(file).items():
+        own = prefix_of(stack) + key
+        path, before = directory / VOLUMES_DIRECTORY / own, recorded_volume_name(directory, own)
+        if before not in ("", name) and path.exists():
+            errors.append(
+                f"volume {key} is now named {name}, but a process has one directory for it, with the data of {before}; "
+                f'for a directory per name, write the name in the service: {{{{.Volume "{name}"}}}}; '
+                f"to use the same data, run: rm {shlex.quote(str(directory / DIRECTORY_NAME / own))}"
+            )
+    return errors
+
+
+def _process_volume_names(file: ClusterFile) -> dict[str, str]:
+    """Return the `name` of each volume that a process uses, by its key."""
+    if not file.volume_names:
+        return {}
+    from swarmtui.agent.task.volumes import used_volumes  # most projects do not need it
+
+    processes = (one.task_template for one in file.services.values() if not one.task_template.is_container)
+    used = {key for one in processes for key in used_volumes(one.container_spec, file.volume_names)}
+    return {key: name for key, name in file.volume_names.items() if key in used and _VOLUME_NAME.fullmatch(key)}

@@ -15,7 +15,7 @@ import attrs
 from swarmtui.commands.deploy.apply_file import apply_file, find_orphans
 from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
 from swarmtui.commands.deploy.cluster_files import Choice, ProjectTexts, read_project_files, read_project_texts
-from swarmtui.commands.deploy.data_rules import record_data_rules
+from swarmtui.commands.deploy.data_rules import find_changed_volume_names, record_data_rules
 from swarmtui.commands.deploy.network_check import find_network_problem, with_cluster_networks
 from swarmtui.commands.deploy.orphan_writers import prevent_second_writers
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
@@ -56,6 +56,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     specs, cluster = file.services.values(), context.cluster
     network = await find_network_problem(context, specs, cluster.manifest, stack)
     missing, warnings = await find_declared_volume_problems(context, specs, cluster.directory.parent, cluster.manifest)
+    missing += find_changed_volume_names(cluster.directory, file, stack)
     if network or missing:
         raise CommandFailed("\n".join(filter(None, (network, *missing))))
     for warning in warnings:

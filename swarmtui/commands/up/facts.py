@@ -10,7 +10,7 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.deploy.data_rules import shared_volumes_of
+from swarmtui.commands.deploy.data_rules import find_changed_volume_names, shared_volumes_of
 from swarmtui.commands.deploy.network_check import find_network_problem
 from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
@@ -124,7 +124,8 @@ async def survey_data(context: Context, project: LoadedProject, state: State) ->
     if state is State.NO_CLUSTER:
         project = await _with_compose_volumes_decided(context, project)
     manifest, file = _manifest_after_creation(context, project, state), project.file
-    facts = DataFacts(name=manifest.name, state=state, identity=project.identity)
+    renamed = find_changed_volume_names(project.directory, file) if file is not None else []
+    facts = DataFacts(name=manifest.name, state=state, identity=project.identity, missing=tuple(renamed))
     if file is None or not project.has_containers:
         return DataSurvey(facts, project)
     from swarmtui.commands.up import engine_facts  # loads an HTTP client
@@ -134,7 +135,7 @@ async def survey_data(context: Context, project: LoadedProject, state: State) ->
     missing, warnings = await find_declared_volume_problems(context, services, project.base, manifest)
     uses = await engine_facts.read_uses(context, project, manifest, shared_volumes_of(file))
     existing = [] if is_running else await engine_facts.describe_existing_data(context, project, manifest, state)
-    facts = attrs.evolve(facts, uses=tuple(uses), missing=tuple(filter(None, (network, *missing))))
+    facts = attrs.evolve(facts, uses=tuple(uses), missing=tuple(filter(None, (network, *missing, *renamed))))
     return DataSurvey(facts, project, (*warnings, *existing, *warning_texts(uses)))
 
 

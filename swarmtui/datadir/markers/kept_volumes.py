@@ -1,12 +1,15 @@
 """Records the volumes that a file has ever declared `external` or given a `name`, which `down --volumes` must spare.
 
 The cluster may have created such a volume earlier, and an engine cannot remove the label that says so.
+
+The directory of a process's volume is named after its key, so the key's record holds the `name` whose data is in it.
 """
 
 from __future__ import annotations
 
 from pathlib import Path
 
+from swarmtui.datadir.files import read_text_or_empty
 from swarmtui.storage.files import replace_file
 
 DIRECTORY_NAME = "kept-volumes"
@@ -17,6 +20,17 @@ def keep_volume(directory: Path, name: str) -> None:
     if name not in kept_volumes(directory):
         (directory / DIRECTORY_NAME).mkdir(exist_ok=True)
         replace_file(directory / DIRECTORY_NAME / name, b"")
+
+
+def record_volume_name(directory: Path, key: str, name: str) -> None:
+    """Keep the volume, and record its `name`. Raises OSError."""
+    keep_volume(directory, key)
+    if name != recorded_volume_name(directory, key):
+        replace_file(directory / DIRECTORY_NAME / key, name.encode())
+
+
+def recorded_volume_name(directory: Path, key: str) -> str:
+    return read_text_or_empty(directory / DIRECTORY_NAME / key)
 
 
 def kept_volumes(directory: Path) -> set[str]:

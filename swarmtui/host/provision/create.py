@@ -35,7 +35,7 @@ from swarmtui.datadir.files import PRIVATE_DIRECTORY, create_private_file, sync_
 from swarmtui.datadir.layout import DIRECTORY_NAME, NEW_DIRECTORY_NAME, OLD_DIRECTORY_NAME, Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
 from swarmtui.datadir.markers.home import record_home
-from swarmtui.datadir.markers.kept_volumes import keep_volume, kept_volumes
+from swarmtui.datadir.markers.kept_volumes import kept_volumes, record_volume_name, recorded_volume_name
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
@@ -150,8 +150,8 @@ def _recover_interrupted_replace(old: Path, directory: Path) -> None:
 
 def _delete_replaced(old: Path, directory: Path) -> None:
     """Move a replaced cluster's volumes, which are the user's data, into the new cluster and delete the rest."""
-    for name in kept_volumes(old):
-        keep_volume(directory, name)
+    for key in kept_volumes(old):
+        record_volume_name(directory, key, recorded_volume_name(old, key))
     if os.path.lexists(old / VOLUMES_DIRECTORY):
         (old / VOLUMES_DIRECTORY).rename(directory / VOLUMES_DIRECTORY)
         REAL.sync_directory(directory)

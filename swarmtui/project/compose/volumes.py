@@ -65,6 +65,12 @@ def protected_volumes(root: Located) -> frozenset[str]:
     return frozenset(names)
 
 
+def volume_names(root: Located) -> dict[str, str]:
+    """Return the `name` of each top-level volume that has one, by its key."""
+    volumes = (root.get("volumes") or root.with_value({})).table()
+    return {key: str(name.value) for key, volume in volumes.items() if (name := volume.get("name")) and name.value}
+
+
 def is_path(source: str) -> bool:
     return source.startswith((".", "/", "~"))
 
