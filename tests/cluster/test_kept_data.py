@@ -46,7 +46,9 @@ def test_the_volumes_of_an_inactive_profile_survive_and_are_used_again(project: 
     for service in services:
         project.run("exec", service, "touch", "/data/named", "/cache/anonymous")
 
-    said = project.run("down", "-v").stderr
+    done = project.run("down", "-v")
+    assert done.stdout.endswith(".swarmtui, except for the kept volumes\n")
+    said = done.stderr
     assert "profiles do not use, and the next `up` uses them again; delete them with: docker volume rm " in said
     assert "given a `name`, and the next `up` uses them again; delete them with: docker volume rm fixed-name" in said
     assert project.run("status", expect=4)

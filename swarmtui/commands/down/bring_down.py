@@ -78,7 +78,7 @@ async def _stop(context: Context, directory: Path, name: str) -> None:
 
 
 async def _delete(context: Context, found: Found, facts: DownFacts) -> None:
-    from swarmtui.commands.down.report import describe_kept
+    from swarmtui.commands.down.report import describe_deleted, describe_kept
 
     directory, record = found.directory, found.record
     if found.target is Target.CLUSTER:
@@ -86,7 +86,4 @@ async def _delete(context: Context, found: Found, facts: DownFacts) -> None:
     kept = await delete_data(context, found.target, directory, record, facts.rules)
     for text in describe_kept(kept, directory, are_found_again=found.target is not Target.ABANDONED):
         context.out.show(Note(text))
-    if found.original is not None:
-        context.out.show(Line(f"deleted the copy {directory}; the cluster in {found.original.parent} is unchanged"))
-    else:
-        context.out.show(Line(f"deleted {facts.name}'s data: {directory}"))
+    context.out.show(Line(describe_deleted(facts.name, directory, found.original, has_kept=bool(kept))))

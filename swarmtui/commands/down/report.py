@@ -116,3 +116,11 @@ def describe_kept(kept: Mapping[Volume, Kept], directory: Path, *, are_found_aga
             again = ", and the next `up` uses them again" if are_found_again else ""
             lines.append(f"kept the volumes {which}{again}; delete them with: {' && '.join(commands)}")
     return lines
+
+
+def describe_deleted(name: str, directory: Path, original: Path | None, *, has_kept: bool) -> str:
+    """Return the last line. `original` is the cluster of which `directory` was a copy."""
+    but = ", except for the kept volumes" if has_kept else ""
+    if original is not None:
+        return f"deleted the copy {directory}{but}; the cluster in {original.parent} is unchanged"
+    return f"deleted {name}'s data: {directory}{but}"
