@@ -366,4 +366,8 @@ async def final_status_line(context: Context, outcome: HealthOutcome, rejected_c
     else:
         verdict = f"{status.name} is running, but not on all nodes" if outcome.lost_nodes else f"{status.name} is up"
     leader = f"leader {status.leader}, " if status.quorum.voters > 1 else ""
-    return f"{verdict}: {leader}{ready} of {len(status.nodes)} nodes ready, {running} running"
+    # A problem ends the wait early, so other tasks may be about to run, or run without being healthy.
+    placed = (state for state in TaskState if TaskState.PENDING < state < TaskState.RUNNING)
+    unready = sum(status.tasks.get(state.name.lower(), 0) for state in placed)
+    rest = f", {unready} not ready yet" if names and unready else ""
+    return f"{verdict}: {leader}{ready} of {len(status.nodes)} nodes ready, {running} running{rest}"

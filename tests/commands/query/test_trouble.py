@@ -444,3 +444,20 @@ async def test_a_program_that_never_started_is_not_reported_as_crashing(run_comm
     said = str((await run_command("status")).items)
     assert "web is not starting: 3 attempts in 3 s: image web:1 cannot be pulled; see: swarmtui service ps" in said
     assert "crash" not in said.lower()
+
+
+async def test_the_last_line_of_up_counts_tasks_that_are_not_ready(run_command, empty, tmp_path, autojump_clock):
+    def play(cluster) -> None:
+        cluster.run_services()
+        for task in (one for one in cluster.store.tasks() if one.status.state is TaskState.RUNNING):
+            cluster.write(Remove("task", task.id))
+            state = TaskState.STARTING if task.service_name == "db" else TaskState.FAILED
+            status = attrs.evolve(task.status, state=state, exit_code=1, timestamp=NOW)
+            desired = TaskState.RUNNING if task.service_name == "db" else TaskState.SHUTDOWN
+            cluster.write(Create(attrs.evolve(task, status=status, desired_state=desired)))
+
+    (tmp_path / "compose.yaml").write_text("services: {db: {command: db}, web: {command: web}}")
+    empty.after_connect = lambda cluster: setattr(cluster, "play", play)
+    with pytest.raises(SomeFailed):
+        await run_command("up -d")
+    assert texts(run_command.out)[-1].endswith("0 tasks running, 1 not ready yet")
