@@ -28,7 +28,7 @@ class Renewal(Struct, frozen=True):
         return cls(frozenset(names), new_id(), with_volumes)
 
     def apply(self, service: Service) -> Service:
-        """Return the service with the new tokens. Use this only in a change that also replaces its tasks."""
+        """Return the service with the new tokens. Use this only if its tasks have ended or are being replaced."""
         if service.name not in self.names or not service.spec.task_template.is_container:
             return service
         volumes_token = self.token if self.with_volumes else service.volumes_token

@@ -15,6 +15,7 @@ from typing import IO
 
 import attrs
 
+from swarmtui.commands.deploy.renew import change_and_renew
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.interactive.attach import NotReached
@@ -25,7 +26,9 @@ from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.datadir.markers.synced_files import SyncedFiles, load_sync_list, save_sync_list
 from swarmtui.engine.api import Engine
 from swarmtui.engine.synced_archive import files_to_sync, pack_tar, paths_to_delete, read_mount_points
+from swarmtui.objects.renewal import Renewal
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.updates import with_pending_status
 from swarmtui.project.compose.watch import WatchRule
 from swarmtui.wire.task_calls import EnterTask
 
@@ -83,10 +86,12 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
     view = await fetch_view(context, "node", "service", "task")
     live = (TaskState.STARTING, TaskState.RUNNING)
     tasks = [task for task in view.tasks if task.service_name == name and task.status.state in live]
+    is_synced = False
     for task in tasks:
         found = await context.cluster.ask(node_names(view).get(task.node_id, ""), EnterTask(task.id, False))
         if not found.container:
             continue  # the task has just ended
+        is_synced = True
         docker = docker_argv_for_engine(found.engine, context.place.environment)
         try:
             async with _connect(found.engine) as engine:
@@ -103,6 +108,9 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
             await _run_command(context, (*docker, "exec", "--user", "0", found.container, "rm", "-rf", "--", *some))
         if rule.command:
             await _run_rule_command(context, docker, found.container, rule)
+    if not is_synced and before.keys() & (files.keys() - existing_files(files).keys()):
+        # Nothing can be deleted in a stopped container, so the next task must not reuse it.
+        await change_and_renew(context, find_service(name, view.services), with_pending_status, Renewal.of([name]))
     return len(tasks)
 
 

@@ -13,7 +13,7 @@ import trio
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.watch import actions as watching
-from swarmtui.commands.watch import file_changes
+from swarmtui.commands.watch import container_sync, file_changes
 from swarmtui.commands.watch.actions import LoopDetector
 from swarmtui.commands.watch.container_sync import ARGUMENT_BYTES_MAX, container_paths, split_arguments
 from swarmtui.commands.watch.gitignore import GitIgnore
@@ -329,3 +329,25 @@ async def test_the_files_of_a_moved_directory_are_synced_as_deleted(
     monkeypatch.setattr(watching, "follow_changes", follow_changes)
     await run_command("watch")
     assert synced[1:] == [[f"/app/{name}" for name in expected.split()]]
+
+
+async def test_a_stopped_container_is_not_reused_after_a_synced_file_is_deleted(
+    run_command, cluster, tmp_path, monkeypatch
+):
+    rule = "{path: src, action: sync, target: /app}"
+    (tmp_path / "compose.yaml").write_text(f"services: {{web: {{image: box, develop: {{watch: [{rule}]}}}}}}")
+    file, tokens = tmp_path / "src" / "old.sql", []
+    file.parent.mkdir()
+    cluster.directory.mkdir(exist_ok=True)
+    await run_command("stack deploy -d")
+
+    async def follow_changes(paths, on_changes, _) -> None:
+        for change in (file.touch, file.touch, file.unlink):
+            change()
+            await on_changes([file])
+            tokens.append(bool(cluster.store.by_name(Service, "web").container_token))
+
+    monkeypatch.setattr(container_sync, "image_id", AsyncMock(return_value="sha256:1"))
+    monkeypatch.setattr(watching, "follow_changes", follow_changes)
+    await run_command("watch")
+    assert tokens == [False, False, True]
