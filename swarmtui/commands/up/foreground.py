@@ -70,7 +70,8 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
     code = 1 if options.awaits_exit else 0
     fail_safe = attrs.evolve(context, out=_FailSafeOutput(context.out, stopping.set))
     quiet = attrs.evolve(fail_safe, out=_QuietOnShutdown(fail_safe.out, stopping))
-    exits = ExitWatcher(context.wall(), options)
+    began = context.wall()
+    exits = ExitWatcher(began, options)
 
     async def start_and_show_output() -> None:
         await _run_until_stopping(stopping, start, quiet)
@@ -89,7 +90,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
     async def follow_output(inner: Context) -> None:
         await applied.wait()  # do not wait for health: the output matters most during a slow start
         while True:
-            await _run_showing_errors(partial(_follow_output, options), inner)
+            await _run_showing_errors(partial(_follow_output, options, began), inner)
             await trio.sleep(LOG_RETRY_S)
 
     async def watch_signals(signals: AsyncIterator[int]) -> None:
@@ -153,6 +154,9 @@ async def _run_showing_errors(step: Step, context: Context) -> bool:
         return False
 
 
-async def _follow_output(options: UpOptions, context: Context) -> None:
-    arguments = Arguments.of(LOG_OPTIONS, follow=True, raw=options.no_log_prefix, timestamps=options.timestamps)
+async def _follow_output(options: UpOptions, began: float, context: Context) -> None:
+    """Follow the output since the command `began`. On a running cluster, older lines would pass for this run's."""
+    arguments = Arguments.of(
+        LOG_OPTIONS, follow=True, since=lambda _: began, raw=options.no_log_prefix, timestamps=options.timestamps
+    )
     await show_logs(context, arguments, ())

@@ -197,3 +197,17 @@ async def test_exit_code_from_rejects_an_unknown_service_and_detach(run_command,
         await run_command("up --exit-code-from test")
     with pytest.raises(WrongUsage, match="--detach cannot be combined with --exit-code-from"):
         await run_command("up -d --exit-code-from tests")
+
+
+async def test_the_output_of_an_earlier_run_is_not_shown(run_command, project, monkeypatch, autojump_clock):
+    async def stream(self, node, call):
+        lines = (OutputLine(NOW, "stdout", "old"), OutputLine(NOW + 61, "stdout", "new"))
+        yield OutputLines(call.task_id, lines, caught_up=True)
+        await trio.sleep_forever()
+
+    monkeypatch.setattr(FakeCluster, "stream", stream)
+    await run_command("up -d")
+    run_command.wall = lambda: NOW + 60
+    with trio.move_on_after(5):
+        await run_command("up --foreground")
+    assert {text.split()[-1] for text in shown_texts(run_command) if " | " in text} == {"new"}
