@@ -1,4 +1,4 @@
-"""Checks whether a port is in use."""
+"""Checks whether a port is in use, and claims one."""
 
 from __future__ import annotations
 
@@ -32,6 +32,24 @@ def bind_error(host: str, port: int, protocol: str = "tcp") -> int:
     except OSError as error:
         return error.errno or errno.EINVAL
     return 0
+
+
+def is_unclaimed(host: str, port: int, *, claim: bool = False) -> bool:
+    """Whether no socket has this TCP port, not even a closed one in TIME_WAIT.
+
+    `claim` leaves such a socket behind. For about a minute, only a server with SO_REUSEADDR can then bind the port.
+    """
+    try:
+        with socket.socket() as probe:
+            probe.bind((host, port))
+            if claim:
+                probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # Linux requires it of both sockets
+                probe.listen()
+                with socket.create_connection((host, port), CONNECT_TIMEOUT_S):
+                    probe.accept()[0].close()  # the side that closes first enters TIME_WAIT
+    except OSError:
+        return False
+    return True
 
 
 def accepts_connections(host: str, port: int) -> bool:

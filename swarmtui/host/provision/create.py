@@ -41,6 +41,7 @@ from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
+from swarmtui.platforms.ports import is_unclaimed
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.storage.errors import DiskFailure
 from swarmtui.storage.files import REAL
@@ -327,17 +328,22 @@ def _choose_addresses(definition: ClusterFile) -> dict[str, str]:
     first, last = definition.task_ports
     for node in definition.nodes:
         if node.name not in chosen:
-            port = free_port(lambda port: port in taken or first <= port <= last)
+            port = free_node_port(lambda port: port in taken or first <= port <= last)
             taken.add(port)
             chosen[node.name] = f"127.0.0.1:{port}"
     return chosen
 
 
-def free_port(excluded: Callable[[int], bool]) -> int:
+def free_node_port(excluded: Callable[[int], bool]) -> int:
+    """Like `free_port`, but claim the port, so that no other cluster chooses it before the node listens."""
+    return free_port(excluded, claim=True)
+
+
+def free_port(excluded: Callable[[int], bool], *, claim: bool = False) -> int:
     """Return a random free port that is not `excluded`. Raises CreationFailed."""
     for _ in range(PORT_DRAWS_MAX):
         port = random.choice(NODE_PORTS)
-        if not excluded(port) and is_free(port):
+        if not excluded(port) and is_free(port) and is_unclaimed("127.0.0.1", port, claim=claim):
             return port
     raise CreationFailed(
         f"no free port found between {NODE_PORTS[0]} and {NODE_PORTS[-1]}; set `address` for each node"

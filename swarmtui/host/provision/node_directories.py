@@ -29,7 +29,7 @@ from swarmtui.datadir.markers.home import record_home
 from swarmtui.datadir.output_directory import remove_output
 from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.datadir.task_copies import refresh_copies
-from swarmtui.host.provision.create import CreationFailed, free_port, write_node
+from swarmtui.host.provision.create import CreationFailed, free_node_port, write_node
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.notations import check_address
@@ -196,6 +196,6 @@ def _choose_address(others: Manifest, wanted: str) -> str:
 
 def _free_port(excluded: Callable[[int], bool]) -> int:
     try:
-        return free_port(excluded)
+        return free_node_port(excluded)
     except CreationFailed as error:
         raise NodeChangeRefused(str(error)) from None

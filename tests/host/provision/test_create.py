@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import random
 import shutil
 import stat
 import threading
@@ -13,6 +14,7 @@ from pathlib import Path
 import attrs
 import pytest
 
+from swarmtui.agent.task.ports import is_free
 from swarmtui.datadir.certificates import renew_certificates
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
@@ -20,6 +22,8 @@ from swarmtui.host.provision.create import (
     ClusterExists,
     CreationFailed,
     create_cluster,
+    free_node_port,
+    free_port,
     repair_node,
 )
 from swarmtui.host.provision.node_directories import forget_node, make_node, reconcile_manifest
@@ -274,3 +278,12 @@ def test_certificates_past_half_their_life_are_renewed_with_the_same_identity(tm
         assert path.read_bytes() != before[path]
         assert identity_of_pem(path.read_bytes()) == identity_of_pem(before[path])
         assert stat.S_IMODE(path.stat().st_mode) == 0o600
+
+
+@pytest.mark.parametrize("choose", [free_node_port, free_port])
+def test_a_nodes_port_is_not_chosen_again_before_the_node_listens(choose, monkeypatch: pytest.MonkeyPatch) -> None:
+    first = free_node_port(lambda _: False)
+    draws, draw = [first], random.choice
+    monkeypatch.setattr(random, "choice", lambda ports: draws.pop() if draws else draw(ports))
+    assert choose(lambda _: False) != first
+    assert is_free(first)
