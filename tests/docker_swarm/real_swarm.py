@@ -5,7 +5,8 @@ namespace connects them. Nothing has a default route, so a pull fails at once an
 `IMAGE`.
 
 Every namespace is held by a shell that reads its standard input. If the test is killed, the pipes close, the kernel
-ends all processes of the nodes, and the bridge's shell removes the files and control groups.
+ends all processes of the nodes, and the bridge's shell removes the files and control groups. The shells stay in the
+test's session, because a test that kills a launcher also kills its process's children in other sessions.
 """
 
 from __future__ import annotations
@@ -84,7 +85,7 @@ class SwarmNode:
         environment = {"PATH": os.environ["PATH"], "LINK": f"{self.name}-{self._starts}"}
         with self.log.open("ab") as log:
             self._process = subprocess.Popen(
-                command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=environment, start_new_session=True
+                command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=environment, process_group=0
             )
         try:
             wait_until(self.name, lambda: self.socket.exists() and not self.run("version").returncode)
@@ -179,7 +180,7 @@ def real_swarm(managers: int = 1, workers: int = 0) -> Iterator[RealSwarm]:
     """Start a swarm. With no managers, the nodes are engines that have not joined one."""
     directory = Path(tempfile.mkdtemp(prefix="swarm-", dir="/var/tmp"))  # short, because socket paths are limited
     command = ["unshare", "--net", "sh", "-c", _BRIDGE, "sh", str(directory), directory.name]
-    bridge = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
+    bridge = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, process_group=0)
     swarm = RealSwarm(directory, bridge.pid, managers + workers)
     try:
         assert bridge.stdout is not None
