@@ -42,7 +42,7 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
         way_back = f"that has another project name; to switch, first delete this cluster's data: {delete}"
         context.out.show(Note(f"{difference}; {way_back}"))
     elif context.confirm is None:
-        words = _file_options(selection.defaults, start)
+        words = _file_flags(selection.defaults, start)
         context.out.show(Note(f"{difference}; to return to the default: swarmtui up {words}"))
     elif context.confirm(f"T{difference[1:]}.\nUse the default from now on?"):
         named = attrs.evolve(options, file=tuple(map(str, selection.defaults)))
@@ -55,13 +55,14 @@ def refuse_unused_compose_file(project: LoadedProject, start: Path) -> None:
     selection = project.selection
     if selection is not None and selection.are_defaults_listed and selection.defaults not in ((), selection.files):
         kept, listed = describe_files(selection.files, start), describe_files(selection.defaults, start)
+        words = _file_flags(selection.defaults, start)
         raise CommandFailed(
             f"COMPOSE_FILE in .env names {listed}, but this cluster keeps the files of an earlier up, {kept}; "
-            f"name the files with -f, or switch with: swarmtui up {_file_options(selection.defaults, start)}"
+            f"name the files with -f, or switch with: swarmtui up {words}"
         )
 
 
-def _file_options(paths: Sequence[Path], start: Path) -> str:
+def _file_flags(paths: Sequence[Path], start: Path) -> str:
     return shlex.join(word for path in paths for word in ("-f", short_path(path, start)))
 
 
