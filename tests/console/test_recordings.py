@@ -10,6 +10,7 @@ import math
 import os
 from pathlib import Path
 
+import attrs
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -22,10 +23,12 @@ from swarmtui.console.history.replay import Replay
 from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.observations import OutputSeen, RecordsSeen
+from swarmtui.console.model.observations import HostSeen, MarkSeen, OutputSeen, RecordsSeen
 from swarmtui.console.replay_app import ReplayApp
+from swarmtui.host.faults import FaultKind, FaultTable
 from swarmtui.objects.records import Secret, Task
 from swarmtui.objects.specs import ContainerSpec, TaskSpec
+from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import RecordsChanged
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.driver import press
@@ -70,6 +73,21 @@ def test_a_recording_that_starts_late_opens_with_the_current_state(tmp_path: Pat
     assert (shown.quorum, shown.faults, shown.services) == (live.quorum, live.faults, live.services)
     assert [(n.condition, n.last) for n in shown.nodes] == [(n.condition, n.last) for n in live.nodes]
     assert NodeCondition.SILENT not in [condition for _, condition, _ in shown.node("n2").lane]
+
+
+def test_a_recording_opens_with_a_pause_although_a_report_was_in_flight(tmp_path: Path) -> None:
+    stream = stream_of([])
+    now, host = stream[-1][0], next(seen.report for _, seen in stream if isinstance(seen, HostSeen))
+    mark = folded(stream).nodes["n1"].mark
+    nodes = tuple(attrs.evolve(n, power=Power.PAUSED, since=now + 0.02) if n.name == "n1" else n for n in host.nodes)
+    faults = FaultTable(("n1",)).add_power_fault(FaultKind.PAUSE, "n1", now + 0.01).reports()
+    stream += [
+        (now + 0.03, MarkSeen("n1", attrs.evolve(mark, time=now + 0.015))),
+        (now + 0.5, HostSeen(attrs.evolve(host, nodes=nodes, faults=faults))),
+        timed_event(now + 0.6, "the recording begins"),
+    ]
+    shown = loaded_replay(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().picture
+    assert shown.node("n1").condition is NodeCondition.PAUSED
 
 
 @settings(max_examples=40, deadline=None)

@@ -34,7 +34,7 @@ class ReorderBuffer:
         self._waiting: list[tuple[float, int, Observation]] = []
         self._numbers = count()
         self._opened_at = 0.0
-        self._faults: dict[int, float] = {}  # the start of each fault in the host's last report, by ID
+        self._faults: dict[int, float] | None = None  # the start of each fault in the host's last report, by ID
         self._fault_events: dict[int, Event] = {}  # the latest event of each fault, while it is recent
         self._floors: dict[Hashable, float] = {}  # per stream, the time before which nothing more may be placed
 
@@ -65,6 +65,8 @@ class ReorderBuffer:
     def _time_of_report(self, report: HostReport, now: float) -> float:
         """Return the time of the last change of faults that this report is the first to show, or else `now`."""
         before, self._faults = self._faults, {fault.id: fault.since for fault in report.faults}
+        if before is None:  # the first report is part of the initial state, and shows no change
+            return now
         times = []
         for fault_id in before.keys() ^ self._faults.keys():
             event = self._fault_events.get(fault_id)
