@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.commands.deploy.apply_file import ended_service_tasks
+from swarmtui.commands.deploy.service_changes import ended_service_tasks
 from swarmtui.commands.query.views import Tables
 from swarmtui.commands.waiting.services import _build_progress
 from swarmtui.health.convergence import compute_convergence

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarmtui.client.changes import change_service
-from swarmtui.commands.deploy.apply_file import find_orphans
 from swarmtui.commands.deploy.data_rules import shared_volumes_of
+from swarmtui.commands.deploy.service_changes import find_orphans
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.query.views import Tables, fetch

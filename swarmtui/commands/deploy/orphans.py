@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.client.changes import change_service
-from swarmtui.commands.deploy.apply_file import find_orphans
+from swarmtui.commands.deploy.service_changes import find_orphans
 from swarmtui.commands.deploy.stack_removal import remove_in_order
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note

@@ -12,13 +12,14 @@ from typing import Any
 
 import attrs
 
-from swarmtui.commands.deploy.apply_file import apply_file, find_orphans
+from swarmtui.commands.deploy.apply_file import apply_file
 from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
 from swarmtui.commands.deploy.cluster_files import Choice, ProjectTexts, read_project_files, read_project_texts
 from swarmtui.commands.deploy.data_rules import find_changed_volume_names, record_data_rules
 from swarmtui.commands.deploy.network_check import find_network_problem, with_cluster_networks
 from swarmtui.commands.deploy.orphan_writers import prevent_second_writers
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
+from swarmtui.commands.deploy.service_changes import find_orphans
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
 from swarmtui.commands.framework.command import Arguments, Context, ProjectOptions

@@ -16,9 +16,9 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.deploy.apply_file import is_written_from_file
 from swarmtui.commands.deploy.apply_secrets import has_changed_values
 from swarmtui.commands.deploy.project import LoadedProject
+from swarmtui.commands.deploy.service_changes import is_written_from_file
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed

@@ -8,5 +8,6 @@ create, apply          the steps before the host starts, and those once there is
 take_back, taken_names,
 recreate, free_ports   the longer of those steps
 foreground, hints      `up --foreground`, and advice about the user's shell
+differences            reports the settings and nodes in the file that `up` does not apply
 shell_changes          warns of shell variables that the processes of a running cluster do not get
 """

@@ -8,7 +8,7 @@ from functools import partial
 
 import trio
 
-from swarmtui.commands.deploy.apply_file import apply_file, describe_node_differences, describe_setting_differences
+from swarmtui.commands.deploy.apply_file import apply_file
 from swarmtui.commands.deploy.orphan_writers import prevent_second_writers
 from swarmtui.commands.deploy.orphans import remove_orphans, stop_removed_services
 from swarmtui.commands.deploy.spec_change import change_spec
@@ -20,6 +20,7 @@ from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.create import Deployment
+from swarmtui.commands.up.differences import describe_node_differences, describe_setting_differences
 from swarmtui.commands.up.free_ports import apply_with_free_port
 from swarmtui.commands.up.plan import Apply
 from swarmtui.commands.up.recreate import mark_for_recreation, recreate, renewal_for

@@ -96,7 +96,7 @@ def _record_skipped_services(options: UpOptions, project: LoadedProject, running
     is_whole = file is not None and bool(project.paths) and not running and not project.is_restore
     record_left_out(project.directory, others, (*project.services, *others) if is_whole else None)
     if is_whole and existed:
-        from swarmtui.commands.deploy.apply_file import (
+        from swarmtui.commands.deploy.service_changes import (
             with_digest_label,  # slow to import, and a new cluster does not need it
         )
 

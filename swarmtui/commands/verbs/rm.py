@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarmtui.commands.deploy.apply_file import ended_service_tasks, find_orphans
+from swarmtui.commands.deploy.service_changes import ended_service_tasks, find_orphans
 from swarmtui.commands.deploy.stack_removal import remove_in_order
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed

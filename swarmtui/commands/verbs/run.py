@@ -149,7 +149,7 @@ def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dic
     """Return the spec that `up` would apply: the file's spec merged with any manual changes."""
     wanted, stands = file_specs.get(name), deployed.get(name)
     if wanted is not None and stands is not None:
-        from swarmtui.commands.deploy.apply_file import plan_change
+        from swarmtui.commands.deploy.service_changes import plan_change
 
         change = plan_change(stands, wanted)
         merged = change.wanted if change is not None else stands.spec

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import attrs
 import pytest
 
-from swarmtui.commands.deploy.apply_file import Change, plan_change, with_digest_label
+from swarmtui.commands.deploy.service_changes import Change, plan_change, with_digest_label
 from swarmtui.manager.orchestrator.update_status import pause_or_roll_back
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.quantities import SECOND_NS

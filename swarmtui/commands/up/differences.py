@@ -1,0 +1,96 @@
+"""Describes the differences between a file and its cluster that `up` does not apply: fixed settings and nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from swarmtui.commands.deploy.timing import RECREATE_ADVICE
+from swarmtui.objects.manifest import Manifest, NodeEntry
+from swarmtui.objects.records import Node
+from swarmtui.objects.states import Availability, NodeRole
+from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
+
+
+def describe_setting_differences(file: ClusterFile, manifest: Manifest) -> list[str]:
+    """Return an error message if the file changes settings that are fixed when a cluster is created."""
+    fixed = (
+        ("name", file.name, manifest.name),
+        ("profile", file.profile, manifest.profile),
+        ("raft", file.raft, manifest.raft),
+        ("agent_heartbeat", file.agent_heartbeat_s, manifest.agent_heartbeat_s),
+        ("node_timeout", file.node_timeout_s, manifest.node_timeout_s),
+        ("restart_delay", file.restart_delay_s, manifest.restart_delay_s),
+        ("restart_delay_after_death", file.restart_delay_after_death_s, manifest.restart_delay_after_death_s),
+        ("task_ports", file.task_ports, manifest.task_ports),
+    )
+    different = [key for key, wanted, actual in fixed if wanted != actual]
+    if not different:
+        return []
+    verb = "differs" if len(different) == 1 else "differ"
+    return [f"the file's {', '.join(different)} {verb} from the cluster's; {RECREATE_ADVICE}"]
+
+
+def describe_node_differences(file: ClusterFile, manifest: Manifest, nodes: Sequence[Node]) -> list[str]:
+    """Return a note for each difference between the file's nodes and the cluster's, with the command that resolves it.
+
+    These are not errors, because nodes are added and removed by commands, which do not update the file.
+    """
+    if not file.nodes_named:
+        return []
+    return _node_differences(file.nodes, manifest.nodes, {node.id: node for node in nodes})
+
+
+def _node_differences(
+    definitions: Sequence[NodeDefinition], entries: Sequence[NodeEntry], stored: Mapping[str, Node]
+) -> list[str]:
+    lines = []
+    by_name = {entry.name: entry for entry in entries}
+    absent = (definition for definition in definitions if definition.name not in by_name)
+    lines += [
+        f"node {one.name} is in the file but not in the cluster; run: {_swarm_join_command(one)}" for one in absent
+    ]
+    defined_names = {definition.name for definition in definitions}
+    lines += [
+        f"node {name} is in the cluster but not in the file; run: swarmtui swarm leave {_leave_flags(known)}{name}"
+        for name, known in by_name.items()
+        if name not in defined_names
+    ]
+    for definition in definitions:
+        entry = by_name.get(definition.name)
+        if entry is None:
+            continue
+        role = stored[entry.id].spec.role if entry.id in stored else entry.role
+        if definition.role is not role:
+            verb = "promote" if definition.role is NodeRole.MANAGER else "demote"
+            lines.append(
+                f"{definition.name} is a {definition.role} in the file; run: swarmtui node {verb} {definition.name}"
+            )
+        if definition.address not in (None, entry.address):
+            move = f"swarmtui node update --address {definition.address} {definition.name}"
+            commands = f"swarmtui stop {definition.name} && {move} && swarmtui start {definition.name}"
+            lines.append(f"{definition.name} has a different address in the file; run: {commands}")
+        spec = stored[entry.id].spec if entry.id in stored else None
+        availability = {entry.availability, spec.availability if spec else entry.availability}
+        if "availability" in definition.written and definition.availability not in availability:
+            command = f"swarmtui node update --availability {definition.availability} {definition.name}"
+            lines.append(f"{definition.name} has availability {definition.availability} in the file; run: {command}")
+        labels = {**entry.labels, **(spec.labels if spec else {})}
+        own = {key: value for key, value in definition.labels.items() if f"labels.{key}" in definition.written}
+        added = {key: value for key, value in own.items() if labels.get(key) != value}
+        if added:
+            options = " ".join(f"--label-add {key}={value}" for key, value in added.items())
+            update = f"swarmtui node update {options} {definition.name}"
+            lines.append(f"{definition.name} has different labels in the file; run: {update}")
+    return lines
+
+
+def _leave_flags(entry: NodeEntry) -> str:
+    return "--force " if entry.role is NodeRole.MANAGER else ""
+
+
+def _swarm_join_command(definition: NodeDefinition) -> str:
+    words = ["swarmtui swarm join", f"--role {definition.role}", f"--name {definition.name}"]
+    words += [f"--availability {definition.availability}"] if definition.availability is not Availability.ACTIVE else []
+    words += [f"--address {definition.address}"] if definition.address is not None else []
+    words += [f"--label {key}={value}" for key, value in definition.labels.items()]
+    return " ".join(words)
