@@ -18,6 +18,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.views import fetch
 from swarmtui.datadir.markers.shell_variables import record_withheld_names
+from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.secret_references import (
     BYTES_MAX,
     SECRET,
@@ -34,7 +35,7 @@ from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:
     from swarmtui.client.secrets import Values
-    from swarmtui.objects.records import Config, Secret
+    from swarmtui.objects.records import Config, Secret, Service
 
 
 class BoundServices(Struct):
@@ -137,12 +138,23 @@ async def stage_source(context: Context, source: ValueSource) -> Secret | Config
 
 
 async def _is_shared(context: Context, source: ValueSource, value: bytearray) -> bool:
-    stored = newest_by_name((await fetch(context, source.kind, consistent=True)).values)
-    found = stored.get((source.kind, source.name.lower()))
-    if found is None or stack_of(found.labels) == stack_of(source.labels):
+    tables = await fetch(context, source.kind, "service", consistent=True)
+    found = newest_by_name(tables.values).get((source.kind, source.name.lower()))
+    if found is None or _may_change(stack_of(source.labels), found, tables.services):
         return False
     await require_same_value(context, found, value)
     return True
+
+
+def _may_change(stack: str, found: Secret | Config, services: Iterable[Service]) -> bool:
+    """Whether a file of `stack` owns this value. Outside a stack no label says so, and its users decide."""
+    if stack or stack_of(found.labels):
+        return stack_of(found.labels) == stack
+    key = (found.TABLE, found.name.lower())
+    users = [
+        one.spec for one in services if key in {(kind, to.name.lower()) for kind, to in service_references(one.spec)}
+    ]
+    return not users or any(FILE_LABEL in spec.labels and not stack_of(spec.labels) for spec in users)
 
 
 async def require_same_value(context: Context, found: Secret | Config, value: bytes | bytearray) -> None:

@@ -95,6 +95,18 @@ async def test_a_config_of_another_owner_is_shared_but_never_changed(deploy, run
     assert Line("updated config shared") in await deploy(text.replace("one", "two"), owner)
 
 
+async def test_a_file_does_not_change_a_config_that_only_services_made_by_hand_use(deploy, run_command, cluster):
+    text = "services: {web: {command: serve, configs: [a]}}\nconfigs: {a: {content: two}}"
+    await cluster.configs.create("a", "one")
+    await run_command("service create -d --name mine --config a -- sleep 1")
+    with pytest.raises(SomeFailed):
+        await deploy(text, "")
+    assert "config a belongs to no stack and has another value" in run_command.out.items[0].text
+    assert (await cluster.configs.inspect("a")).data == b"one"
+    assert await deploy(text.replace("two", "one"), "") == [Line("created web")]
+    assert Line("updated mine") in await deploy(text, "")
+
+
 @pytest.mark.parametrize(
     ("text", "words", "sentence"),
     [
