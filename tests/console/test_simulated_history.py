@@ -63,7 +63,7 @@ def check_rows_stay(before: list[Banner], after: list[Banner]) -> None:
         same = [new for new in after if new.since == old.since]
         assert same or len(after) >= ROWS_MAX, old
         if same and old.settled:
-            is_extended = any(new.cause not in {row.cause for row in before} for new in same)
+            is_extended = any(new.cause not in {row.cause for row in before if row.since == old.since} for new in same)
             assert is_extended or any((new.parts, new.ink) == (old.parts, old.ink) for new in same), (old, same)
 
 
