@@ -81,6 +81,9 @@ class ReplicatedState:
             raise NoLeader(
                 f"{quorum.reachable} of {quorum.voters} managers are running, but none responded in time; try again"
             )
+        # A manager waits two election timeouts, and the first election may begin only then, or be split.
+        if fresh := next(filter(_is_fresh, await ask_managers()), None):
+            return fresh
         of_keys = isinstance(call, GetKey) or call.tables == (KeyValue.TABLE,)
         instead = "read with --stale" if of_keys else "read without --consistent"
         raise NoLeader(f"no leader yet ({found[0].refused}); try again, or {instead}")

@@ -147,6 +147,21 @@ async def test_a_read_during_an_election_raises_no_leader(world):
         assert caught.value.exit_code == 4
 
 
+async def test_a_read_outlasts_an_election_that_takes_longer_than_a_manager_waits(world, monkeypatch):
+    await world.start(leader="")
+    for node in world.nodes.values():
+        node.stale = True
+    status = ReplicatedState.status
+
+    async def elect_after_the_refusals(state):
+        world.nodes["n2"].stale = False
+        return await status(state)
+
+    monkeypatch.setattr(ReplicatedState, "status", elect_after_the_refusals)
+    async with connected(world) as cluster:
+        assert await cluster.kv.get("color") is None
+
+
 async def test_locks_and_configs_wait_out_an_election(cluster, monkeypatch):
     await cluster.configs.create("site", b"old")
     read, refusals = ReplicatedState.read, itertools.cycle([True, False])
