@@ -157,7 +157,7 @@ class LiveMerger:
                 await self._has_lines.wait()
                 oldest = self._held[0].received_at
                 await trio.sleep_until(oldest + REORDER_WINDOW_S)
-                self._show_received_by(oldest)
+                self._show_received_by(max(oldest, trio.current_time() - REORDER_WINDOW_S))
         finally:
             self._show_received_by(math.inf)
 

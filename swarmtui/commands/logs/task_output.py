@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Collection, Sequence
+from contextlib import suppress
 
 import attrs
 import trio
@@ -76,13 +77,21 @@ async def show_logs(
     is_all = as_docker or arguments.if_declared("all") or request.span.since is not None
     started_at = 0.0 if is_all else await _cluster_start_time(context)
 
-    def find(now: View) -> list[Source]:
-        return resolve_sources(words, now, arguments, kinds, started_at)
+    def find(now: View, targets: Sequence[str] = words) -> list[Source]:
+        return resolve_sources(targets, now, arguments, kinds, started_at)
 
     notes = _MissingOutputNotes(context)
     if request.follow:
         view = await fetch_view(context, "node", "service", "task")
-        await _follow_logs(context, request, view, find(view), find, lines, notes)
+
+        def find_remaining(now: View) -> list[Source]:
+            found: list[Source] = []
+            for targets in [[word] for word in words] or [[]]:
+                with suppress(ExpectedError):  # this target is gone, and the others are still followed
+                    found += find(now, targets)
+            return found
+
+        await _follow_logs(context, request, view, find(view), find_remaining, lines, notes)
     elif words:
         sources = find(await fetch_view(context, "node", "service", "task"))
         await _show_from_nodes(context, request, sources, lines.show, notes)
@@ -169,8 +178,11 @@ async def _follow_logs(
     past, live = PastMerger(lines.show, sources), LiveMerger(lines.show)
     limit_s = math.inf if request.span.until is None else request.span.until - context.wall() + UNTIL_GRACE_S
 
+    had_started = {task.id for task in view.tasks if task.status.state >= TaskState.RUNNING} | seen
+
     async def follow_one(source: Source) -> None:
-        async for response in _stream_task_output(notes, request, source, context.cluster.stream):
+        wanted = request if source.task.id in had_started else attrs.evolve(request, tail=OUTPUT_TAIL_MAX)
+        async for response in _stream_task_output(notes, wanted, source, context.cluster.stream):
             if not past.is_merging(source):
                 live.hold(source, response.lines)
                 continue
@@ -202,7 +214,7 @@ async def _follow_logs(
 
 
 async def _refresh_sources(context: Context, old_view: View, resolve: Callable[[View], list[Source]]) -> list[Source]:
-    """Resolve the targets again. Return [] after a temporary failure or if a target is gone.
+    """Resolve the targets again. Return [] after a temporary failure.
 
     Raises NoHost or NoCluster once the cluster has stopped.
     """

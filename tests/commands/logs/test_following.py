@@ -4,18 +4,21 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator
 from contextlib import nullcontext
+from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 
 import attrs
 import pytest
 import trio
+import trio.testing
 
 from swarmtui.client.errors import NoCluster, NoHost, NotReached, Refused
 from swarmtui.commands.framework.command import Arguments, Context, Place
 from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import Document, Item, Note, Recorder
 from swarmtui.commands.logs import task_output
-from swarmtui.commands.logs.merging import HELD_LINES_MAX, REORDER_WINDOW_S
+from swarmtui.commands.logs.merging import HELD_LINES_MAX, REORDER_WINDOW_S, LiveMerger
 from swarmtui.commands.logs.task_output import (
     FIRST_RESPONSE_TIMEOUT_S,
     FOLLOW_FIRST_RESPONSE_TIMEOUT_S,
@@ -26,7 +29,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.host_calls import Power
-from swarmtui.wire.task_calls import OutputLine, OutputLines, TaskOutput
+from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
 from tests.commands.fake_answers import NOW
 from tests.commands.fakes import FakeCluster
 
@@ -69,11 +72,11 @@ async def streams(run_command, cluster, monkeypatch) -> FakeStreams:
 def followed_items(cluster, machine):
     """Follow the logs of `web` for some seconds and return the output items."""
 
-    async def follow(seconds: float, **how) -> list[Item]:
+    async def follow(seconds: float, targets=("web",), **how) -> list[Item]:
         out = Recorder()
         context = Context(out=out, place=Place(None, Path(), {}), machine=machine, found=cluster, wall=lambda: NOW)
         with trio.move_on_after(seconds):
-            await show_logs(context, Arguments.of(LOG_OPTIONS, **{"follow": True, **how}), ("web",))
+            await show_logs(context, Arguments.of(LOG_OPTIONS, **{"follow": True, **how}), targets)
         return out.items
 
     return follow
@@ -101,6 +104,37 @@ async def test_live_output_is_not_read_until_past_output_is_printed(followed, st
     """A slow node must not make the other tasks' output pile up in memory."""
     assert await followed(FOLLOW_FIRST_RESPONSE_TIMEOUT_S / 4) == []
     assert streams.read == []
+
+
+async def test_a_new_task_is_followed_from_its_first_line_even_after_another_target_has_gone(
+    followed, streams, cluster, run_command, monkeypatch, autojump_clock
+):
+    tails = []
+
+    async def stream(node, call):
+        tails.append(call.tail)
+        yield OutputLines(call.task_id, (), caught_up=True)
+
+    monkeypatch.setattr(cluster, "stream", stream)
+    await run_command("service create -d --name db -- sleep 1")
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(partial(followed, 10.0, targets=("db", "web"), tail=0))
+        await trio.testing.wait_all_tasks_blocked()
+        await run_command("service rm db")
+        await run_command("service scale -d web=3")
+    assert tails == [0, 0, 0, OUTPUT_TAIL_MAX]
+
+
+async def test_all_live_lines_that_are_due_are_printed_in_one_step(autojump_clock):
+    """One step per line would take quadratic time, because each step looks at all the lines."""
+    steps = []
+    live = LiveMerger(lambda source, line: steps.append(len(live._held)))
+    for number in range(3):
+        live.hold(SimpleNamespace(task=SimpleNamespace(id="t")), [OutputLine(number, "stdout", "")])
+        await trio.sleep(REORDER_WINDOW_S)
+    with trio.move_on_after(1):
+        await live.run()
+    assert steps == [0, 0, 0]
 
 
 async def test_an_unresponsive_node_delays_the_others_only_briefly(followed, streams, autojump_clock):
