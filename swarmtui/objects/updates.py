@@ -245,9 +245,9 @@ def apply_restart(service: Service, spec: ServiceSpec | None = None) -> Service:
     return attrs.evolve(service, spec=spec, previous_spec=previous, update_status=status, restarted=not is_update)
 
 
-def apply_recreate(service: Service) -> Service:
+def apply_recreate(service: Service, spec: ServiceSpec | None = None) -> Service:
     """Apply a restart that is meant to pick up a change. A scheduled job does that at its next run."""
-    return service if service.schedule else apply_restart(service)
+    return attrs.evolve(service, spec=spec or service.spec) if service.schedule else apply_restart(service, spec)
 
 
 def apply_start(service: Service, spec: ServiceSpec | None = None, *, is_restart: bool = False) -> Service:

@@ -26,11 +26,14 @@ from swarmtui.objects.updates import apply_recreate
 
 async def restart_service(context: Context, name: str, *, has_new_image: bool) -> Service:
     """Request a restart for `watch` without waiting. A paused update is retried, because the files have changed."""
+    service = find_service(name, (await fetch(context, "service")).services)
+    spec = await spec_for_restart(context, service)
 
-    def change(service: Service) -> Service:
-        return apply_recreate(attrs.evolve(service, image_id="") if has_new_image else service)
+    def change(now: Service) -> Service:
+        unpinned = attrs.evolve(now, image_id="") if has_new_image else now
+        return apply_recreate(unpinned, spec if now.spec == service.spec else None)
 
-    return await change_service(context.cluster, find_service(name, (await fetch(context, "service")).services), change)
+    return await change_service(context.cluster, service, change)
 
 
 async def spec_for_restart(context: Context, service: Service) -> ServiceSpec:

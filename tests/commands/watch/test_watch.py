@@ -7,9 +7,11 @@ import tarfile
 from pathlib import Path, PurePosixPath
 from unittest.mock import AsyncMock
 
+import attrs
 import pytest
 import trio
 
+from swarmtui.commands.deploy import restart
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.watch import actions as watching
@@ -66,6 +68,23 @@ async def test_a_scheduled_job_does_not_run_when_its_files_change(run_command, c
     await run_command("service create -d --name web --schedule @daily -- web")
     assert Line("web waits for its next run: src/app.py changed") in (await run_command("watch web")).items
     assert force_update_count(cluster, "web") == 0
+
+
+@pytest.mark.parametrize("is_scheduled", [False, True])
+async def test_the_new_tasks_get_the_current_secrets_and_configs(
+    run_command, cluster, tmp_path, monkeypatch, is_scheduled
+):
+    async def with_current_files(context, service):
+        return attrs.evolve(service.spec, labels={"files": "current"})
+
+    (tmp_path / "cluster.toml").write_text(FILE)
+    (tmp_path / "src").mkdir()
+    monkeypatch.setattr(watching, "follow_changes", lambda paths, on_changes, _: on_changes([tmp_path / "src" / "a"]))
+    monkeypatch.setattr(restart, "spec_for_restart", with_current_files)
+    await run_command(f"service create -d --name web {'--schedule @daily' * is_scheduled} -- web")
+    await run_command("watch web")
+    assert cluster.service("web").spec.labels == {"files": "current"}
+    assert force_update_count(cluster, "web") == (0 if is_scheduled else 1)
 
 
 async def test_a_service_is_restarted_when_its_files_have_changed(run_command, cluster, tmp_path):
