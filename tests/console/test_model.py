@@ -97,13 +97,12 @@ def test_killing_the_leader_is_summed_up_in_measured_figures(observed) -> None:
     assert [fault.text for fault in picture.faults] == ["n1 killed"]
 
 
-def test_a_global_service_loses_no_last_replica_with_its_nodes(observed) -> None:
-    """A global service needs one task per live node, so with no nodes left it lacks nothing."""
+def test_a_global_service_loses_its_last_replica_with_its_last_node(observed) -> None:
     prediction = predict(
         Invocation(("kill", *(f"n{number}" for number in range(1, 8)))), observed.model, observed.picture()
     )
     assert prediction is not None
-    assert prediction.effect.last_replicas == ("flaky", "ticker", "web")
+    assert prediction.effect.last_replicas == ("agent", "flaky", "ticker", "web")
 
 
 def test_a_follower_that_dies_stops_no_writes(observed) -> None:

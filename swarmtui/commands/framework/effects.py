@@ -7,6 +7,7 @@ of `Effect.text`: `n1 is the leader; reachable voters 3 of 5 -> 2 of 5; 3 needed
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
+from itertools import chain
 from typing import TYPE_CHECKING
 
 import attrs
@@ -15,13 +16,15 @@ from msgspec.structs import replace
 
 from swarmtui.client.targets import Names
 from swarmtui.health.connectivity import Connectivity, Writes
+from swarmtui.health.obstacles import find_obstacle
 from swarmtui.health.partitions import complete_sides, cuts_between
 from swarmtui.health.quorum import Quorum, QuorumHealth
 from swarmtui.health.status import connectivity_from_status, quorum_from_status
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.counting import has_used_restart_attempts
+from swarmtui.objects.dependencies import starting_order
 from swarmtui.objects.membership import majority
-from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.records import Node, Service, Task, TaskStatus
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.placement.filters import is_available
@@ -29,6 +32,9 @@ from swarmtui.wire.host_calls import PowerAction
 
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
+
+NO_NODE = "no other node satisfies the placement constraints"
+NO_RESTART = "it is set not to restart"
 
 
 @attrs.frozen
@@ -40,6 +46,7 @@ class View(Names):
     services: tuple[Service, ...] = ()
     tasks: tuple[Task, ...] = ()
     stale: bool = False
+    now: float = 0.0  # in seconds since the epoch
 
 
 class Voters(Struct, frozen=True):
@@ -59,6 +66,7 @@ class Ending:
     running: int
     wanted: int
     comes_back: bool = True
+    why: str = attrs.field(default="", eq=False)  # why the managers would not replace them
 
 
 @attrs.frozen
@@ -87,15 +95,59 @@ def predict_node_loss(
     """Predict the effect of applying `action` to these nodes and tasks."""
     now = connectivity_from_status(view.status)
     lost = [name for name in names if name in now.live]
-    on_nodes = _tasks_on_nodes(view, names)
-    endings = _services_losing_all_tasks(view, on_nodes | set(task_ids))
-    replaced = {
-        task.service_name
-        for task in filter(_is_running, view.tasks)
-        if (_is_ever_restarted(task) if task.id in on_nodes else _is_replaced_after(action, task))
-    }
-    endings = tuple(attrs.evolve(ending, comes_back=ending.service in replaced) for ending in endings)
+    endings = _predict_endings(view, names, task_ids, action, nodes_return=action == "restart")
     return _build_effect(view, now, now.without(lost), lost, "a node comes back", endings)
+
+
+def _predict_endings(
+    view: View,
+    names: Collection[str],
+    task_ids: Collection[str] = (),
+    action: PowerAction = "kill",
+    *,
+    nodes_return: bool = False,
+) -> tuple[Ending, ...]:
+    """Return the services that lose all running tasks if these nodes are lost and `action` is applied to these tasks.
+
+    Every prediction of whether a service comes back is made here. Dependencies are decided first, because one that
+    stays down may keep its dependents down.
+    """
+    node_ids = {node.id for node in view.status.nodes if node.name in names}
+    nodes_left = _available_nodes(view, without=() if nodes_return else names)
+    running: dict[str, list[Task]] = {}
+    for task in filter(_is_running, view.tasks):
+        running.setdefault(task.service_id, []).append(task)
+    endings = []
+    for service in chain.from_iterable(starting_order(view.services)):
+        own = running.get(service.id, [])
+        lost = [task for task in own if task.node_id in node_ids or task.id in task_ids]
+        if not lost:
+            continue
+        is_replaced = any(
+            _is_ever_restarted(task) if task.node_id in node_ids else _is_replaced_after(action, task) for task in lost
+        )
+        if not any(meets_placement(node, service.spec.task_template.placement) for node in nodes_left):
+            why = NO_NODE
+        else:
+            why = str(find_obstacle(service, view, view.now) or "") if is_replaced else NO_RESTART
+        if why:
+            view = _with_tasks_ended(view, {task.id for task in lost})
+        if len(lost) == len(own):
+            wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(own)
+            endings.append(Ending(service.name, len(own), wanted, comes_back=not why, why=why))
+    return tuple(sorted(endings, key=lambda ending: ending.service))
+
+
+def _available_nodes(view: View, without: Collection[str]) -> list[Node]:
+    gone = {*without, *(node.name for node in view.status.nodes if node.state in ("down", "stopped"))}
+    return [node for node in view.nodes if node.name not in gone and is_available(node)]
+
+
+def _with_tasks_ended(view: View, task_ids: Collection[str]) -> View:
+    def end(task: Task) -> Task:
+        return attrs.evolve(task, status=TaskStatus(TaskState.SHUTDOWN, view.now), desired_state=TaskState.SHUTDOWN)
+
+    return attrs.evolve(view, tasks=tuple(end(task) if task.id in task_ids else task for task in view.tasks))
 
 
 def _is_ever_restarted(task: Task) -> bool:
@@ -119,9 +171,7 @@ def _is_replaced_after(action: PowerAction, task: Task) -> bool:
 def predict_service_stop(view: View, services: Collection[Service], duration_text: str = "permanently") -> Effect:
     ids = {service.id for service in services}
     ended = {task.id for task in view.tasks if task.service_id in ids}
-    endings = tuple(
-        attrs.evolve(ending, comes_back=False) for ending in _services_losing_all_tasks(view, ended, of_any_mode=True)
-    )
+    endings = tuple(attrs.evolve(ending, comes_back=False) for ending in _predict_endings(view, (), ended, "stop"))
     text = "; ".join(f"{ending.service}: {_describe_ended_tasks(ending.running)} {duration_text}" for ending in endings)
     return Effect(text, endings=endings)
 
@@ -161,7 +211,7 @@ def predict_promotion(view: View, names: Collection[str]) -> Effect:
 def predict_node_removal(view: View, names: Collection[str]) -> Effect:
     """Predict the effect of removing these nodes from the swarm: managers are demoted, and all their tasks end."""
     effect = predict_demotion(view, names)
-    endings = _services_losing_all_tasks(view, _tasks_on_nodes(view, names))
+    endings = _predict_endings(view, names)
     joined = "; ".join(filter(None, [effect.text, _describe_last_task_losses(endings)]))
     return attrs.evolve(effect, text=joined, endings=endings)
 
@@ -175,7 +225,9 @@ def predict_partition(view: View, groups: Sequence[Collection[str]]) -> Effect:
     sides = complete_sides(groups, [node.name for node in view.status.nodes])
     largest = max(sides, key=lambda side: now.within(side).reach)
     then = now.with_cuts(cuts_between(sides))
-    return _build_effect(view, now, then, sorted(now.live.difference(largest)), "it is healed", ())
+    return _build_effect(
+        view, now, then, sorted(now.live.difference(largest)), "it is healed", _endings_after_cuts(view, then)
+    )
 
 
 def predict_link_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
@@ -183,26 +235,38 @@ def predict_link_cut(view: View, pairs: Iterable[tuple[str, str]]) -> Effect:
     now = connectivity_from_status(view.status)
     cut = frozenset(map(frozenset, pairs))
     touched = sorted(name for pair in cut for name in pair if name in now.live)
-    return _build_effect(view, now, now.with_cuts(cut), touched, "it is healed", ())
+    then = now.with_cuts(cut)
+    return _build_effect(view, now, then, touched, "it is healed", _endings_after_cuts(view, then))
+
+
+def _endings_after_cuts(view: View, then: Connectivity) -> tuple[Ending, ...]:
+    """Return the services that stay down because the leader gives up the nodes that it can no longer hear from.
+
+    The other services lose nothing: a task on such a node keeps running, and gets a replacement.
+    """
+    before = _cut_off_nodes(view, connectivity_from_status(view.status))
+    endings = _predict_endings(view, _cut_off_nodes(view, then) - before, nodes_return=True)
+    return tuple(ending for ending in endings if not ending.comes_back)
+
+
+def _cut_off_nodes(view: View, links: Connectivity) -> set[str]:
+    """Return the nodes that reach no manager of a majority. Without a majority, no node is marked down."""
+    relays = [name for name in links.live if len(links.reached_by(name)) >= links.needed]
+    names = (node.name for node in view.status.nodes)
+    return {name for name in names if relays and all(frozenset((name, relay)) in links.cuts for relay in relays)}
 
 
 def predict_drain(view: View, names: Collection[str], *, stops_first: bool = True) -> Effect:
-    """Predict the effect of draining these nodes on the services that no other node can run or that never restart."""
-    gone = {*names, *(node.name for node in view.status.nodes if node.state in ("down", "stopped"))}
-    others = [node for node in view.nodes if node.name not in gone and is_available(node)]
-    placements = {service.name: service.spec.task_template.placement for service in view.services}
-    losing = _services_losing_all_tasks(view, _tasks_on_nodes(view, names), of_any_mode=True)
-    stranded = [
-        one.service for one in losing if not any(meets_placement(node, placements[one.service]) for node in others)
-    ]
-    final = [one.service for one in losing if stops_first and not one.comes_back and one.service not in stranded]
+    """Predict the effect of draining these nodes on the services that would stay down."""
+    losing = _predict_endings(view, names)
+    endings = tuple(one for one in losing if one.why == NO_NODE or (stops_first and not one.comes_back))
+    stranded = [one.service for one in endings if one.why == NO_NODE]
     down = f"{', '.join(stranded)} will stay down" if stranded else ""
-    if view.nodes and not others:
+    if view.nodes and not _available_nodes(view, without=names):
         sentences = ["no other node is active and ready: its tasks cannot be replaced", down]
     else:
-        sentences = [f"{down}: no other node satisfies the placement constraints" if down else ""]
-    sentences += [f"{name} will stay down: it is set not to restart" for name in final]
-    endings = tuple(attrs.evolve(one, comes_back=False) for one in losing if one.service in (*stranded, *final))
+        sentences = [f"{down}: {NO_NODE}" if down else ""]
+    sentences += [f"{one.service} will stay down: {one.why}" for one in endings if one.service not in stranded]
     return Effect("; ".join(filter(None, sentences)), endings=endings)
 
 
@@ -260,32 +324,6 @@ def _describe_outlook(voters: int, up: int, connectivity: Connectivity) -> str:
         return "writes may stop, because the cut links can prevent an election"
     quorum = Quorum(voters, up, held=True, connectivity=connectivity)
     return quorum.risk or f"{quorum.may_fail} more may fail"
-
-
-def _tasks_on_nodes(view: View, names: Collection[str]) -> set[str]:
-    ids = {node.id for node in view.status.nodes if node.name in names}
-    return {task.id for task in view.tasks if task.node_id in ids}
-
-
-def _services_losing_all_tasks(view: View, task_ids: set[str], *, of_any_mode: bool = False) -> tuple[Ending, ...]:
-    """Return the services whose running tasks are all in `task_ids`.
-
-    Global services are skipped unless `of_any_mode`, because they need no task on a node that is gone.
-    """
-    running: dict[str, list[str]] = {}
-    for task in view.tasks:
-        if _is_running(task):
-            running.setdefault(task.service_id, []).append(task.id)
-    endings = []
-    for service in sorted(view.services, key=lambda service: service.name):
-        tasks = running.get(service.id, [])
-        if tasks and task_ids.issuperset(tasks):
-            mode = service.mode
-            if isinstance(mode, ReplicatedMode) or of_any_mode:
-                wanted = mode.replicas if isinstance(mode, ReplicatedMode) else len(tasks)
-                restarts = service.spec.task_template.restart_policy.condition is not RestartCondition.NONE
-                endings.append(Ending(service.name, len(tasks), wanted, comes_back=restarts))
-    return tuple(endings)
 
 
 def _is_running(task: Task) -> bool:

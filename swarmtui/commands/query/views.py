@@ -128,4 +128,4 @@ async def fetch_view(context: Context, *tables: str) -> View:
         return await fetch(context, *tables) if tables else Tables(0, False)
 
     status, of_store = await gather(context.state.status, fetch_tables)
-    return View(status, of_store.nodes, of_store.services, of_store.tasks, of_store.stale)
+    return View(status, of_store.nodes, of_store.services, of_store.tasks, of_store.stale, context.wall())

@@ -113,4 +113,4 @@ def view_for_prediction(model: Model, picture: Picture) -> View:
         cuts=sorted_pairs(picture.connectivity.cuts),
     )
     stored = model.records.records_of
-    return View(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held)
+    return View(status, stored(Node), stored(Service), stored(Task), stale=not quorum.held, now=picture.now)

@@ -12,9 +12,18 @@ from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Create
-from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.specs import ContainerSpec, GlobalMode, ReplicatedMode, RestartPolicy, ServiceSpec, TaskSpec
-from swarmtui.objects.states import RestartCondition
+from swarmtui.objects.records import Node, Service, Task, TaskStatus
+from swarmtui.objects.specs import (
+    ContainerSpec,
+    Dependency,
+    GlobalMode,
+    Placement,
+    ReplicatedMode,
+    RestartPolicy,
+    ServiceSpec,
+    TaskSpec,
+)
+from swarmtui.objects.states import DependencyCondition, RestartCondition, TaskState
 from tests.commands.fakes import FakeCluster
 
 
@@ -41,6 +50,9 @@ async def view(tmp_path: Path) -> View:
         ("kill ticker.1", (Ending("ticker", 1, 1),)),
         ("kill once", (Ending("once", 1, 1, comes_back=False),)),
         ("pause ticker", (Ending("ticker", 1, 1, comes_back=False),)),
+        ("kill agent", (Ending("agent", 5, 5),)),
+        ("pause agent", (Ending("agent", 5, 5, comes_back=False),)),
+        ("kill agent.1", ()),
         ("stop web.1", ()),
         ("stop agent", (Ending("agent", 5, 5, comes_back=False),)),
         ("stop web ticker.1", (Ending("web", 2, 2, comes_back=False), Ending("ticker", 1, 1))),
@@ -93,6 +105,59 @@ async def test_a_drain_asks_before_it_ends_a_service_that_never_restarts(view: V
     effect = effect_of(view, f"drain {node}")
     assert (effect.last_replicas, effect.text) == (("once",), "once will stay down: it is set not to restart")
     assert not effect_of(view, f"drain --order start-first {node}").needs_confirmation
+
+
+def with_web_on_a_failed_dependency(view: View, *, has_failed: bool = True) -> View:
+    """Make `web`, on n1 and n2, need `once`, on n1."""
+    needs = (Dependency("once", DependencyCondition.HEALTHY),)
+    services = [evolve_spec(one, depends_on=needs) if one.name == "web" else one for one in view.services]
+    failed = {"status": TaskStatus(TaskState.FAILED), "desired_state": TaskState.SHUTDOWN} if has_failed else {}
+    tasks = [attrs.evolve(one, **failed) if one.service_name == "once" else one for one in view.tasks]
+    return attrs.evolve(view, services=tuple(services), tasks=tuple(tasks))
+
+
+def evolve_spec(service: Service, **fields) -> Service:
+    return attrs.evolve(service, spec=attrs.evolve(service.spec, **fields))
+
+
+@pytest.mark.parametrize("has_failed", [True, False], ids=["failed before", "ended by the command"])
+@pytest.mark.parametrize("line", ["kill web once", "kill n1 n2", "drain n1 n2", "partition n1 n2"])
+async def test_a_service_stays_down_without_its_dependency(view: View, line: str, has_failed: bool) -> None:
+    effect = effect_of(with_web_on_a_failed_dependency(view, has_failed=has_failed), line)
+    assert Ending("web", 2, 2, comes_back=False) in effect.endings
+    assert "until it is replaced" not in effect.text
+
+
+async def test_a_service_comes_back_while_its_dependency_runs(view: View) -> None:
+    view = with_web_on_a_failed_dependency(view, has_failed=False)
+    assert effect_of(view, "kill web").endings == (Ending("web", 2, 2),)
+
+
+@pytest.mark.parametrize(
+    ("line", "ended"),
+    [
+        ("partition n1", ("once",)),
+        ("partition n2", ()),
+        ("partition n1 n2 / n3 n4 / n5", ()),  # without a leader, nothing ends the task
+        ("cut n1 n2", ()),
+    ],
+)
+async def test_cutting_off_a_node_asks_only_for_services_that_stay_down(view: View, line: str, ended) -> None:
+    assert effect_of(view, line).last_replicas == ended
+
+
+async def test_cutting_the_last_link_of_a_node_asks_like_a_partition(view: View) -> None:
+    cuts = (("n1", "n3"), ("n1", "n4"), ("n1", "n5"))
+    view = attrs.evolve(view, status=attrs.evolve(view.status, cuts=cuts, leader="n2"))
+    assert effect_of(view, "cut n1 n2").last_replicas == ("once",)
+
+
+@pytest.mark.parametrize(("line", "comes_back"), [("kill n1", False), ("node rm n1", False), ("restart n1", True)])
+async def test_a_service_that_fits_on_one_node_comes_back_only_with_it(view: View, line: str, comes_back: bool) -> None:
+    (ticker,) = (one for one in view.services if one.name == "ticker")
+    template = attrs.evolve(ticker.spec.task_template, placement=Placement(constraints=("node.hostname==n1",)))
+    view = attrs.evolve(view, services=(evolve_spec(ticker, task_template=template),))
+    assert effect_of(view, line).endings == (Ending("ticker", 1, 1, comes_back),)
 
 
 async def test_an_unknown_target_does_not_hide_a_quorum_loss(view: View) -> None:
