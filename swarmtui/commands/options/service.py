@@ -412,10 +412,14 @@ def _edit_labels(labels: Mapping[str, str], arguments: Arguments, option_name: s
 
 def _env_from_arguments(entries: Iterable[str], surroundings: ServiceInputs) -> tuple[str, ...]:
     """Expand --env entries as Docker does: a bare KEY is copied from the caller's environment, or dropped if unset."""
-    here = surroundings.environment
-    written = (
-        entry if "=" in entry else f"{entry}={here[entry]}" for entry in entries if "=" in entry or entry in here
-    )
+    written = []
+    for entry in entries:
+        if "=" in entry:
+            written.append(entry)
+        elif (value := surroundings.environment.get(entry)) is not None:
+            if invalid_utf8_message(value):
+                raise WrongUsage(f"the variable {entry} is not valid UTF-8")
+            written.append(f"{entry}={as_template(value)}")
     return tuple(written)
 
 

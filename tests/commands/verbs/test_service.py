@@ -111,6 +111,12 @@ async def test_variables_come_from_env_files_and_the_callers_environment(run_com
     run_command.environment["FOO"] = "later"
     await run_command("service update -d --env-add FOO --env-add ABSENT web")
     assert cluster.service("web").spec.task_template.container_spec.env[-1] == "FOO=later"
+    run_command.environment["FOO"] = "a{{b"
+    await run_command("service update -d --env-add FOO web")
+    assert cluster.service("web").spec.task_template.container_spec.env[-1] == 'FOO=a{{"{{"}}b'
+    run_command.environment["FOO"] = "caf\udce9"
+    with pytest.raises(WrongUsage, match="the variable FOO is not valid UTF-8"):
+        await run_command("service update -d --env-add FOO web")
     (tmp_path / "half.env").write_text("PASS=pa$word\n")
     out = await run_command("service create -d --name half --env-file half.env -- sleep 100")
     assert "--env-file half.env: line 1: PASS refers to a variable that is not set" in out.items[0].text
