@@ -18,7 +18,8 @@ HOUR_S = 3600.0
 
 def failed(service: Service, number: int, at: float) -> Task:
     task = new_task(service, f"t{number}", slot=1, node_id="n1", history=(), desired=TaskState.SHUTDOWN, wall=at)
-    return attrs.evolve(task, spec_version=number, status=TaskStatus(TaskState.FAILED, timestamp=at, exit_code=1))
+    status = TaskStatus(TaskState.FAILED, timestamp=at, exit_code=1)
+    return attrs.evolve(task, spec_version=number, restarts=number - 1, status=status)
 
 
 @pytest.mark.parametrize(("window_s", "counted"), [(60, 1), (0, 3)])

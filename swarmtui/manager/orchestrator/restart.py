@@ -1,6 +1,6 @@
 """Decides whether and when to replace a task that exited or lost its node (swarmkit manager/orchestrator/restart).
 
-Attempts are counted from the slot's retained tasks, not in memory, so a new leader decides as the old one did.
+Attempts are counted from the slot's stored tasks, not in memory, so a new leader decides as the old one did.
 
     cause     the task                        restarted            an attempt   delay
     ENDED     exited, or was rejected         by the condition     yes          the service's, else the cluster's;
@@ -88,11 +88,11 @@ def may_restart(task: Task, cause: Cause, slot_tasks: Iterable[Task], service: S
 def count_restart_attempts(task: Task, slot_tasks: Iterable[Task], service: Service, cluster: Cluster) -> int:
     """Count the slot's restart attempts: earlier up-to-date tasks that exited within the restart policy's window."""
     policy = service.spec.task_template.restart_policy
-    since, until = float("-inf"), float("inf")
-    if policy.window_ns:
-        delayed_s = _total_delay_s(policy.max_attempts, service, cluster)
-        since = task.status.timestamp - policy.window_ns / SECOND_NS - delayed_s
-        until = task.status.timestamp  # ignore later end times, which mean that the clock was set back
+    if not policy.window_ns:  # The history may have been pruned, but each task inherits the count.
+        return task.restarts if matches_spec(task, service) else 0
+    delayed_s = _total_delay_s(policy.max_attempts, service, cluster)
+    since = task.status.timestamp - policy.window_ns / SECOND_NS - delayed_s
+    until = task.status.timestamp  # ignore later end times, which mean that the clock was set back
     earlier = (other for other in slot_tasks if other.id != task.id and creation_order(other) < creation_order(task))
     ended = (other for other in earlier if ended_by_itself(other) and since <= other.status.timestamp <= until)
     return sum(1 for other in ended if matches_spec(other, service) and not predates_start(other, service))

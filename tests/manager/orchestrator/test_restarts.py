@@ -8,8 +8,15 @@ import pytest
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service
-from swarmtui.objects.specs import Dependency, UpdateConfig, with_forced_update
-from swarmtui.objects.states import Availability, DependencyCondition, FailureAction, UpdateOrder, UpdateState
+from swarmtui.objects.specs import Dependency, RestartPolicy, UpdateConfig, with_forced_update
+from swarmtui.objects.states import (
+    Availability,
+    DependencyCondition,
+    FailureAction,
+    TaskState,
+    UpdateOrder,
+    UpdateState,
+)
 from swarmtui.objects.updates import apply_force, apply_restart, apply_start, apply_stop
 from tests.manager.minicluster import MiniCluster, Program
 from tests.manager.orchestrator.update_helpers import (
@@ -197,3 +204,20 @@ def test_an_old_version_that_waits_for_a_dependency_is_never_started(cluster: Mi
     cluster.run(20.0)
     assert [task.spec.container_spec.args for task in cluster.tasks() if task.status.pid] == [("new",)] * 3
     assert status_of(cluster).state is UpdateState.COMPLETED
+
+
+def test_used_attempts_still_count_after_their_tasks_have_left_the_history(cluster: MiniCluster) -> None:
+    def crash() -> None:
+        (task,) = cluster.running()
+        agent = cluster.agents[task.node_id]
+        agent.set(agent.tasks[task.id], TaskState.FAILED)
+        cluster.run(5.0)
+
+    cluster.edit_cluster(task_history_limit=1)
+    cluster.service("web", 1, restart=RestartPolicy(max_attempts=1))
+    cluster.run(1.0)
+    crash()
+    down_and_up(cluster)
+    cluster.run(5.0)
+    crash()
+    assert not cluster.running()
