@@ -7,6 +7,8 @@ from functools import partial
 from typing import Protocol
 
 from swarmtui.client.changes import ClusterCalls, change_service
+from swarmtui.client.compatibility import OLDER_CLUSTER
+from swarmtui.client.errors import Refused
 from swarmtui.client.power_plan import Restart, RestartTask, Revive, Signal, Start, Step, Stop, plan_power
 from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, live_tasks, node_names
 from swarmtui.client.tasks import NodeCalls, send_signal, wait_until_ended
@@ -70,14 +72,24 @@ async def restart_service(cluster: ClusterCalls, service: Service, spec: Service
     )
 
 
-async def revive_exited_replicas(cluster: ServiceCalls, service: Service) -> Service | None:
-    """Start the replicas that have exited for good, and return the new record. Return None if there are none."""
+async def revive_exited_replicas(cluster: ServiceCalls, service: Service, only: str = "") -> Service | None:
+    """Start the replicas that have exited for good, and return the new record. Return None if there are none.
+
+    `only` limits that to one replica, such as `web.1`.
+    """
     records = (await cluster.records(Task.TABLE, Node.TABLE, service_id=service.id)).records
     tasks = [one for one in records if isinstance(one, Task)]
     nodes = [one for one in records if isinstance(one, Node)]
-    if service.is_job or not compute_convergence(service, tasks, nodes).ended:
+    chosen = [task for task in tasks if only in ("", task.name)]
+    if service.is_job or not compute_convergence(service, chosen, nodes).ended:
         return None
-    return await change_service(cluster, service, partial(with_slots_revived, service_tasks=tasks))
+    try:
+        return await change_service(cluster, service, partial(with_slots_revived, service_tasks=tasks, only=only))
+    except Refused as error:
+        if not only or error.rule != OLDER_CLUSTER:
+            raise
+    # Releases up to 0.7.0 can only revive all replicas, and this one has been stopped already.
+    return await revive_exited_replicas(cluster, service)
 
 
 async def apply_power_action(
@@ -95,4 +107,4 @@ async def apply_power_action(
             await wait_until_ended(cluster, [task], with_grace=True)
             for service in names.services:
                 if service.id == task.service_id:
-                    await revive_exited_replicas(cluster, service)
+                    await revive_exited_replicas(cluster, service, only=task.name)

@@ -33,14 +33,18 @@ def matches_spec(task: Task, service: Service, node: Node | None = None) -> bool
     return attrs.evolve(task.spec, placement=same_constraints) == wanted and meets_placement(node, wanted.placement)
 
 
-def with_slots_revived(service: Service, service_tasks: Sequence[Task]) -> Service:
+def with_slots_revived(service: Service, service_tasks: Sequence[Task], only: str = "") -> Service:
     """Return the service, marked so that its ended tasks are replaced even if the restart policy has given up.
 
-    A paused update is resumed if no task of the old version is still running.
+    `only` limits that to one slot, such as `web.1`. A paused update is resumed if no task of the old version is still
+    running.
     """
     if all(matches_spec(task, service) for task in service_tasks if task.desired_state <= TaskState.RUNNING):
         service = apply_resume(service)
-    return attrs.evolve(service, revived=max([service.revived, *(task.version for task in service_tasks)]))
+    index = max([service.revived, *(task.version for task in service_tasks)])
+    if only:
+        return attrs.evolve(service, revived_slots={**service.revived_slots, only: index})
+    return attrs.evolve(service, revived=index, revived_slots={})
 
 
 def is_paused_halfway(service: Service, service_tasks: Iterable[Task], node: Callable[[str], Node | None]) -> bool:
@@ -52,5 +56,7 @@ def is_paused_halfway(service: Service, service_tasks: Iterable[Task], node: Cal
 
 
 def predates_start(task: Task, service: Service) -> bool:
-    """Whether the task ended before its service was last started. It is then replaced under any restart policy."""
-    return task.desired_state > TaskState.RUNNING and 0 < task.version <= service.revived
+    """Whether the task ended before its slot was last started. It is then replaced under any restart policy."""
+    if task.desired_state <= TaskState.RUNNING:
+        return False
+    return 0 < task.version <= max(service.revived, service.revived_slots.get(task.name, 0))

@@ -181,6 +181,7 @@ class Service(_Object):
     moves: tuple[Move, ...] = ()  # the rebalance in progress
     job_status: JobStatus | None = None
     revived: int = 0  # a log index: tasks that had ended by then do not count against the restart policy
+    revived_slots: Mapping[str, int] = {}  # like `revived`, for the tasks with these names only
     restarted: bool = False  # whether its tasks were last replaced by a restart instead of an update
     image_id: str = ""  # the pinned image of `spec` (`objects.image_pins`)
     previous_image_id: str = ""  # the pinned image of `previous_spec`

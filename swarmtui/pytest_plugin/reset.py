@@ -48,7 +48,7 @@ class State:
     def condition(self) -> object:
         """If this is the same as in a healthy state, the cluster is still healthy."""
         tasks = {one.id: (one.status.state, one.desired_state, is_paused(one), is_unhealthy(one)) for one in self.tasks}
-        services = {one.id: (one.spec_version, one.run_state, one.revived) for one in self.services}
+        services = {one.id: (one.spec_version, one.run_state, one.revived, one.revived_slots) for one in self.services}
         return tasks, services, {node.id: node.status.state for node in self.nodes}, self.node_pids, self.open_ports
 
 

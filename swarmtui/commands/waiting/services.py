@@ -64,7 +64,9 @@ async def wait_for_service(
     quiet: bool,
     until_updated: bool,
     stall_timeout_s: float = STALL_TIMEOUT_S,
+    slot: str = "",
 ) -> None:
+    """Wait for one service. With a `slot`, such as `web.1`, other replicas that have failed for good are no error."""
     wait = _ServiceWait(outcome, until_updated, stall_timeout_s)
     only = service_id
     async for _ in wait.poller:
@@ -81,6 +83,9 @@ async def wait_for_service(
         own = [task for task in tables.tasks if task.service_id == service_id]
         standing = compute_convergence(service, own, tables.nodes)
         outcome.observe(service, own, standing)
+        if slot:
+            of_slot = compute_convergence(service, (task for task in own if task.name == slot), tables.nodes)
+            standing = replace(standing, failures=of_slot.failures)
         wait.fail_if_tasks_failed(service, own, standing, context.wall())
         done = wait.is_done(service, standing, tables.stale)
         known = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())

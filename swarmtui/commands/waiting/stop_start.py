@@ -17,7 +17,7 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.commands.waiting.services import wait_for_changed_services
+from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
@@ -81,8 +81,9 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
         )
     for service in tables.services:
         if service.id == task.service_id and not service.is_job:
-            revived = await power.revive_exited_replicas(context.cluster, service)
-            await wait_for_changed_services(context, [revived or service])
+            revived = await power.revive_exited_replicas(context.cluster, service, only=task.name)
+            outcome = UpdateOutcome((revived or service).version)
+            await wait_for_service(context, service.id, outcome, quiet=False, until_updated=True, slot=task.name)
 
 
 async def start_or_report_stopped(context: Context, names: Collection[str], by_name: bool) -> None:

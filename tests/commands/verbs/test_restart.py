@@ -8,8 +8,11 @@ import attrs
 import pytest
 import trio
 
+from swarmtui.client.compatibility import OLDER_CLUSTER, unsupported_features
+from swarmtui.client.errors import Refused
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY
+from swarmtui.objects.matching import predates_start
 from swarmtui.objects.operations import Advance, Remove, Update
 from swarmtui.objects.records import Task, TaskStatus, UpdateStatus
 from swarmtui.objects.specs import Dependency
@@ -59,6 +62,45 @@ async def test_a_service_that_does_not_come_back_fails_the_command(run_command, 
     cluster.play = partial(FakeCluster.run_services_once, state=TaskState.FAILED, error="task: non-zero exit (1)")
     with pytest.raises(CommandFailed, match=r"failed and will not be restarted: task: non-zero exit \(1\)"):
         await run_command(last)
+
+
+async def end_two_replicas(run_command, cluster: FakeCluster, state: TaskState) -> None:
+    """Create `web`, whose two tasks have ended. The managers replace only the tasks that were revived."""
+    await run_command("service create -d --name web --replicas 2 --restart-condition none -- x")
+    cluster.run_services_once(state, "boom")
+
+    def replace_revived(cluster: FakeCluster) -> None:
+        for task in cluster.store.tasks():
+            if predates_start(task, cluster.service("web")):
+                cluster.write(Remove(Task.TABLE, task.id))
+        cluster.run_services()
+
+    cluster.play = replace_revived
+
+
+def running_names(cluster: FakeCluster) -> list[str]:
+    return sorted(task.name for task in cluster.store.tasks() if task.status.state is TaskState.RUNNING)
+
+
+@pytest.mark.parametrize("state", [TaskState.COMPLETE, TaskState.FAILED])
+async def test_restarting_a_task_leaves_the_other_replicas_ended(run_command, cluster, autojump_clock, state):
+    await end_two_replicas(run_command, cluster, state)
+    await run_command("restart web.1")
+    assert running_names(cluster) == ["web.1"]
+
+
+async def test_a_cluster_of_the_last_release_still_restarts_a_task(run_command, cluster, autojump_clock, monkeypatch):
+    await end_two_replicas(run_command, cluster, TaskState.COMPLETE)
+    transact = cluster.transact
+
+    async def transact_if_supported(transaction):
+        if unsupported_features(transaction, "0.7.0"):
+            raise Refused(OLDER_CLUSTER, "too old")
+        return await transact(transaction)
+
+    monkeypatch.setattr(cluster, "transact", transact_if_supported)
+    await run_command("restart web.1")
+    assert "web.1" in running_names(cluster)
 
 
 async def test_restart_fails_as_soon_as_a_task_is_unhealthy(run_command, cluster, autojump_clock):

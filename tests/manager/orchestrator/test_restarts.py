@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import attrs
 import pytest
 
 from swarmtui.health.convergence import compute_convergence
+from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import Dependency, RestartPolicy, UpdateConfig, with_forced_update
@@ -221,3 +224,15 @@ def test_used_attempts_still_count_after_their_tasks_have_left_the_history(clust
     cluster.run(5.0)
     crash()
     assert not cluster.running()
+
+
+@pytest.mark.parametrize("replicas", [3, None])
+def test_reviving_one_slot_leaves_the_others_ended(cluster: MiniCluster, replicas: int | None) -> None:
+    cluster.programs["web"] = Program(ends=0.1)
+    cluster.service("web", replicas, restart=NEVER_RESTART)
+    cluster.run(5.0)
+    cluster.programs["web"] = Program()
+    names = sorted(task.name for task in cluster.tasks())
+    for count, name in enumerate(names, start=1):
+        change_service(cluster, partial(with_slots_revived, service_tasks=cluster.tasks(), only=name), 5.0)
+        assert sorted(task.name for task in cluster.running()) == names[:count]
