@@ -2,15 +2,30 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from swarmtui.objects.records import Service
+from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.stacks import stack_of
 
 FILE_LABEL = "swarmtui.file"  # the digest of the service's definition in the file
-DEPLOYED_LABEL = "swarmtui.deployed"  # marks a service deployed from a file outside the project, without a stack
+DEPLOYED_LABEL = "swarmtui.deployed"  # the file outside the project that deployed it without a stack, or "true" (0.7.0)
 NO_DOT_ENV_LABEL = "swarmtui.no-dot-env"  # marks a process that does not read `.env`, as after --env-file
 
 
 def is_from_project(service: Service) -> bool:
     """Whether the service came from the project's files, and was not created by hand or deployed from elsewhere."""
+    return is_from(service, stack="", outside_file="")
+
+
+def is_from(service: Service, stack: str, outside_file: str) -> bool:
+    """Whether the service belongs to the stack, or else to the file outside the project, or else to the project."""
     labels = service.spec.labels
-    return FILE_LABEL in labels and DEPLOYED_LABEL not in labels and not stack_of(labels)
+    if stack_of(labels) != stack:
+        return False
+    return bool(stack) or (FILE_LABEL in labels and labels.get(DEPLOYED_LABEL, "") == outside_file)
+
+
+def outside_file_of(specs: Iterable[ServiceSpec]) -> str:
+    """Return the file outside the project that these specs were read from, or ""."""
+    return next((spec.labels.get(DEPLOYED_LABEL, "") for spec in specs), "")

@@ -19,7 +19,6 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.health.convergence import compute_convergence
-from swarmtui.objects.file_labels import DEPLOYED_LABEL
 from swarmtui.objects.operations import Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.renewal import NO_RENEWAL, Renewal
@@ -109,7 +108,7 @@ async def apply_services(
     for name in sorted(kept.intersection(wanted) - {change.file.name for change in changes.write}):
         context.out.show(Note(f"{name} has already completed; to run it again: swarmtui start {name}"))
     for service in tables.services:
-        if service.name in changes.orphans and DEPLOYED_LABEL not in service.spec.labels:
+        if service.name in changes.orphans:
             name, state = service.name, _describe_orphan(service, tables)
             context.out.show(
                 Note(f"{name} is no longer in the file and {state}; remove it with: swarmtui service rm {name}")

@@ -30,7 +30,7 @@ async def remove_orphans(context: Context, file: ClusterFile, identity: Identity
     If `file` is not the cluster's own project, the services that it lacks are only listed.
     """
     services = (await fetch(context, "service", consistent=True)).services
-    orphans = find_orphans(services, (*file.services, *file.others), stack="")
+    orphans = find_orphans(services, file.services, file.others)
     if orphans and identity is not None and identity.has_other_files:
         names = ", ".join(service.name for service in orphans)
         context.out.show(Note(f"keeping {names}, because the cluster {OTHER_FILES}"))

@@ -50,7 +50,7 @@ async def refuse_port_of_orphan(context: Context, wanted: Mapping[str, ServiceSp
     services = (await fetch(context, "service", consistent=True)).services
     ports = {service.name: slot_ports(service.spec) for service in services if not service.stopped}
     is_open = context.machine.is_port_open
-    for orphan in find_orphans(services, {*wanted, *others}, stack=""):
+    for orphan in find_orphans(services, wanted, others):
         for port in ports.get(orphan.name, ()):
             present = ports.get(takers.get(port, ""), [])
             if present and port not in present and await is_open(port) and await is_open(present[0]):

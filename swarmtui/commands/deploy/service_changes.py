@@ -16,7 +16,7 @@ from msgspec import Struct
 from swarmtui.commands.query.views import Tables
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
-from swarmtui.objects.file_labels import FILE_LABEL
+from swarmtui.objects.file_labels import FILE_LABEL, is_from, outside_file_of
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_pins import with_current_image
 from swarmtui.objects.matching import with_slots_revived
@@ -232,14 +232,16 @@ def plan_changes(
             )
         elif change := plan_change(service, file, reset=name in reset, ended_tasks=ended.get(name), skipped=skipped):
             (new if service.run_state is RunState.LEFT_OUT else update).append(attrs.evolve(change, renewal=renewal))
-    orphans = [service.name for service in find_orphans(existing.values(), {*wanted, *others}, stack)]
+    orphans = [service.name for service in find_orphans(existing.values(), wanted, others, stack)]
     return Changes((*create, *update), tuple(refused), tuple(orphans))
 
 
-def find_orphans(services: Iterable[Service], declared_names: Collection[str], stack: str) -> list[Service]:
-    """Return the services of `stack` that are not in `declared_names`. An empty `stack` means the project's file."""
-    own = (one for one in services if stack_of(one.spec.labels) == stack and (stack or FILE_LABEL in one.spec.labels))
-    return [service for service in own if service.name not in declared_names]
+def find_orphans(
+    services: Iterable[Service], wanted: Mapping[str, ServiceSpec], others: Collection[str], stack: str = ""
+) -> list[Service]:
+    """Return the services that were deleted from the file or stack that now has `wanted` and `others`."""
+    outside_file, declared = outside_file_of(wanted.values()), {*wanted, *others}
+    return [one for one in services if is_from(one, stack, outside_file) and one.name not in declared]
 
 
 def group_by_shared_ports(changes: Iterable[Change]) -> list[list[Change]]:

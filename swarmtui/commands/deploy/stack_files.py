@@ -63,10 +63,10 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     for warning in warnings:
         context.out.show(Note(warning))
     record_data_rules(cluster.directory, file, stack)
-    services = (await fetch(context, "service", consistent=True)).services
     if arguments.get_flag("prune"):
-        await remove_services(context, find_orphans(services, {*file.services, *file.others}, stack))
-    await prevent_second_writers(context, file, services, stack)
+        services = (await fetch(context, "service", consistent=True)).services
+        await remove_services(context, find_orphans(services, file.services, file.others, stack))
+    await prevent_second_writers(context, file, "--prune", stack)
     reset = tuple(file.services) if stack else ()
     if await apply_file(context, file, reset, stack):
         raise SomeFailed(1)
@@ -109,13 +109,14 @@ async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -
     if stack:
         return _with_stack_names(file, stack)
     kept = read_kept_files(cluster.directory, cluster.manifest).names
-    return file if not kept or project / kept[0] in paths else _with_deployed_label(file)
+    return file if not kept or project / kept[0] in paths else _with_deployed_label(file, paths[0], project)
 
 
-def _with_deployed_label(file: ClusterFile) -> ClusterFile:
+def _with_deployed_label(file: ClusterFile, path: Path, project: Path) -> ClusterFile:
     """Label services from outside the project's files, so that `up` does not treat them as deleted from the project."""
+    label = os.fsencode(os.path.relpath(path, project)).decode(errors="replace")
     services = {
-        name: attrs.evolve(spec, labels={**spec.labels, DEPLOYED_LABEL: "true"}) for name, spec in file.services.items()
+        name: attrs.evolve(spec, labels={**spec.labels, DEPLOYED_LABEL: label}) for name, spec in file.services.items()
     }
     return attrs.evolve(file, services=services)
 

@@ -115,7 +115,7 @@ async def _apply_steps(
             case Apply.REMOVE_ORPHANS:
                 await remove_orphans(context, file, deployment.project.identity)
             case Apply.WRITE_SERVICES:
-                await prevent_second_writers(context, file, tables.services)
+                await prevent_second_writers(context, file, "--remove-orphans")
                 rejected += await _write_services(context, deployment, file)
             case Apply.RESTART_CHANGED_PROGRAMS:
                 await _restart_changed_programs(context, deployment.changed_programs)

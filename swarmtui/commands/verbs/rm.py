@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarmtui.commands.deploy.service_changes import ended_service_tasks, find_orphans
+from swarmtui.commands.deploy.service_changes import ended_service_tasks
 from swarmtui.commands.deploy.stack_removal import remove_in_order
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed
@@ -12,12 +12,13 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.compose import SERVICES
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
+from swarmtui.objects.file_labels import is_from_project
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:
     tables = await fetch(context, "service", "task", "node", consistent=True)
     named = [find_service(word, tables.services) for word in arguments.repeated(SERVICES)]
-    services = named or find_orphans(tables.services, declared_names=(), stack="")
+    services = named or list(filter(is_from_project, tables.services))
     if not arguments.get_flag("stop"):
         exited = {
             name

@@ -23,6 +23,7 @@ from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
+from swarmtui.objects.specs import TaskSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.stopping import time_to_stop_s
 from swarmtui.objects.updates import apply_start, without_hold
@@ -46,21 +47,32 @@ async def warn_of_tasks_left(context: Context, service: Service) -> None:
     left = [task for task in tables.tasks if has_process(task) and task.node_id in down]
     if not left:
         return
-    report = await context.cluster.host.report(REPORT_TIMEOUT_S)
-    alive = {node.node_id: node.name for node in report.nodes if node.power in (Power.RUNNING, Power.PAUSED)}
+    alive = await nodes_with_process(context)
     for task in left:
         if node := alive.get(task.node_id):
             runs = f"{task.name_on(node)} may still run on {node}, which is down"
             context.out.show(Note(f"warning: {runs}; to end it: swarmtui kill {node}"))
 
 
+async def nodes_with_process(context: Context) -> dict[str, str]:
+    """Return the names, by ID, of the nodes that can still have tasks, even if the managers see them as down."""
+    report = await context.cluster.host.report(REPORT_TIMEOUT_S)
+    return {node.node_id: node.name for node in report.nodes if node.power in (Power.RUNNING, Power.PAUSED)}
+
+
 async def wait_until_stopped(context: Context, service: Service, hint_command: str) -> None:
     """Wait until no task of the service runs. Raises CommandFailed shortly after the stop grace period."""
-    with trio.move_on_after(time_to_stop_s(service.spec.task_template.container_spec) + STOP_MARGIN_S):
+    if not await stops_in_time(context, service.id, service.spec.task_template):
+        raise CommandFailed(f"timed out waiting for {service.name} to stop; see: {hint_command}")
+
+
+async def stops_in_time(context: Context, service_id: str, spec: TaskSpec) -> bool:
+    """Wait for the service's tasks on the nodes that are not down, and return whether they ended in time."""
+    with trio.move_on_after(time_to_stop_s(spec.container_spec) + STOP_MARGIN_S):
         async for _ in Poller():
-            if not await _has_live_tasks(context, service.id):
-                return
-    raise CommandFailed(f"timed out waiting for {service.name} to stop; see: {hint_command}")
+            if not await _has_live_tasks(context, service_id):
+                return True
+    return False
 
 
 async def wait_until_replaced(context: Context, task: Task) -> None:

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import pytest
+import trio
 
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.objects.operations import Advance, Remove
 from swarmtui.objects.records import Service
+from swarmtui.objects.states import TaskState
+from swarmtui.wire.host_calls import Power
 from tests.commands.fakes import FakeCluster
 
 PROCESS = "command: [db, '{{.Volume \"data\"}}']"
@@ -53,3 +57,49 @@ async def test_a_stopped_old_self_does_not_start_with_all_services(deploy, run_c
     await run_command("stop")
     assert await deploy("stack deploy -d shop", "postgres", PROCESS) == ["shop_postgres"]
     assert await deploy("start", "postgres", PROCESS) == ["shop_postgres"]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "allowed"),
+    [
+        (PROCESS.replace("data", "pg-data"), "command: [db, $$SWARMTUI_VOLUME_PG_DATA]", "pg-data"),
+        ("command: [db, $$SWARMTUI_VOLUME_PG_DATA]", PROCESS.replace("data", "pg-data"), "pg-data"),
+        (PROCESS.replace("data", "Data"), "command: [db, $$SWARMTUI_VOLUME_DATA]", "Data"),
+        ("image: box, volumes: ['./data:/data']", "image: box, volumes: ['./old/../data/:/data']", "./data"),
+    ],
+)
+async def test_data_is_recognised_in_another_spelling(deploy, old, new, allowed):
+    await deploy("stack deploy -d shop", "db", old)
+    with pytest.raises(CommandFailed, match="shop_db is not in the file, but still writes to"):
+        await deploy("stack deploy -d shop", "postgres", new)
+    assert await deploy("stack deploy -d shop", "postgres", new, allowed) == ["shop_db", "shop_postgres"]
+
+
+@pytest.mark.parametrize("keys", [PROCESS, "image: box, volumes: ['./data:/data']"])
+@pytest.mark.parametrize("first", ["", "stop shop_db", "service rm shop_db"])
+async def test_an_old_task_on_a_node_that_is_cut_off_still_writes(deploy, run_command, cluster, keys, first):
+    await deploy("stack deploy -d shop", "db", keys)
+    (task,) = cluster.store.tasks()
+    cluster.play = lambda cluster: None
+    cluster.turn_off("n1")
+    cluster.host.powers["n1"] = (Power.RUNNING, "")
+    cluster.write(Advance(task.id, task.status, TaskState.SHUTDOWN))
+    if first:
+        await run_command(first)
+    for option in ("" if first else "--prune", "--prune", ""):
+        with pytest.raises(CommandFailed, match=r"the old shop_db.1 on n1 may still write .*: swarmtui kill n1"):
+            await deploy(f"stack deploy -d {option} shop", "postgres", keys)
+    assert await deploy("stack deploy -d blog", "postgres", PROCESS) == ["blog_postgres"]
+    cluster.turn_off("n1")
+    assert "shop_postgres" in await deploy("stack deploy -d shop", "postgres", keys)
+
+
+async def test_a_pruned_old_self_has_stopped_before_the_new_one_is_created(deploy, cluster, autojump_clock):
+    await deploy("stack deploy -d shop", "db", PROCESS)
+    (task,) = cluster.store.tasks()
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(deploy, "stack deploy -d --prune shop", "postgres", PROCESS)
+        await trio.sleep(5)
+        assert not cluster.store.all(Service)
+        cluster.write(Remove("task", task.id))
+    assert [one.name for one in cluster.store.all(Service)] == ["shop_postgres"]
