@@ -17,6 +17,7 @@ import attrs
 import trio
 
 from swarmtui.commands.deploy.apply_secrets import has_changed_values
+from swarmtui.commands.deploy.port_choice import plan_ports
 from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.deploy.service_changes import is_written_from_file
 from swarmtui.commands.framework.command import Context
@@ -143,10 +144,12 @@ class _Dependencies:
         assert self._project.file is not None
         file = attrs.evolve(self._project.file, services={one.name: self._services[one.name] for one in services})
         wanted = (await provide_images(self._context, file, self._project.env_file.parent, self._options)).services
-        if not all(is_written_from_file(wanted[one.name], one.spec) for one in services):
-            return True
         async with self._context.machine.connect(self._directory) as cluster:
-            return await has_changed_values(attrs.evolve(self._context, found=cluster), wanted.values(), file.sources)
+            context = attrs.evolve(self._context, found=cluster)
+            chosen, _ = await plan_ports(context, wanted)
+            if not all(is_written_from_file(chosen[one.name], one.spec) for one in services):
+                return True
+            return await has_changed_values(context, wanted.values(), file.sources)
 
     async def start(self) -> None:
         names = tuple(one.service for one in self._direct)

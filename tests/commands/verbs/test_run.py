@@ -10,6 +10,7 @@ import pytest
 
 from swarmtui.client.secrets import Values
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
+from swarmtui.commands.framework.output import Note
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.objects.records import Config
 from tests.commands.fake_machine import FakeMachine
@@ -189,3 +190,15 @@ async def test_run_updates_a_dependency_whose_config_has_changed(
     await run_command("run web")
     (reference,) = machine.cluster.service("db").spec.task_template.container_spec.configs
     assert machine.cluster.store.get(Config, reference.id).data == b"new"
+
+
+async def test_a_chosen_port_is_not_a_change_of_a_dependency(run_command, output_file, tmp_path, autojump_clock):
+    def write(command: str) -> None:
+        db = f"{{command: {command}, ports: ['0:auto']}}"
+        (tmp_path / "compose.yaml").write_text(f"services: {{db: {db}, web: {{command: 'true', depends_on: [db]}}}}")
+
+    write("old")
+    await run_command("up -d")
+    assert (await run_command("run web")).items == []
+    write("new")
+    assert Note("updated db") in (await run_command("run web")).items
