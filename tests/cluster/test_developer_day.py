@@ -61,7 +61,8 @@ def test_a_later_up_applies_a_new_path_and_keeps_a_manual_scale(cluster: RealClu
     program.write_text("#!/bin/sh\necho of the venv; exec /bin/sleep 300\n")
     program.chmod(0o755)
     cluster.environment["PATH"] = f"{program.parent}:{cluster.environment['PATH']}"
-    cluster.run("up", "-d")
+    assert "restarted" not in cluster.run("up", "-d", "worker").stdout
+    assert "restarted tool" in cluster.run("up", "-d").stdout
     wait_for("the other program", lambda: "of the venv" in cluster.run("logs", "tool").stdout)
     assert cluster.running("worker") == workers
     write(cluster, tool={"command": "sleep 300"}, worker=shell("exec /bin/sleep 300", environment={"A": "1"}))

@@ -6,6 +6,7 @@ import errno
 import functools
 import signal as signals
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 
 import trio
@@ -22,6 +23,7 @@ from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFaile
 from swarmtui.agent.task.ports import Ports, fixed_task_port
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.agent.task.volume_claims import WritableVolume
+from swarmtui.datadir.markers.shell_variables import save_shell_variables, with_saved_shell
 from swarmtui.objects.health import enabled_health_check, needs_task_port
 from swarmtui.objects.notations import check_signal
 from swarmtui.objects.quantities import SECOND_NS
@@ -60,6 +62,8 @@ class ProcessExecutor:
             raise TaskRejected(str(error)) from None
         except OSError as error:
             raise TaskRejected(f"cannot create the task's directory: {error.strerror or error}") from None
+        with suppress(OSError):  # `up` then assumes that the task has the PATH of the previous `up`.
+            save_shell_variables(directory.path, with_saved_shell(self._env.state_directory, self._env.shell_variables))
         port = self._choose_port(task)
         release = functools.partial(self._ports.release, port)
         try:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 
 import trio
@@ -19,6 +19,7 @@ from swarmtui.commands.options.service import scaled_spec
 from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.commands.up.changed_programs import restart_changed_programs
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.up.differences import describe_node_differences, describe_setting_differences
 from swarmtui.commands.up.free_ports import apply_with_free_port
@@ -32,9 +33,6 @@ from swarmtui.commands.waiting.stop_start import (
     start_lost_services,
     start_or_report_stopped,
 )
-from swarmtui.objects.matching import matches_spec
-from swarmtui.objects.specs import with_forced_update
-from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import ClusterFile
 
 
@@ -118,7 +116,7 @@ async def _apply_steps(
                 await prevent_second_writers(context, file, "--remove-orphans")
                 rejected += await _write_services(context, deployment, file)
             case Apply.RESTART_CHANGED_PROGRAMS:
-                await _restart_changed_programs(context, deployment.changed_programs)
+                await restart_changed_programs(context, file.services, deployment.previous_path)
             case Apply.START_IF_ALL_STOPPED:
                 await start_if_all_stopped(context, file.services)
             case Apply.START_NAMED_SERVICES | Apply.REPORT_STOPPED_SERVICES:
@@ -154,19 +152,3 @@ async def _write_services(context: Context, deployment: Deployment, file: Cluste
         await change_spec(context, name, partial(scaled_spec, replicas=replicas))
     await recreate(context, marked, renewal)
     return refused
-
-
-async def _restart_changed_programs(context: Context, programs: Mapping[str, str]) -> None:
-    """Restart the services whose command now resolves to another program, unless they are already being updated."""
-    if not programs:
-        return
-    tables = await fetch(context, "service", "task", consistent=True)
-    by_service = tables.tasks_by_service()
-    for service in tables.services:
-        runs = any(
-            TaskState.STARTING <= task.status.state <= TaskState.RUNNING and matches_spec(task, service)
-            for task in by_service[service.id]
-        )
-        if service.name in programs and runs and not service.is_job:
-            await change_spec(context, service.name, with_forced_update)
-            context.out.show(Line(f"restarted {service.name}: its command now resolves to {programs[service.name]}"))

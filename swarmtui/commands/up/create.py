@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 
 import attrs
 from msgspec import Struct
 
-from swarmtui.agent.task.programs import find_changed_programs
 from swarmtui.commands.deploy.apply_secrets import withhold_secret_variables
 from swarmtui.commands.deploy.data_rules import record_data_rules
 from swarmtui.commands.deploy.file_choice import remember_project_files
@@ -36,13 +34,13 @@ class Deployment(Struct, frozen=True):
     project: LoadedProject
     manifest: Manifest
     was_running: bool
-    changed_programs: Mapping[str, str]  # service name -> the new program that its command resolves to
+    previous_path: str | None  # the PATH that was saved before this command
 
 
 async def prepare_cluster(
     context: Context, options: UpOptions, project: LoadedProject, state: State, steps: Sequence[Prepare]
 ) -> Deployment:
-    programs: dict[str, str] = {}
+    path = None
     for step in steps:
         match step:
             case Prepare.TAKE_BACK_VOLUMES:
@@ -55,12 +53,12 @@ async def prepare_cluster(
                 _create_cluster(context, project)
             case Prepare.RECORD_PROJECT:
                 _record_project(context, options, project, state)
-                programs = _save_shell_path(context, project)
+                path = _save_shell_path(context, project)
             case Prepare.CLAIM_NAMES:
                 from swarmtui.commands.up.taken_names import claim_names  # loads an HTTP client
 
                 await claim_names(context, project, was_running=state is State.RUNNING)
-    return Deployment(options, project, context.machine.manifest(project.directory), state is State.RUNNING, programs)
+    return Deployment(options, project, context.machine.manifest(project.directory), state is State.RUNNING, path)
 
 
 async def provide_project_images(context: Context, options: UpOptions, project: LoadedProject) -> LoadedProject:
@@ -151,14 +149,9 @@ def _describe_source_backup(project: LoadedProject) -> str:
     return f", from the state of {head.manifest.name} at index {head.index}{doubt}"
 
 
-def _save_shell_path(context: Context, project: LoadedProject) -> dict[str, str]:
-    """Save this shell's PATH for new tasks. Return the programs that changed as a result, by service name."""
-    here = context.place.environment
+def _save_shell_path(context: Context, project: LoadedProject) -> str | None:
+    """Save this shell's PATH for new tasks, and return the one that it replaces."""
     before = with_saved_shell(project.directory, {}).get("PATH")
-    try:
-        save_shell_variables(project.directory, here)
-    except OSError:
-        return {}  # the user has been told that the directory is not writable
-    if before is None or project.file_to_apply is None:
-        return {}
-    return find_changed_programs(project.file_to_apply.services, before, here.get("PATH", os.defpath))
+    with suppress(OSError):  # the user has been told that the directory is not writable
+        save_shell_variables(project.directory, context.place.environment)
+    return before

@@ -23,7 +23,7 @@ _WORD = re.compile(r"[\w.+-]+")
 
 
 def save_shell_variables(directory: Path, environment: Mapping[str, str]) -> None:
-    """Save the variables in the cluster's `directory`. Raises OSError."""
+    """Save the variables in the `directory` of the cluster or of a task. Raises OSError."""
     text = json.dumps({name: environment.get(name) for name in NAMES})  # ASCII, even if a path is not UTF-8
     temporary = directory / f".{FILE_NAME}.{os.getpid()}"
     with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="ascii") as file:
