@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 
 import attrs
+import trio
 
 from swarmtui.client.changes import change_service
 from swarmtui.commands.deploy.data_rules import shared_volumes_of
@@ -12,7 +13,9 @@ from swarmtui.commands.deploy.service_changes import find_orphans
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.query.views import Tables, fetch
-from swarmtui.commands.waiting.stop_start import nodes_with_process, stops_in_time
+from swarmtui.commands.waiting.polling import Poller
+from swarmtui.commands.waiting.stop_start import STOP_MARGIN_S, nodes_with_process, stops_in_time
+from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.left_out import mark_left_out
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.records import Service, Task
@@ -68,14 +71,29 @@ async def _wait_for_old_task(context: Context, file: ClusterFile, running: dict[
     if not (found := _find_second_writer(context, file, running, task.spec)):
         return
     await stops_in_time(context, task.service_id, task.spec)
+    if not (node := await _node_that_may_run(context, task)):
+        return
+    with trio.move_on_after(STOP_MARGIN_S):  # `up` may have just started the node, which then ends its old tasks
+        async for _ in Poller():
+            if not await _node_that_may_run(context, task):
+                return
+    name, data = found
+    raise CommandFailed(
+        f"the old {task.name_on(node)} on {node} may still write to {data}, on which {name} would start; "
+        f"end it, and then repeat this command: swarmtui kill {node}"
+    )
+
+
+async def _node_that_may_run(context: Context, task: Task) -> str:
+    """Return the name of the task's node, or "" if the task has ended, which a node that is cut off cannot report."""
+    from swarmtui.agent.task.directory import TaskDirectory
+
     tasks = (await fetch(context, "task", service_id=task.service_id)).tasks
     is_left = any(one.id == task.id and _may_run(one) for one in tasks)
-    if is_left and (node := (await nodes_with_process(context)).get(task.node_id)):
-        name, data = found
-        raise CommandFailed(
-            f"the old {task.name_on(node)} on {node} may still write to {data}, on which {name} would start; "
-            f"end it, and then repeat this command: swarmtui kill {node}"
-        )
+    if not is_left or not (node := (await nodes_with_process(context)).get(task.node_id)):
+        return ""
+    saved = TaskDirectory(Layout(context.cluster.directory).node(node).tasks, task.id).load_status()
+    return "" if saved is not None and saved.state.is_terminal else node
 
 
 def _may_run(task: Task) -> bool:

@@ -5,9 +5,11 @@ from __future__ import annotations
 import pytest
 import trio
 
+from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.datadir.layout import Layout
 from swarmtui.objects.operations import Advance, Remove
-from swarmtui.objects.records import Service
+from swarmtui.objects.records import Service, TaskStatus
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import Power
 from tests.commands.fakes import FakeCluster
@@ -77,7 +79,9 @@ async def test_data_is_recognised_in_another_spelling(deploy, old, new, allowed)
 
 @pytest.mark.parametrize("keys", [PROCESS, "image: box, volumes: ['./data:/data']"])
 @pytest.mark.parametrize("first", ["", "stop shop_db", "service rm shop_db"])
-async def test_an_old_task_on_a_node_that_is_cut_off_still_writes(deploy, run_command, cluster, keys, first):
+async def test_an_old_task_on_a_node_that_is_cut_off_still_writes(
+    deploy, run_command, cluster, keys, first, autojump_clock
+):
     await deploy("stack deploy -d shop", "db", keys)
     (task,) = cluster.store.tasks()
     cluster.play = lambda cluster: None
@@ -90,7 +94,12 @@ async def test_an_old_task_on_a_node_that_is_cut_off_still_writes(deploy, run_co
         with pytest.raises(CommandFailed, match=r"the old shop_db.1 on n1 may still write .*: swarmtui kill n1"):
             await deploy(f"stack deploy -d {option} shop", "postgres", keys)
     assert await deploy("stack deploy -d blog", "postgres", PROCESS) == ["blog_postgres"]
-    cluster.turn_off("n1")
+    if first:
+        cluster.turn_off("n1")
+    else:  # `up` starts a killed node again, which is then still cut off
+        directory = TaskDirectory(Layout(cluster.directory).node("n1").tasks, task.id)
+        directory.tasks.mkdir(parents=True)
+        directory.save_status(TaskStatus(TaskState.FAILED))
     assert "shop_postgres" in await deploy("stack deploy -d shop", "postgres", keys)
 
 
