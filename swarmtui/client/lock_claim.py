@@ -61,7 +61,8 @@ class Claim(Struct, frozen=True):
     def select_keys(self, records: Iterable[object]) -> LockKeys:
         """Return this lock's keys among records that may also belong to locks with a longer name."""
         keys = [record for record in records if isinstance(record, KeyValue)]
-        waiters = sorted((key for key in keys if key.id.startswith(self.key + "/")), key=lambda key: key.version)
+        queued = (key for key in keys if key.lease and key.id.startswith(self.key + "/"))
+        waiters = sorted(queued, key=lambda key: key.version)
         return LockKeys(next((key for key in keys if key.id == self.key), None), tuple(waiters))
 
     def standing(self, keys: LockKeys) -> Standing:

@@ -27,6 +27,7 @@ def test_the_standing_follows_from_the_keys_alone(holder: str, queue: tuple[str,
         return KeyValue(id, version, 0.0, 0.0, b"the same name", lease)
 
     records = [key("locks/jobs", 1, "own"), key("locks/jobs/third", 2, "third")]  # of another lock
+    records += [key("locks/job/note", 2, "")]  # not a waiter, because it has no lease
     records += [key("locks/job", 3, holder)] if holder else []
     records += [key(f"locks/job/{lease}", 4 + place, lease) for place, lease in enumerate(queue)]
     claim = Claim("job", Lease(id="own", holder="the same name", ttl_s=6.0))
