@@ -99,7 +99,8 @@ class Keys:
     def watch(self, prefix: str = "", *, after: int = 0) -> AsyncIterator[KeyChange]:
         """Yield changes to keys with this prefix in order, starting now or after version `after`. If the history is no
         longer available or the reader falls too far behind, the watch skips to the current values and sets `missed`.
-        A change whose key is "" stands for changes that it cannot name.
+        A change whose key is "" stands for changes that it cannot name. Changes can share a version, so resume from
+        the last one's version minus 1.
         Raises NoHost or NoCluster when the cluster is stopped or deleted."""
         return watch_keys(self._state, as_text("prefix", prefix), after)
 
