@@ -58,9 +58,9 @@ class NodePower:
 
 @attrs.frozen
 class Bypass:
-    """A direct connection between two tasks that escapes an injected fault.
+    """A direct connection to a task that escapes an injected fault.
 
-    `caller` and `target` are task names. `published_port` is the published port that leads to `port`, or 0.
+    `caller` is a task's name or `@outside`. `published_port` is the published port that leads to `port`, or 0.
     """
 
     caller: str

@@ -1,26 +1,33 @@
-"""Finds direct connections between tasks, which bypass swarmtui's proxy and so escape every fault.
+"""Finds direct connections to tasks, which bypass swarmtui's proxy and so escape every fault.
 
 A scan sees only the connections that are open at that moment, so finding none proves nothing.
 """
 
 from __future__ import annotations
 
+import os
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from ipaddress import ip_address
 
 import attrs
+import psutil
 from msgspec import Struct
 
 from swarmtui.host.network.containers import Container
-from swarmtui.host.network.task_index import TaskIndex
+from swarmtui.host.network.task_index import NoTask, TaskIndex
 from swarmtui.host.port_targets import is_forwarded
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.records import Task
-from swarmtui.objects.traffic import Place
+from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, Place
 from swarmtui.platforms.connections import Ends, sockets_by_process
 from swarmtui.platforms.processes import pids
+from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.wire.host_calls import Bypass
+
+ENGINE_PROXY = "docker-proxy"  # it passes on the connections that swarmtui forwards to a container
+_OUTSIDER = Task(id=OUTSIDE, service_id=OUTSIDE, service_name=OUTSIDE)  # stands for every caller outside the cluster
 
 
 class DirectConnection(Struct, frozen=True):
@@ -35,26 +42,47 @@ class Survey(Struct, frozen=True):
     direct: tuple[DirectConnection, ...] = ()
     listening: frozenset[Place] = frozenset()
     hidden: frozenset[Place] = frozenset()
+    from_outside: Mapping[Ends, DirectConnection] = {}
 
 
-def scan_task_sockets(index: TaskIndex, containers: Sequence[Container]) -> Survey:
-    """Scan the sockets of every task's processes. Blocks, and may raise OSError."""
-    tasks = {pid: task for pid in pids() if isinstance(task := index.find_task(pid), Task)}
+def scan_task_sockets(index: TaskIndex, containers: Sequence[Container], *, with_outside: bool) -> Survey:
+    """Scan the sockets of every task's processes, and of other programs if asked. Blocks, and may raise OSError."""
+    found = {pid: index.find_task(pid) for pid in pids()}
+    tasks = {pid: task for pid, task in found.items() if isinstance(task, Task)}
     sockets = sockets_by_process(tasks)
     owners = {ends: tasks[pid] for pid, own in sockets.items() for ends in own or ()}
-    direct = {
-        DirectConnection(index.places[caller.id], index.places[target.id], _make_bypass(caller, target, port, index))
-        for caller, target, port in _direct_connections(owners, containers)
-    }
+    outsiders = [pid for pid, task in found.items() if with_outside and task is NoTask.OUTSIDER]
+    outside = sockets_by_process(pid for pid in outsiders if not _forwards_or_checks(pid, index)) if outsiders else {}
+    everyone = {ends: _OUTSIDER for own in outside.values() for ends in own or ()} | owners
+    places = {**index.places, OUTSIDE: OUTSIDE_PLACE}
+    direct, from_outside = set(), {}
+    for ends, caller, target, port in _direct_connections(everyone, containers):
+        if target is not _OUTSIDER:
+            source, place = places[caller.id], places[target.id]
+            one = DirectConnection(source, place, Bypass(str(source), str(place), port, _published_port(target, port)))
+            if caller is _OUTSIDER:
+                from_outside[ends] = one
+            else:
+                direct.add(one)
     return Survey(
         tuple(sorted(direct, key=lambda one: attrs.astuple(one.bypass))),
         frozenset(index.places[task.id] for ends, task in owners.items() if ends.remote is None),
         frozenset(index.places[tasks[pid].id] for pid, own in sockets.items() if own is None),
+        from_outside,
     )
 
 
-def _direct_connections(owners: dict[Ends, Task], containers: Sequence[Container]) -> Iterator[tuple[Task, Task, int]]:
-    """Yield the caller, the target and the target's listening port for each direct connection."""
+def _forwards_or_checks(pid: int, index: TaskIndex) -> bool:
+    """Whether this process connects to tasks for the cluster: the host, a node, or the engine's proxy."""
+    with suppress(*UNREADABLE):
+        return pid == os.getpid() or pid in index.node_pids or psutil.Process(pid).name() == ENGINE_PROXY
+    return True
+
+
+def _direct_connections(
+    owners: dict[Ends, Task], containers: Sequence[Container]
+) -> Iterator[tuple[Ends, Task, Task, int]]:
+    """Yield a socket, the caller, the target and the target's listening port for each direct connection."""
     listening: defaultdict[str, set[int]] = defaultdict(set)  # by task ID
     for ends, task in owners.items():
         if ends.remote is None:
@@ -66,21 +94,21 @@ def _direct_connections(owners: dict[Ends, Task], containers: Sequence[Container
         if one.task
         for port in (*one.task.status.ports, *filter(is_bound_directly, one.task.ports))
     }
-    for (local, remote), task in owners.items():
+    for ends, task in owners.items():
+        local, remote = ends
         if remote is None:
             continue
         if local[1] in listening[task.id]:
             if caller := owners.get(Ends(remote, local)) or by_address.get(remote[0]):
-                yield caller, task, local[1]
+                yield ends, caller, task, local[1]
         elif remote[0] in by_address:
-            yield task, by_address[remote[0]], remote[1]
+            yield ends, task, by_address[remote[0]], remote[1]
         elif remote[1] in by_engine_port and (remote[0] == local[0] or ip_address(remote[0]).is_loopback):
-            yield task, *by_engine_port[remote[1]]
+            yield ends, task, *by_engine_port[remote[1]]
 
 
-def _make_bypass(caller: Task, target: Task, port: int, index: TaskIndex) -> Bypass:
+def _published_port(target: Task, port: int) -> int:
     leading_there = (
         one for one in target.ports if is_forwarded(one) and (one.target_port or target.status.port) == port
     )
-    published_port = next((one.published_port for one in leading_there), 0)
-    return Bypass(str(index.places[caller.id]), str(index.places[target.id]), port, published_port)
+    return next((one.published_port for one in leading_there), 0)

@@ -37,7 +37,7 @@ class TaskIndex:
     """Finds the task of a process. `live` holds the tasks that may be running, `places` each task's node and slot."""
 
     def __init__(self, view: View, cluster_id: str, node_pids: Collection[int]) -> None:
-        self._cluster_id, self._node_pids = cluster_id, node_pids
+        self._cluster_id, self.node_pids = cluster_id, node_pids
         self.services = {service.name: service for service in view.services.values()}
         self.places = {id: get_place(task, view) for id, task in view.tasks.items()}
         assigned = {id: task for id, task in view.tasks.items() if task.status.state >= TaskState.ASSIGNED}
@@ -51,7 +51,7 @@ class TaskIndex:
     def find_task(self, pid: int) -> Task | NoTask:
         """Find the task that a process or one of its ancestors belongs to. Blocks."""
         for generation in range(ANCESTORS_MAX):
-            if pid in self._node_pids:  # a node's child is the launcher, whose descendants are tasks
+            if pid in self.node_pids:  # a node's child is the launcher, whose descendants are tasks
                 return NoTask.UNKNOWN if generation > 1 else NoTask.OUTSIDER
             found = self._task_of_process(pid)
             process = read_process(pid)  # after the lookup above, which is unreliable if the process has exited

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import attrs
@@ -25,10 +26,12 @@ from swarmtui.host.network.tally import Effect
 from swarmtui.host.network.task_index import TaskIndex, get_place
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.traffic import OUTSIDE_PLACE, TrafficRule
+from swarmtui.platforms.connections import Ends
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import FaultReport
 
 SURVEY_INTERVAL_S = 2.0
+PROBE_MAX_S = 1.5  # swarmtui's client connects to a task directly, but for less than this, to see whether it listens
 SETTLE_TIMEOUT_S = 30.0  # a fault command returns after this even if an engine has not responded
 BYPASSES_MAX = 100  # the most direct connections recorded per fault
 LOSS_NOT_APPLIED = "loss affects only the nodes' own traffic, not that of their tasks"
@@ -80,6 +83,7 @@ class TaskNetwork:
         self._is_released = False
         self._changed = trio.Event()
         self._survey_at = math.inf
+        self._outside_since: dict[Ends, float] = {}  # when each direct connection from outside was first seen
         self._unsettled: list[trio.Event] = []  # one event per change of the faults that `run` is still applying
 
     # -------------------------------------------------------------------------------------------------------- faults
@@ -196,11 +200,13 @@ class TaskNetwork:
         separating = {
             id for id, fault in self._faults.items() if len(set(map(fault.rule.side_index, places)) - {None}) > 1
         }
-        found = await self._scan_sockets(index) if separating else Survey()
+        with_outside = any(fault.rule.names_outside for fault in self._faults.values())
+        found = await self._scan_sockets(index, with_outside) if separating or with_outside else Survey()
+        seen = (*found.direct, *self._lasting(found.from_outside))
         coverage, listening = self._build_coverage(index), {place.service for place in found.listening}
         for id, fault in self._faults.items():
             rule = fault.rule
-            direct = [one for one in (*fault.direct, *found.direct) if rule.separates(one.caller, one.target)]
+            direct = [one for one in (*fault.direct, *seen) if rule.separates(one.caller, one.target)]
             gaps = list(coverage.gap_warnings(rule, [*places, OUTSIDE_PLACE], listening))
             gaps += [LOSS_NOT_APPLIED] if fault.has_loss and id in separating else []
             problem = "has a process that this user cannot inspect, so this fault may miss its connections"
@@ -219,13 +225,19 @@ class TaskNetwork:
                 if warning not in fault.warnings:
                     self._events.emit("host", f"warning: {warning}", data={"fault": id})
 
-    async def _scan_sockets(self, index: TaskIndex) -> Survey:
-        if all(task.spec.is_container for task in index.live.values()):
+    def _lasting(self, connections: Mapping[Ends, DirectConnection]) -> list[DirectConnection]:
+        """Return those of the open connections from outside that are too old to be probes."""
+        now = trio.current_time()
+        self._outside_since = {ends: self._outside_since.get(ends, now) for ends in connections}
+        return [connections[ends] for ends, since in self._outside_since.items() if now - since >= PROBE_MAX_S]
+
+    async def _scan_sockets(self, index: TaskIndex, with_outside: bool) -> Survey:
+        if not with_outside and all(task.spec.is_container for task in index.live.values()):
             return Survey()
         containers: list[Container] = []
         with suppress(ContainersUnknown):  # the nodes already report an unreachable engine
             containers = await self._list_containers(index)
-        return await run_in_thread(scan_task_sockets, index, containers)
+        return await run_in_thread(partial(scan_task_sockets, index, containers, with_outside=with_outside))
 
     # ---------------------------------------------------------------------------------------------------------- queries
 

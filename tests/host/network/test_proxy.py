@@ -6,6 +6,7 @@ acts as the caller from outside the cluster.
 
 from __future__ import annotations
 
+import math
 import os
 import socket
 import sys
@@ -480,6 +481,28 @@ async def test_no_caller_is_looked_up_unless_a_fault_concerns_the_target(scene: 
     await scene.cut("app", "db")
     await scene.web.get(b"two")
     await scene.until_received(b"one", b"two")
+
+
+async def test_a_direct_connection_from_outside_is_reported_once_it_outlasts_a_probe(scene: Scene, monkeypatch) -> None:
+    outsider, db = await scene.start("other", "none"), await scene.start("db")
+    del scene.web.view.tasks["other"], scene.web.view.services["other"]
+    port = int(await db.do("listen()"))
+    await outsider.do(f"connect({port})")
+    await db.do("accept()")
+    with socket.create_connection(("127.0.0.1", port)):  # as the host does when it forwards a port
+        await db.do("connections.append(connections[0].accept()[0])")
+        await scene.cut(OUTSIDE, "web")
+        monkeypatch.setattr("swarmtui.host.network.task_network.PROBE_MAX_S", math.inf)
+        await scene.cut(OUTSIDE, "db")
+        assert not scene.fault.bypasses
+        monkeypatch.setattr("swarmtui.host.network.task_network.PROBE_MAX_S", 0.0)
+        await scene.web.network.survey()
+        assert scene.fault.bypasses == (Bypass(OUTSIDE, "db.1", port),)
+
+        await outsider.do("connections.pop().close()")
+        await scene.heal()
+        await scene.cut("db", OUTSIDE)
+        assert not scene.fault.bypasses
 
 
 async def test_a_direct_connection_across_a_fault_is_reported_with_its_remedy(scene: Scene) -> None:
