@@ -1,4 +1,4 @@
-"""Finds the tasks that something else than swarmtui has paused, with `docker pause` or SIGSTOP.
+"""Finds the tasks that another program has paused, with `docker pause` or SIGSTOP, or just killed.
 
 Their records still say that they run, so this asks the system and the container engine.
 """
@@ -15,6 +15,7 @@ import trio
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
+from swarmtui.platforms.processes import read_process
 from swarmtui.platforms.psutil_errors import UNREADABLE
 
 ENGINE_TIMEOUT_S = 3.0
@@ -22,36 +23,51 @@ THROTTLED_S = 0.5  # a CPU limit may stop a process too, but for less than this
 SAMPLE_INTERVAL_S = 0.005
 
 
-async def find_frozen_tasks(directory: Path, cluster_id: str, tasks: Iterable[Task]) -> list[Task]:
-    """Return those of the tasks that should run and do not. `directory` is the cluster's `.swarmtui/`."""
+async def find_frozen_tasks(directory: Path, cluster_id: str, tasks: Iterable[Task], *, strict: bool) -> list[Task]:
+    """Return those of the tasks that should run and do not. `directory` is the cluster's `.swarmtui/`.
+
+    `strict` adds those with a stopped child, and those that have ended. The caller must see the tasks' processes.
+    """
     running = [one for one in tasks if TaskState.STARTING <= one.status.state <= TaskState.RUNNING]
     running = [one for one in running if not is_paused(one)]
     containers = [task for task in running if task.status.container_id]
-    paused = await _paused_containers(directory, cluster_id) if containers else set()
-    stopped = [task for task in running if task.status.pid and _is_stopped(task.status.pid)]
+    states = await _container_states(directory, cluster_id) if containers else None
+    stopped = processes = [task for task in running if task.status.pid and not task.status.container_id]
     with trio.move_on_after(THROTTLED_S):
-        while stopped := [task for task in stopped if _is_stopped(task.status.pid)]:  # noqa: ASYNC110 (no event exists)
+        while stopped := [task for task in stopped if _is_stopped(task.status.pid, with_children=strict)]:  # noqa: ASYNC110 (no event exists)
             await trio.sleep(SAMPLE_INTERVAL_S)
-    return stopped + [task for task in containers if task.status.container_id in paused]
+    paused = [task for task in containers if states and states.get(task.status.container_id) == "paused"]
+    ended = [task for task in processes if _has_ended(task.status.pid)]
+    if states is not None:
+        ended += [task for task in containers if states.get(task.status.container_id) not in ("running", "paused")]
+    return stopped + paused + [task for task in ended if strict and task.status.state is TaskState.RUNNING]
 
 
-def _is_stopped(pid: int) -> bool:
-    try:
-        return bool(psutil.Process(pid).status() == psutil.STATUS_STOPPED)
-    except UNREADABLE:
-        return False
+def _is_stopped(pid: int, *, with_children: bool) -> bool:
+    with suppress(*UNREADABLE):
+        process = psutil.Process(pid)
+        for one in (process, *(process.children(recursive=True) if with_children else ())):
+            with suppress(*UNREADABLE):
+                if one.status() == psutil.STATUS_STOPPED:
+                    return True
+    return False
 
 
-async def _paused_containers(directory: Path, cluster_id: str) -> set[str]:
-    """An engine that does not answer is skipped, because the agents report that."""
+def _has_ended(pid: int) -> bool:
+    process = read_process(pid)
+    return process is None or process.zombie
+
+
+async def _container_states(directory: Path, cluster_id: str) -> dict[str, str] | None:
+    """Return each container's state by ID, or None if an engine does not answer, which the agents report."""
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # slow to import
     from swarmtui.engine.labels import CLUSTER
     from swarmtui.engine.leftovers import node_engines
 
-    paused = set()
-    for address in node_engines(directory):
-        with trio.move_on_after(ENGINE_TIMEOUT_S), suppress(EngineAway, EngineRefused):
+    states: dict[str, str] = {}
+    with trio.move_on_after(ENGINE_TIMEOUT_S), suppress(EngineAway, EngineRefused):
+        for address in node_engines(directory):
             async with aclosing(Engine(address)) as engine:
-                listed = await engine.list_containers({CLUSTER: cluster_id})
-                paused |= {one["Id"] for one in listed if one["State"] == "paused"}
-    return paused
+                states |= {one["Id"]: one["State"] for one in await engine.list_containers({CLUSTER: cluster_id})}
+        return states
+    return None

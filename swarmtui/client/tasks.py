@@ -80,12 +80,13 @@ class Tasks:
                 return found
         raise Refused("absent", f"no such task: {task}; see swarmtui ps")
 
-    async def frozen(self, tasks: Sequence[Task]) -> Sequence[Task]:
-        """Return those of the tasks that another program has paused, which their records do not show."""
+    async def frozen(self, tasks: Sequence[Task], *, strict: bool = False) -> Sequence[Task]:
+        """Return those of the tasks that another program has paused, which their records do not show. `strict` adds
+        those with a paused child process, and those that have just ended."""
         from swarmtui.client.frozen_tasks import find_frozen_tasks  # loads psutil
 
         cluster = self._state.connections
-        return await find_frozen_tasks(cluster.directory, cluster.manifest.id, tasks)
+        return await find_frozen_tasks(cluster.directory, cluster.manifest.id, tasks, strict=strict)
 
     async def signal(self, task: str, action: SignalAction) -> None:
         """Kill, stop, pause or resume all processes of a task, or of every task of a service. The restart policy

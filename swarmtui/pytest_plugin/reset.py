@@ -11,6 +11,7 @@ from contextlib import suppress
 import attrs
 
 from swarmtui.client import BlockingCluster, ClientError, Consistency, FaultMissedWarning, NoCluster, NoHost
+from swarmtui.client.errors import TryAgain
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.crashing import list_exits
@@ -173,11 +174,13 @@ class Resetter:
         if host.faults or any(node.power is not Power.RUNNING for node in host.nodes):
             heal_quietly(self._cluster)
         state = self._latest = self._read_state()
-        frozen = self._cluster.tasks.frozen(state.tasks)
+        frozen = self._cluster.tasks.frozen(state.tasks, strict=True)
         if state.condition == self._healthy.condition and not frozen:
             return
         for task in (*filter(is_paused, state.tasks), *frozen):
             self._cluster.tasks.signal(task.id, "resume")
+        if frozen:  # look again: the record of a task that has just ended may still say that it runs
+            raise TryAgain(f"{frozen[0].name} was paused or killed by another program")
         for name in services_to_start(self._initial, state):
             self._cluster.host.power(f"service/{name}", "start")
             starts[name] += 1

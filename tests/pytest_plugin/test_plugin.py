@@ -144,6 +144,9 @@ def test_pause_by_a_signal(cluster, cleans_up):
     with pytest.raises(swarmtui.client.NotHealthy):
         cluster.services.wait_healthy(timeout_s=0.7)
 
+def test_kill_by_a_signal(cluster):
+    os.kill(cluster.services.tasks("db")[0].status.pid, signal.SIGKILL)
+
 def test_kill(cluster, cleans_up):
     cluster.host.power("db", "kill")
 
@@ -195,8 +198,8 @@ def test_tests_share_a_cluster_that_is_reset_and_a_failure_shows_what_happened(t
     seed = "  seed: {command: [sh, -c, 'echo once >> seeded $NEVER_SET']}"
     files = {"test.yaml": project() + seed, "pytest.ini": "[pytest]\nswarmtui_files = test.yaml"}
     run = run_pytest(tmp_path, HELPERS + SHARED, files=files)
-    assert (run.passed, list(run.problems)) == (11, ["test_miss", "test_miss_in_an_expected_failure", "test_failure"])
-    assert "3 failed, 11 passed" in run.output
+    assert (run.passed, list(run.problems)) == (12, ["test_miss", "test_miss_in_an_expected_failure", "test_failure"])
+    assert "3 failed, 12 passed" in run.output
     assert len(set(run.clusters.values())) == 1
     assert "a fault missed" in run.problems["test_miss"]
     assert "affected no connection" in run.problems["test_miss"]
