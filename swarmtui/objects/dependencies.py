@@ -53,7 +53,8 @@ def seconds_until_met(dependency: Dependency, lookup: RecordLookup) -> float:
         return 0.0
     match dependency.condition:
         case Condition.STARTED:
-            return 0.0 if any(_has_started(task, lookup) for task in own) else math.inf
+            has_started = any(_is_started(task, lookup) for task in own) or any(map(_has_exited, _last_attempts(own)))
+            return 0.0 if has_started else math.inf
         case Condition.HEALTHY:
             return min((_seconds_until_healthy(task, lookup) for task in own), default=math.inf)
         case Condition.COMPLETED:
@@ -141,11 +142,13 @@ def _is_alive(task: Task, lookup: RecordLookup) -> bool:
     return is_there and is_staying and not task.status.state.is_terminal
 
 
-def _has_started(task: Task, lookup: RecordLookup) -> bool:
+def _is_started(task: Task, lookup: RecordLookup) -> bool:
     if task.status.state is TaskState.STARTING and task.spec.is_container and not task.status.container_id:
         return False  # A dependent that shares its network or volumes would get those of the old container.
-    if task.status.state in (TaskState.STARTING, TaskState.RUNNING):
-        return _is_alive(task, lookup)
+    return task.status.state in (TaskState.STARTING, TaskState.RUNNING) and _is_alive(task, lookup)
+
+
+def _has_exited(task: Task) -> bool:
     return task.status.state is TaskState.COMPLETE or (task.status.state is TaskState.FAILED and _has_failed(task))
 
 

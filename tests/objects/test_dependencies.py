@@ -152,6 +152,17 @@ def test_only_the_last_attempt_of_an_optional_dependency_counts(history: Any, ex
     assert seconds_until_met(Dependency("db", HEALTHY, required=False), known) == expected
 
 
+@pytest.mark.parametrize("earlier", [TaskState.FAILED, TaskState.COMPLETE])
+@pytest.mark.parametrize("last", [TaskState.SHUTDOWN, TaskState.RUNNING])  # stopped by `down`, or lost with its node
+def test_an_exit_before_the_last_attempt_does_not_count_as_a_start(earlier: TaskState, last: TaskState) -> None:
+    first, second = (
+        task(one, spec_version=age, desired_state=TaskState.SHUTDOWN) for age, one in enumerate((earlier, last))
+    )
+    waiting = task(TaskState.READY, spec_version=9, desired_state=TaskState.READY)
+    assert seconds_until_met(Dependency("db", STARTED), lookup(db(), waiting, first)) == 0
+    assert seconds_until_met(Dependency("db", STARTED), lookup(db(), waiting, second, first)) == math.inf
+
+
 def test_a_waiting_task_gets_a_readable_reason() -> None:
     missing = unmet_dependencies(
         (Dependency("db", HEALTHY), Dependency("migrate", COMPLETED)), lookup(db(), task(TaskState.READY))
