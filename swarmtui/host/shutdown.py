@@ -27,8 +27,10 @@ from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.supervisor import NotReached
+from swarmtui.objects.jobs import has_finished
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction, Update
+from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.updates import apply_start
 
@@ -41,6 +43,11 @@ async def run_concurrently(functions: Iterable[Callable[[], Awaitable[object]]])
     async with trio.open_nursery() as nursery:
         for function in functions:
             nursery.start_soon(function)
+
+
+def without_stop(service: Service, tasks: Iterable[Task]) -> Service:
+    """Return a stopped service as the cluster's next start should find it. One that had finished stays finished."""
+    return attrs.evolve(service, run_state=RunState.RUNNING) if has_finished(service, tasks) else apply_start(service)
 
 
 class Shutdown:
@@ -166,7 +173,8 @@ class Shutdown:
         with trio.move_on_after(COMMIT_TIMEOUT_S):
             for service in list(self._feed.best.services.values()):
                 if service.run_state is RunState.STOPPED:
-                    change = Transaction((Update(apply_start(service), version=service.version),))
+                    started = without_stop(service, self._feed.best.tasks.values())
+                    change = Transaction((Update(started, version=service.version),))
                     await self._node_client.propose(self._powered_managers(), change, COMMIT_TIMEOUT_S)
 
     def _powered_managers(self) -> list[NodeEntry]:

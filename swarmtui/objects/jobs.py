@@ -99,6 +99,18 @@ def _lost_its_node(task: Task) -> bool:
     return not task.slot and not has_failed and task.spec.restart_policy.condition is not RestartCondition.NONE
 
 
+def has_finished(service: Service, tasks: Iterable[Task]) -> bool:
+    """Whether a job, or another service that runs once, ended by itself and not because it was stopped."""
+    if service.is_job:
+        run = run_progress(service, tasks)
+        return not service.schedule and run.is_over and run.completed + run.failed >= run.total
+    own = [task.status for task in tasks if task.service_id == service.id]
+    runs_once = service.spec.task_template.restart_policy.condition is not RestartCondition.ANY
+    if not runs_once or not own or not all(status.state.is_terminal for status in own):
+        return False
+    return max(own, key=lambda status: status.timestamp).state in (TaskState.COMPLETE, TaskState.FAILED)
+
+
 def desired_task_count(service: Service, run: Run) -> int:
     if run.is_over or service.stopped:
         return 0

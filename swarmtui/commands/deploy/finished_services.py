@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.effects import View
 from swarmtui.commands.framework.errors import CommandFailed
@@ -11,9 +9,9 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.selection.project import select_files_of
 from swarmtui.objects.dependencies import starting_order
 from swarmtui.objects.file_labels import is_from_project
-from swarmtui.objects.records import Service, Task
+from swarmtui.objects.jobs import has_finished
+from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.states import RestartCondition, TaskState
 
 
 def services_to_skip(context: Context, view: View) -> set[str]:
@@ -22,7 +20,7 @@ def services_to_skip(context: Context, view: View) -> set[str]:
     Their dependents outside those files and profiles are skipped too, if starting one would start them.
     """
     own = [one for one in view.services if is_from_project(one) and one.run_state is not RunState.LEFT_OUT]
-    finished = {one.name for one in own if _has_finished(one, view.tasks)}
+    finished = {one.name for one in own if has_finished(one, view.tasks)}
     if not finished:
         return set()
     if active := _active_services(context):
@@ -36,15 +34,6 @@ def services_to_skip(context: Context, view: View) -> set[str]:
             skipped[service.name] = service
             context.out.show(Note(f"not starting {service.name}; to run it again: swarmtui start {service.name}"))
     return set(skipped)
-
-
-def _has_finished(service: Service, tasks: Sequence[Task]) -> bool:
-    """Whether the service's last task ended by itself, and not because it was stopped."""
-    own = [task.status for task in tasks if task.service_id == service.id]
-    runs_once = service.is_job or service.spec.task_template.restart_policy.condition is not RestartCondition.ANY
-    if service.schedule or not runs_once or not own or not all(status.state.is_terminal for status in own):
-        return False
-    return max(own, key=lambda status: status.timestamp).state in (TaskState.COMPLETE, TaskState.FAILED)
 
 
 def _active_services(context: Context) -> set[str]:
