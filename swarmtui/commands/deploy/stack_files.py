@@ -32,7 +32,7 @@ from swarmtui.commands.selection.links import entered_path, entered_project
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.waiting.services import wait_for_services
-from swarmtui.commands.waiting.stop_start import start_or_report_stopped
+from swarmtui.commands.waiting.stop_start import report_stopped_services
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.markers.kept_files import read_kept_files
 from swarmtui.health.troubles import find_rollback_since
@@ -70,7 +70,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     reset = tuple(file.services) if stack else ()
     if await apply_file(context, file, reset, stack):
         raise SomeFailed(1)
-    await start_or_report_stopped(context, file.services, by_name=False)
+    await report_stopped_services(context, file.services)
     if not arguments.get_flag("detach"):
         await _wait_for_deploy(context, file, began, quiet=arguments.get_flag("quiet"))
 

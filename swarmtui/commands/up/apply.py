@@ -29,9 +29,9 @@ from swarmtui.commands.waiting.cluster import HealthWait, final_status_line
 from swarmtui.commands.waiting.startup import StartupWait, fail_if_cluster_stopped
 from swarmtui.commands.waiting.stop_start import (
     release_held_services,
-    start_if_all_stopped,
+    report_stopped_services,
     start_lost_services,
-    start_or_report_stopped,
+    start_with_file,
 )
 from swarmtui.project.cluster_file import ClusterFile
 
@@ -103,7 +103,7 @@ async def _apply_steps(
     context: Context, deployment: Deployment, steps: Sequence[Apply], file: ClusterFile, tables: Tables
 ) -> int:
     """Carry out the steps, and return the number of settings and services that were rejected."""
-    rejected = 0
+    rejected, selected = 0, [one for one in tables.services if one.name in file.services]
     for step in steps:
         match step:
             case Apply.COMPARE_SETTINGS:
@@ -112,15 +112,18 @@ async def _apply_steps(
                 await stop_removed_services(context, tables)
             case Apply.REMOVE_ORPHANS:
                 await remove_orphans(context, file, deployment.project.identity)
+            case Apply.START_IF_ALL_STOPPED:
+                if all(one.stopped for one in selected):  # the user may be running a single stopped one by hand
+                    await start_with_file(context, selected)
+            case Apply.START_NAMED_SERVICES:
+                await start_with_file(context, selected)
             case Apply.WRITE_SERVICES:
                 await prevent_second_writers(context, file, "--remove-orphans")
                 rejected += await _write_services(context, deployment, file)
             case Apply.RESTART_CHANGED_PROGRAMS:
                 await restart_changed_programs(context, file.services, deployment.previous_path)
-            case Apply.START_IF_ALL_STOPPED:
-                await start_if_all_stopped(context, file.services)
-            case Apply.START_NAMED_SERVICES | Apply.REPORT_STOPPED_SERVICES:
-                await start_or_report_stopped(context, file.services, by_name=step is Apply.START_NAMED_SERVICES)
+            case Apply.REPORT_STOPPED_SERVICES:
+                await report_stopped_services(context, file.services)
     return rejected
 
 

@@ -82,10 +82,10 @@ class Apply(enum.Enum):
     COMPARE_SETTINGS = enum.auto()  # reports where the file's nodes and settings differ from the cluster's
     STOP_REMOVED_SERVICES = enum.auto()  # services that have left the file must not come back with the cluster
     REMOVE_ORPHANS = enum.auto()  # deletes those services, for --remove-orphans
+    START_IF_ALL_STOPPED = enum.auto()  # this and the next only mark services; WRITE_SERVICES starts them
+    START_NAMED_SERVICES = enum.auto()
     WRITE_SERVICES = enum.auto()  # with --scale, and with new tasks for --force-recreate or a newer image
     RESTART_CHANGED_PROGRAMS = enum.auto()  # processes whose command this shell's PATH resolves differently
-    START_IF_ALL_STOPPED = enum.auto()
-    START_NAMED_SERVICES = enum.auto()
     REPORT_STOPPED_SERVICES = enum.auto()
 
 
@@ -163,10 +163,10 @@ def _apply_steps(facts: UpFacts, options: UpOptions) -> tuple[Apply, ...]:
         Apply.COMPARE_SETTINGS: True,
         Apply.STOP_REMOVED_SERVICES: not was_running,
         Apply.REMOVE_ORPHANS: options.remove_orphans and facts.source is not Source.BUILT_IN,
-        Apply.WRITE_SERVICES: True,
-        Apply.RESTART_CHANGED_PROGRAMS: was_running,
         Apply.START_IF_ALL_STOPPED: was_running and is_compose and not options.names,  # as after `docker compose stop`
         Apply.START_NAMED_SERVICES: starts_named,
+        Apply.WRITE_SERVICES: True,
+        Apply.RESTART_CHANGED_PROGRAMS: was_running,
         Apply.REPORT_STOPPED_SERVICES: not starts_named,
     }
     return tuple(step for step, is_needed in steps.items() if is_needed)

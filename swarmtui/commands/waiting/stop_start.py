@@ -18,9 +18,10 @@ from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
+from swarmtui.datadir.markers.left_out import mark_left_out
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.counting import down_nodes
-from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
+from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import TaskSpec
@@ -98,29 +99,18 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
             await wait_for_service(context, service.id, outcome, quiet=False, until_updated=True, slot=task.name)
 
 
-async def start_or_report_stopped(context: Context, names: Collection[str], by_name: bool) -> None:
-    """If the user named the services (`by_name`), start the stopped ones without waiting. Otherwise report them."""
-    if by_name:
-        for service in await start_in_order(context, names):
-            context.out.show(Line(f"started {service.name}"))
-    else:
-        report_stopped(context, (one for one in (await fetch(context, "service")).services if one.name in names))
+async def report_stopped_services(context: Context, names: Collection[str]) -> None:
+    report_stopped(context, (one for one in (await fetch(context, "service")).services if one.name in names))
 
 
-async def start_if_all_stopped(context: Context, names: Collection[str]) -> None:
-    """Start the services if all of them are stopped, as Compose's `up` does after a bare `stop`.
+async def start_with_file(context: Context, services: Iterable[Service]) -> None:
+    """Have the stopped services start when the file is applied, like those that an earlier `up` left out.
 
-    A single stopped service stays stopped, because the user may be running it by hand.
+    Starting them sooner would run their old versions, and later is too late: nothing waits for a stopped dependency.
     """
-    if all(service.stopped for service in (await fetch(context, "service")).services if service.name in names):
-        await start_in_order(context, names)
-
-
-async def start_in_order(context: Context, names: Collection[str]) -> list[Service]:
-    """Start and return the stopped services. Dependencies come first, because nothing waits for a stopped one."""
-    every = (await fetch(context, "service")).services
-    groups = starting_order((one for one in every if one.name in names and one.stopped), every)
-    return [await _change_service(context, service, apply_start) for group in groups for service in group]
+    for service in services:
+        if service.run_state is RunState.STOPPED:
+            await _change_service(context, service, mark_left_out)
 
 
 async def release_held_services(context: Context) -> None:

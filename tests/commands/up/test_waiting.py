@@ -258,6 +258,19 @@ async def test_start_waits_for_a_slow_migration_and_fails_with_it(
     assert ("non-zero exit (2)" in text) == bool(exit_code)
 
 
+@pytest.mark.parametrize("command", ["up -d", "up -d app"])
+async def test_a_new_service_waits_for_the_stopped_dependency_that_up_starts(
+    run_command, empty, tasks, autojump_clock, tmp_path, command
+):
+    app = "app: {command: app, depends_on: {db: {condition: service_healthy}}}"
+    (tmp_path / "compose.yaml").write_text(f"services: {{db: {{command: db}}, {app}}}")
+    await run_command("up -d db")
+    await run_command("stop")
+    lines = [item.text for item in (await run_command(command)).items if isinstance(item, Line)]
+    assert lines[-3:-1] == ["started db", "created app"]  # Nothing waits for a dependency that is still stopped.
+    assert not empty.cluster.service("db").stopped
+
+
 async def test_up_does_not_say_is_up_when_a_change_was_refused(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(APP)
     await run_command("up -d")
