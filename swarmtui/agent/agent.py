@@ -200,7 +200,7 @@ class Agent:
             await self._leader_session.run()
 
     async def _wait_for_holds(self) -> None:
-        """Report no lost task before the host has held the services that `up` may update (`markers.left_out`)."""
+        """Report no lost task before the host has held the services for `up` (`markers.left_out`)."""
         with trio.move_on_after(HOLDS_TIMEOUT_S):
             while are_holds_pending(self._directory.parent.parent):  # noqa: ASYNC110  (another process deletes the file)
                 await trio.sleep(HOLDS_POLL_S)

@@ -14,7 +14,7 @@ from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.left_out import (
     are_holds_pending,
-    record_expected_digests,
+    record_holds_pending,
     transactions_to_hold,
     transactions_to_stop,
 )
@@ -152,13 +152,13 @@ class Shutdown:
             await trio.sleep(CLEAR_RETRY_S)
 
     async def _hold_services(self) -> None:
-        """Hold the services that `up` may update, and then let the nodes register (`markers.left_out`)."""
+        """Stop or hold each service for `up`, and then let the nodes register (`markers.left_out`)."""
         directory = self._layout.directory
         while are_holds_pending(directory) and not self.requested.is_set():
             # The feed does not do here: until there is a leader, it may show only a part of the log.
             services = await self._node_client.read_services(self._powered_managers())
             if services is not None and await self._propose_in_order(transactions_to_hold(directory, services)):
-                record_expected_digests(directory, None)
+                record_holds_pending(directory, False)
                 return
             await trio.sleep(HOLD_RETRY_S)
 

@@ -4,7 +4,8 @@
     any                 start                                    RUNNING
     any                 stop                                     STOPPED
     RUNNING, HELD       up of other services, after down         LEFT_OUT
-    RUNNING             up of a stopped cluster, restore, copy   HELD, if `up` may change it or rerun its migration
+    STOPPED             up that starts it, until its write       LEFT_OUT
+    RUNNING             up of a stopped cluster, restore, copy   HELD
     HELD, LEFT_OUT      up, once it has applied the file         RUNNING
     STOPPED             down                                     RUNNING, from the cluster's next start
 

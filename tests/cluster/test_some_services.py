@@ -151,3 +151,24 @@ def test_down_deactivates_a_profile_and_start_starts_left_out_services(cluster: 
         assert sorted(begun(cluster)) == expected, words
     cluster.run("start", "web")
     assert begun(cluster) == everything
+
+
+@pytest.mark.slow
+def test_after_an_unrecorded_down_only_the_selected_service_starts_and_only_with_its_new_secret(
+    cluster: RealCluster,
+) -> None:
+    def write(secret: str, *names: str) -> None:
+        command = "echo {{.Service.Name}} $$(cat $$SWARMTUI_SECRETS/key) >> begun; exec sleep 300"
+        service = {"command": ["sh", "-c", command], "secrets": ["key"]}
+        project = {"services": dict.fromkeys(names, service), "secrets": {"key": {"file": "key"}}}
+        (cluster.directory / "compose.yaml").write_text(json.dumps(project))
+        (cluster.directory / "key").write_text(secret)
+
+    write("old", "web", "db", "deleted")
+    cluster.run("up", "-d")
+    cluster.run("kill", "-y", "n1")
+    cluster.run("down")
+    begun(cluster)
+    write("new", "web", "db")
+    cluster.run("up", "-d", "web")
+    assert begun(cluster) == ["web", "new"]

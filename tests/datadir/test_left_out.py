@@ -6,7 +6,7 @@ from itertools import product
 
 import pytest
 
-from swarmtui.datadir.markers.left_out import record_expected_digests, transactions_to_hold
+from swarmtui.datadir.markers.left_out import record_holds_pending, record_left_out, transactions_to_hold
 from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
@@ -14,20 +14,30 @@ from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.objects.states import DependencyCondition
 
 
-@pytest.mark.parametrize(("state", "digest", "pin"), list(product(RunState, ("same", "changed", None), ("", "id"))))
-def test_a_service_of_the_file_is_held_if_its_entry_or_its_image_may_be_outdated(tmp_path, state, digest, pin):
+def written_states(directory, services: list[Service]) -> list[RunState]:
+    return [one.operations[0].record.run_state for one in transactions_to_hold(directory, services)]
+
+
+@pytest.mark.parametrize(("state", "digest", "pin"), list(product(RunState, ("digest", None), ("", "id"))))
+def test_every_service_that_would_start_is_held(tmp_path, state, digest, pin):
     spec = ServiceSpec(name="db", labels={FILE_LABEL: digest} if digest else {})
     services = [Service(id="s", spec=spec, run_state=state, image_id=pin)]
-    assert transactions_to_hold(tmp_path, services) == []  # No `up` is going to release it.
-    record_expected_digests(tmp_path, ["same"])
-    written = [one.operations[0].record.run_state for one in transactions_to_hold(tmp_path, services)]
-    is_held = state is RunState.RUNNING and (digest, pin) in (("changed", ""), ("changed", "id"), ("same", "id"))
-    assert written == ([RunState.HELD] if is_held else [])
+    assert written_states(tmp_path, services) == []  # No `up` is going to release it.
+    record_holds_pending(tmp_path, True)
+    assert written_states(tmp_path, services) == ([RunState.HELD] if state is RunState.RUNNING else [])
+
+
+@pytest.mark.parametrize("state", RunState)
+@pytest.mark.parametrize(("unselected", "in_project"), [(["db"], ["db", "web"]), ([], ["web"])])
+def test_an_unselected_or_deleted_service_is_stopped_before_the_nodes_register(tmp_path, state, unselected, in_project):
+    db = Service(id="s", spec=ServiceSpec(name="db", labels={FILE_LABEL: "digest"}), run_state=state)
+    record_left_out(tmp_path, unselected, in_project)
+    record_holds_pending(tmp_path, True)
+    assert written_states(tmp_path, [db]) == ([] if db.stopped else [RunState.LEFT_OUT])
 
 
 @pytest.mark.parametrize("condition", DependencyCondition)
-def test_a_service_is_held_until_up_has_started_its_migration_again(tmp_path, condition):
+def test_a_dependent_is_held_until_up_has_started_its_dependency_again(tmp_path, condition):
     spec = ServiceSpec(name="web", labels={FILE_LABEL: "same"}, depends_on=(Dependency("migrate", condition),))
-    record_expected_digests(tmp_path, ["same"])
-    is_held = bool(transactions_to_hold(tmp_path, [Service(id="s", spec=spec)]))
-    assert is_held == (condition is DependencyCondition.COMPLETED)
+    record_holds_pending(tmp_path, True)
+    assert written_states(tmp_path, [Service(id="s", spec=spec)]) == [RunState.HELD]

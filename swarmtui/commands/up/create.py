@@ -20,10 +20,9 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.plan import Prepare, State
 from swarmtui.datadir.cluster_records import prune_records, remember_cluster
 from swarmtui.datadir.markers.for_run import update_run_marker
-from swarmtui.datadir.markers.left_out import record_expected_digests, record_left_out
+from swarmtui.datadir.markers.left_out import record_holds_pending, record_left_out
 from swarmtui.datadir.markers.shell_variables import save_shell_variables, with_saved_shell
 from swarmtui.engine.address import NoEngine, find_engine
-from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.manifest import Manifest
 
 
@@ -85,7 +84,7 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
 
 
 def _record_skipped_services(options: UpOptions, project: LoadedProject, running: bool, *, existed: bool) -> None:
-    """Record, for the cluster's next start, which services must stay stopped and which specs to expect.
+    """Record, for the cluster's next start, which services must stay stopped, and that the others wait for `up`.
 
     Services deleted from the file stay stopped, unless the cluster is running now or is being restored from a backup.
     """
@@ -93,16 +92,7 @@ def _record_skipped_services(options: UpOptions, project: LoadedProject, running
     others = file.others if file is not None and (options.names or not running) else ()
     is_whole = file is not None and bool(project.paths) and not running and not project.is_restore
     record_left_out(project.directory, others, (*project.services, *others) if is_whole else None)
-    if is_whole and existed:
-        from swarmtui.commands.deploy.service_changes import (
-            with_digest_label,  # slow to import, and a new cluster does not need it
-        )
-
-        record_expected_digests(
-            project.directory, [with_digest_label(spec).labels[FILE_LABEL] for spec in project.services.values()]
-        )
-    else:
-        record_expected_digests(project.directory, None)
+    record_holds_pending(project.directory, not running and (existed or project.copied is not None))
 
 
 def _create_cluster(context: Context, project: LoadedProject) -> None:

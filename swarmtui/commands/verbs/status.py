@@ -13,6 +13,7 @@ from swarmtui.commands.query.views import Tables, tables_from_records
 from swarmtui.health.faults import faults_of_poll
 from swarmtui.objects.causes import cause_of
 from swarmtui.objects.dependencies import make_lookup, why_not_running
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.states import TaskCause
 from swarmtui.version import FIRST_RELEASE, __version__, rank
 
@@ -42,6 +43,8 @@ def _describe_waiting_services(tables: Tables, now: float) -> tuple[str, ...]:
     """Describe what each service's tasks are waiting for, as in `api waits for db to be healthy`."""
     known = make_lookup(tables.services, tables.tasks, tables.nodes, now)
     waits = set()
+    if held := sorted(one.name for one in tables.services if one.run_state is RunState.HELD):
+        waits.add(f"up has not started {', '.join(held)} yet; if it has ended, run: swarmtui up")
     for task in tables.tasks:
         if why := why_not_running(task, known):
             verb = "is " if cause_of(task.status) == TaskCause.AWAITS_HEALTH else ""

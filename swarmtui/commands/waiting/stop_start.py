@@ -7,11 +7,13 @@ keeps its spec and replica count. Its published ports are released, so that the 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
+from functools import partial
 
 import trio
 
 from swarmtui.client.changes import change_service
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.targets import has_process
@@ -115,9 +117,8 @@ async def start_with_file(context: Context, services: Iterable[Service]) -> None
 
 async def release_held_services(context: Context) -> None:
     """Start the services that this or an earlier `up` held back until the project file was applied."""
-    for service in (await fetch(context, "service")).services:
-        if service.run_state is RunState.HELD:
-            await _change_service(context, service, without_hold)
+    held = (one for one in (await fetch(context, "service")).services if one.run_state is RunState.HELD)
+    await gather(*(partial(_change_service, context, service, without_hold) for service in held))
 
 
 async def start_lost_services(context: Context, names: Collection[str]) -> set[str]:

@@ -7,7 +7,7 @@ module           file                  written by             read by           
 ---------------  --------------------  ---------------------  ----------------------  -----------------------------
 kept_files       project-files.json    up                     commands without -f     never
 left_out         left-out, in-project  up                     the starting host, up   at the next up
-                 file-digests          up                     the starting host       once services are held
+                 hold-services         up                     the starting host       once services are held
 for_run          for-run               run                    run                     at the next up
 exited           exited                a foreground up        host, agents, ps, logs  at down, or the next start
 shell_variables  shell.json            up                     agents, run             at the next up

@@ -2,9 +2,9 @@
 
 A service must not start if `up` did not select it, or if it was deleted from the project's files. `up` cannot read a
 stopped cluster's state, so it writes down which services the files define. The host compares that list with the store
-and stops the unwanted services before any task starts. It also holds each service that `up` may have to update, so
-that an old version never starts on data that a newer one has opened meanwhile, and each service whose migration `up`
-will run again.
+and stops the unwanted services before any task starts. It also holds all others, until `up` has applied the file and
+the nodes have reported which tasks they lost. An old version therefore never starts on data that a newer one has opened
+meanwhile, and a dependency is never met by a task of the previous run.
 
 The nodes register only once the host has done so. Otherwise, after a shutdown that the log does not record, they would
 report their tasks as lost, and the leader would replace those at once.
@@ -18,17 +18,16 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.objects.file_labels import FILE_LABEL, is_from_project
+from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.states import DependencyCondition
 from swarmtui.objects.updates import apply_stop, with_hold
 from swarmtui.storage.files import replace_file
 
 # These files are in the cluster's directory and have one item per line.
 LEFT_OUT_NAME, IN_PROJECT_NAME = "left-out", "in-project"
-DIGESTS_NAME = "file-digests"
+HOLD_NAME = "hold-services"  # empty
 
 
 def record_left_out(directory: Path, names: Collection[str], in_project: Collection[str] | None = None) -> None:
@@ -42,32 +41,23 @@ def transactions_to_stop(directory: Path, services: Collection[Service]) -> list
     return [Transaction((Update(mark_left_out(service), version=service.version),)) for service in running]
 
 
-def record_expected_digests(directory: Path, digests: Collection[str] | None) -> None:
-    """Record the spec digests that `up` will apply, so that outdated services wait for it. With None, none waits."""
-    _write(directory / DIGESTS_NAME, digests)
+def record_holds_pending(directory: Path, is_pending: bool) -> None:
+    """Record whether the starting host must hold the services. Only an `up`, which releases them, may ask for that."""
+    _write(directory / HOLD_NAME, () if is_pending else None)
 
 
 def are_holds_pending(directory: Path) -> bool:
-    return (directory / DIGESTS_NAME).exists()
+    return (directory / HOLD_NAME).exists()
 
 
 def transactions_to_hold(directory: Path, services: Collection[Service]) -> list[Transaction]:
-    if (digests := _read(directory / DIGESTS_NAME)) is None:
+    """Return the writes after which no service starts a task: the unwanted ones are stopped, and the others held."""
+    if not are_holds_pending(directory):
         return []
     unwanted = {one.id for one in _unwanted_services(directory, services)}
-    starting = (one for one in services if one.run_state is RunState.RUNNING and one.id not in unwanted)
-    from_file = filter(is_from_project, starting)
-    held = (one for one in from_file if _may_be_outdated(one, digests) or _awaits_completion(one))
-    return [Transaction((Update(with_hold(one), version=one.version),)) for one in held]
-
-
-def _awaits_completion(service: Service) -> bool:
-    return any(one.condition is DependencyCondition.COMPLETED for one in service.spec.depends_on)
-
-
-def _may_be_outdated(service: Service, digests: Collection[str]) -> bool:
-    """Whether its entry in the file has changed, its pinned image's name may have moved, or `--no-deps` applies."""
-    return service.spec.labels[FILE_LABEL] not in digests or bool(service.image_id or service.skipped_dependencies)
+    held = (one for one in services if one.run_state is RunState.RUNNING and one.id not in unwanted)
+    holds = (Transaction((Update(with_hold(one), version=one.version),)) for one in held)
+    return [*transactions_to_stop(directory, services), *holds]
 
 
 def _unwanted_services(directory: Path, services: Collection[Service]) -> list[Service]:

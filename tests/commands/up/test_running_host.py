@@ -149,6 +149,15 @@ async def test_up_releases_a_service_that_the_starting_host_holds_late(up, machi
     assert cluster.service("web").run_state is RunState.RUNNING
 
 
+async def test_status_names_the_services_that_an_interrupted_up_has_not_released(
+    up, machine, run_command, autojump_clock
+):
+    await up()
+    web = machine.cluster.service("web")
+    machine.cluster.write(Update(with_hold(web), version=web.version))
+    assert "up has not started web yet" in str((await run_command("status")).items)
+
+
 def test_versions_are_compared_by_their_numbers():
     assert sorted(["0.10.0", "", "0.9.1", "0.9"], key=rank) == ["", "0.9", "0.9.1", "0.10.0"]
 
