@@ -6,7 +6,8 @@
        +--no success within the start period plus `retries` intervals--------------+
 
 A starting task is probed often, because a user is waiting for it: the pause begins at 0.1 s and doubles up to the start
-interval. Despite the extra probes, the task has as long to become healthy as in Docker.
+interval. Despite the extra probes, the task has as long to become healthy as in Docker. There an interval begins when a
+probe ends, so each of the `retries` intervals is extended by the duration of the slowest probe.
 """
 
 from __future__ import annotations
@@ -36,6 +37,7 @@ class TaskHealth:
         self._timing = timing
         self._pause_s = FIRST_PAUSE_S
         self._start_deadline = now + timing.start_period_s + timing.retries * timing.interval_s
+        self._slowest_probe_s = 0.0
         self._failures = 0
 
     def record_probe(self, began: float, now: float, failure: str) -> None:
@@ -49,7 +51,8 @@ class TaskHealth:
             self.failure = failure
             self.next_probe_at = now + min(self._pause_s, self._timing.start_interval_s)
             self._pause_s *= 2
-            if now >= self._start_deadline:
+            self._slowest_probe_s = max(self._slowest_probe_s, now - began)
+            if now >= self._start_deadline + self._timing.retries * self._slowest_probe_s:
                 self.state = HealthState.UNHEALTHY
         else:
             self.failure = failure

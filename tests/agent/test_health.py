@@ -56,6 +56,17 @@ def test_a_task_has_the_start_period_plus_its_retries_to_become_healthy() -> Non
     assert health.failure == FAILURE
 
 
+@pytest.mark.parametrize("took_s", [0.5, 3.0, 5.0])
+def test_a_slow_check_leaves_a_starting_task_as_much_time_as_in_docker(took_s: float) -> None:
+    timing = replace(PACE, interval_s=1, retries=5, start_period_s=2)
+    health, ended_at = TaskHealth(timing, 0.0), []
+    while health.state is HealthState.STARTING:
+        ended_at.append(health.next_probe_at + took_s)
+        feed(health, ended_at[-1], FAILURE, took_s)
+    assert len(ended_at) >= timing.retries
+    assert ended_at[-2] < 2 + 5 * (1 + took_s) <= ended_at[-1]
+
+
 def test_only_consecutive_failures_make_a_task_unhealthy() -> None:
     health = TaskHealth(PACE, 0.0)
     assert feed(health, 1.0, "") is HealthState.HEALTHY
