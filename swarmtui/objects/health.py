@@ -57,17 +57,17 @@ def health_timing(health: HealthConfig) -> HealthTiming:
 
 
 def enabled_health_check(container: ContainerSpec) -> HealthConfig | None:
-    health = container.healthcheck
+    return _if_enabled(container.healthcheck)
+
+
+def _if_enabled(health: HealthConfig | None) -> HealthConfig | None:
     return health if health is not None and health.test and health.test[0] != Kind.NONE else None
 
 
 def merge_health_checks(of_service: HealthConfig | None, of_image: HealthConfig | None) -> HealthConfig | None:
-    """Merge a service's health check with its image's. Timings without a `test` apply to the image's check."""
-    if of_service is not None and of_service.test:
-        return of_service
-    if of_service is None or of_image is None:
-        return of_image
-    return attrs.evolve(of_image, **attrs.asdict(of_service, filter=lambda _, value: bool(value)))
+    """Return the check that a container runs, if any. As in Docker, the image supplies each field that is unset."""
+    own = attrs.asdict(of_service or HealthConfig(), recurse=False, filter=lambda _, value: bool(value))
+    return _if_enabled(attrs.evolve(of_image or HealthConfig(), **own))
 
 
 def is_unhealthy(task: Task) -> bool:

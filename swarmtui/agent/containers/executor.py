@@ -195,11 +195,11 @@ async def _ensure_image(
     return image
 
 
-def _image_health_check(image: dict[str, Any]) -> HealthConfig | None:
+def _image_health_check(image: dict[str, Any]) -> HealthConfig:
     settings = (image.get("Config") or {}).get("Healthcheck") or {}
     test = tuple(map(str, settings.get("Test") or ()))
     if test[:1] not in ((Kind.COMMAND,), (Kind.SHELL,)):
-        return None
+        test = ()
     numbers = [
         int(settings.get(key) or 0) for key in ("Interval", "Timeout", "Retries", "StartPeriod", "StartInterval")
     ]

@@ -11,6 +11,7 @@ import trio
 
 from swarmtui.objects.health import HealthTiming, enabled_health_check, health_timing, is_unhealthy
 from swarmtui.objects.records import Task
+from swarmtui.objects.specs import HealthConfig
 from swarmtui.objects.states import TaskState
 
 POLL_S = 0.1
@@ -74,14 +75,14 @@ def _max_start_time_s(task: Task) -> float:
     container = task.spec.container_spec
     if is_unhealthy(task) or task.desired_state is not TaskState.RUNNING:
         return 0.0
-    if (check := enabled_health_check(container)) is not None:
-        return _max_time_to_unhealthy_s(health_timing(check))
-    own = container.healthcheck
-    if not task.spec.is_container or (own is not None and own.test):  # the task has no health check
+    own = container.healthcheck or HealthConfig()
+    if enabled_health_check(container) is None and (own.test or not task.spec.is_container):  # it has no health check
         return 0.0
-    return IMAGE_CHECK_S if own is None else max(IMAGE_CHECK_S, _max_time_to_unhealthy_s(health_timing(own)))
+    own_s = _max_time_to_unhealthy_s(health_timing(own))
+    return max(IMAGE_CHECK_S, own_s) if task.spec.is_container else own_s  # the image supplies the unset timings
 
 
 def _max_time_to_unhealthy_s(timing: HealthTiming) -> float:
     """Return the longest time that `agent.health` can take to declare a starting task unhealthy."""
-    return timing.start_period_s + timing.retries * timing.interval_s + timing.start_interval_s + timing.timeout_s
+    retries_s = timing.retries * (timing.interval_s + timing.timeout_s)
+    return timing.start_period_s + retries_s + timing.start_interval_s + timing.timeout_s

@@ -189,6 +189,20 @@ def test_a_key_with_only_commented_out_lines_is_ignored(kind: str, key: str) -> 
     assert project(f"{text}    {key}:\n    # - a\n").services == project(text).services
 
 
+@pytest.mark.parametrize("of_image", [None, HealthConfig(("CMD", "ping"), 5)])
+@pytest.mark.parametrize("written", ["{disable: true}", "{test: [NONE]}", "{test: [NONE], retries: 9}"])
+def test_a_container_with_a_disabled_health_check_has_none(written: str, of_image: HealthConfig | None) -> None:
+    own = task(f"services: {{db: {{image: x, healthcheck: {written}}}}}").container_spec.healthcheck
+    assert merge_health_checks(own, of_image) is None
+
+
+def test_a_health_check_inherits_the_timings_that_it_does_not_set_from_the_image() -> None:
+    own, of_image = HealthConfig(("CMD", "own"), 1), HealthConfig(("CMD", "ping"), 5, 6, 7, 8, 9)
+    assert merge_health_checks(own, of_image) == HealthConfig(("CMD", "own"), 1, 6, 7, 8, 9)
+    assert merge_health_checks(own, HealthConfig(("NONE",))) == merge_health_checks(own, None) == own
+    assert merge_health_checks(None, HealthConfig(("NONE",))) is None
+
+
 def test_a_health_check_without_a_test_adjusts_the_images_check() -> None:
     own = task("services: {db: {image: x, healthcheck: {retries: 9}}}").container_spec.healthcheck
     assert merge_health_checks(own, HealthConfig(("CMD", "ping"), 5, retries=2)) == HealthConfig(
