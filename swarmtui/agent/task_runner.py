@@ -9,10 +9,10 @@ The desired state only advances: READY prepares the task, RUNNING starts it, and
 stop, the task gets time to finish its requests (`port_drain`), and leaves its service's names. It gets its stop
 signal only once.
 
-A task stays READY while its predecessor still uses its data (`task.volume_claims`), and STARTING until its health check
-passes. A task that becomes unhealthy is stopped and marked FAILED. It keeps running instead, with the failure in its
-status, if it is a Compose container or if nothing would replace it (because of its restart policy, or for lack of a
-leader).
+A task stays READY while its predecessor still uses its data (`task.volume_claims`), and STARTING until its `post_start`
+hooks have run and its health check passes. A task that becomes unhealthy is stopped and marked FAILED. It keeps running
+instead, with the failure in its status, if it is a Compose container or if nothing would replace it (because of its
+restart policy, or for lack of a leader).
 
 A task created by an update is reported once more when it has been healthy for its monitor period.
 """
@@ -37,7 +37,7 @@ from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.counting import is_last_attempt
 from swarmtui.objects.health import CHECK_FAILED, HEALTHY_AFTER_S, UNHEALTHY, HealthTiming, health_timing
 from swarmtui.objects.records import NOT_STARTED, Task, TaskStatus
-from swarmtui.objects.specs import HealthConfig, PortConfig
+from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.util.threads import run_in_thread
@@ -92,6 +92,7 @@ class TaskRunner:
         self._workload: Workload | None = None
         self._nursery: trio.Nursery | None = None
         self._paused = False
+        self._has_started = False  # whether the program runs, and its `post_start` hooks have succeeded
         self._is_stopping = False
         self._is_ended_by_user = False
         self._unhealthy = ""  # the health check error that caused the task to be stopped, if any
@@ -118,7 +119,7 @@ class TaskRunner:
 
     async def apply_action(self, action: TaskAction) -> None:
         """Apply a user's action to the task. Raises TaskFailed if it is not running."""
-        if self._workload is None or self._nursery is None:
+        if self._workload is None or self._nursery is None or (action is TaskAction.PAUSE and not self._has_started):
             raise TaskFailed(f"{self.task.name} is not running: it is {self.status.state.word.lower()}")
         self._set_paused(action is not TaskAction.RESUME)  # A stop or kill also suspends health checks.
         self._is_ended_by_user = self._is_ended_by_user or action in (TaskAction.STOP, TaskAction.KILL)
@@ -184,15 +185,24 @@ class TaskRunner:
         pid = await self._workload.start()
         # Read the ports after the start, because a reused container keeps its old ones.
         self.status = attrs.evolve(self.status, port=self._workload.port, ports=self._workload.ports)
-        check = self._workload.check
+        if self.task.spec.container_spec.post_start:
+            self._set_state(TaskState.STARTING, "runs its post_start hook")
+        ended = await self._wait_for_exit(self._workload, pid)
+        self.status = attrs.evolve(self.status, container_id=self.engine_and_container_id[1])
+        await self._finish_with_exit(ended)
+
+    async def _report_start_and_check_health(self, workload: Workload, pid: int) -> None:
+        await workload.wait_until_started()
+        self._has_started = True
+        check = workload.check
         health = "" if check is None else HealthState.STARTING.value
-        self.status = attrs.evolve(self.status, container_id=self._workload.engine_and_container_id[1], health=health)
+        self.status = attrs.evolve(self.status, container_id=workload.engine_and_container_id[1], health=health)
         if check is None:
             self._set_state(TaskState.RUNNING, pid=pid)
             self._healthy_from = trio.current_time() + HEALTHY_AFTER_S
         else:
             self._set_state(TaskState.STARTING, "not healthy yet", pid=pid, cause=TaskCause.AWAITS_HEALTH)
-        await self._finish_with_exit(await self._wait_for_exit(self._workload, check))
+            await self._stop_when_unhealthy(workload, health_timing(check))
 
     async def _claim_volumes(self, volumes: tuple[WritableVolume, ...]) -> None:
         """Wait until the task may write to its volumes, or should shut down. Raises TaskRejected."""
@@ -207,13 +217,12 @@ class TaskRunner:
                 self._set_state(TaskState.READY, "waits for its volume", error=failure)
             await trio.sleep(CLAIM_RETRY_S)
 
-    async def _wait_for_exit(self, workload: Workload, check: HealthConfig | None) -> Exit:
+    async def _wait_for_exit(self, workload: Workload, pid: int) -> Exit:
         """Wait for the task to exit, and stop it if it should shut down or becomes unhealthy."""
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             nursery.start_soon(self._stop_when_requested, workload)
-            if check is not None:
-                nursery.start_soon(self._stop_when_unhealthy, workload, health_timing(check))
+            nursery.start_soon(self._report_start_and_check_health, workload, pid)
             if self.task.monitor_s:
                 nursery.start_soon(self._report_after_monitor_period)
             ended = await workload.wait()

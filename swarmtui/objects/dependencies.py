@@ -116,6 +116,7 @@ def why_not_running(task: Task, lookup: RecordLookup) -> str:
     if waits_for_volume(task):
         return task.status.error
     is_watched = task.status.state is TaskState.STARTING and enabled_health_check(task.spec.container_spec) is not None
+    is_watched |= task.status.state is TaskState.STARTING and bool(task.spec.container_spec.post_start)
     is_watched |= task.status.state is TaskState.PREPARING and task.spec.is_container  # the image is being pulled
     return task.status.message if is_watched and task.desired_state is TaskState.RUNNING else ""
 

@@ -64,6 +64,9 @@ class FakeWorkload:
             raise self._executor.start_error
         return 4242
 
+    async def wait_until_started(self) -> None:
+        return
+
     async def probe(self) -> str:
         await trio.lowlevel.checkpoint()
         self.actions.append("probe")

@@ -13,7 +13,8 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.containers.lifecycle import ContainerWorkload, retry_while_engine_down
+from swarmtui.agent.containers.lifecycle import ContainerWorkload
+from swarmtui.agent.containers.outages import retry_while_engine_down
 from swarmtui.agent.containers.request import ContainerPlan, add_secrets, make_config, set_image
 from swarmtui.agent.containers.reuse import StoppedContainers
 from swarmtui.agent.containers.volumes import add_slot_volumes, with_expanded_mounts, writable_volumes

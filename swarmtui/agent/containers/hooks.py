@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import partial
 
 import trio
 
+from swarmtui.agent.containers.outages import retry_while_engine_down
+from swarmtui.agent.task.executor import ignore_progress
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.objects.specs import Hook
 
-HOOK_LIMIT_S = 300.0  # limits `post_start` and `pre_stop` commands, since a starting task cannot be stopped
+HOOK_LIMIT_S = 300.0  # for each `post_start` or `pre_stop` command
 
 
 async def run_hooks(engine: Engine, container: str, key: str, hooks: Iterable[Hook]) -> None:
@@ -24,3 +27,32 @@ async def run_hooks(engine: Engine, container: str, key: str, hooks: Iterable[Ho
         if code := await engine.exec_exit_code(program):
             text = f"{key} hook {hook.command[0]} exited with code {code}: {last_line}"
             raise EngineRefused(500, text.removesuffix(": "))
+
+
+class PostStart:
+    """A container's `post_start` hooks. They stay due until they succeed, so an engine outage cannot skip them."""
+
+    def __init__(self, engine: Engine, hooks: tuple[Hook, ...]) -> None:
+        self._engine, self._hooks = engine, hooks
+        self.is_due = True
+        self.succeeded = trio.Event()
+        self._failure = ""
+        self._running = trio.Lock()
+
+    async def run(self, container: str) -> str:
+        """Run the hooks if they are due. Return why they failed, or ""."""
+        run = partial(run_hooks, self._engine, container, "post_start", self._hooks if self.is_due else ())
+        async with self._running:
+            try:
+                await retry_while_engine_down(self._engine, ignore_progress, run)  # The workload reports the outage.
+            except EngineRefused as error:
+                self._failure = str(error)
+            else:
+                self.is_due, self._failure = False, ""
+                self.succeeded.set()
+        return self._failure
+
+    async def wait_for_failure(self) -> str:
+        """Wait until no hook runs. Return why the last run failed, or ""."""
+        async with self._running:
+            return self._failure

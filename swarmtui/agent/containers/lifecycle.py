@@ -12,9 +12,8 @@ from __future__ import annotations
 import contextlib
 import os
 import signal as signals
-import tempfile
-from collections.abc import Awaitable, Callable
-from typing import Any, TypeVar
+from collections.abc import Callable
+from typing import Any
 
 import attrs
 import trio
@@ -22,32 +21,27 @@ from msgspec import Struct
 
 from swarmtui.agent.containers.cleanup import record_engine, register_removal
 from swarmtui.agent.containers.discovery import Discovery
-from swarmtui.agent.containers.hooks import run_hooks
+from swarmtui.agent.containers.hooks import PostStart, run_hooks
 from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.networks import Networking, prepare_networking
 from swarmtui.agent.containers.options import create_container
+from swarmtui.agent.containers.outages import retry_while_engine_down
 from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.reuse import ReusedContainer, StoppedContainers
+from swarmtui.agent.containers.synced_files import copy_synced_files
 from swarmtui.agent.containers.volumes import ensure_volumes, kill_abandoned_writers
 from swarmtui.agent.launcher.cgroups import out_of_memory_text
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed
 from swarmtui.agent.task.volume_claims import WritableVolume
-from swarmtui.datadir.markers.synced_files import load_sync_list
-from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused, Output, Signals
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.engine.signal_numbers import signal_number
-from swarmtui.engine.synced_archive import files_to_sync, pack_tar, read_mount_points
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import HealthConfig, PortConfig
-from swarmtui.util.threads import run_in_thread
 
-T = TypeVar("T")
-
-ENGINE_RETRY_S = 0.5
 KILL_LIMIT_S = 5.0  # how long to wait for the exit after SIGKILL
 REMOVE_LIMIT_S = 10.0
 SHUTDOWN_LIMIT_S = 15.0  # how long an engine waits for its containers when it shuts down
@@ -55,24 +49,9 @@ RESTART_LIMIT_S = 2.0  # how long `docker restart` may take between killing and 
 RESTART_POLL_S = 0.2
 PROBE_WAIT_S = 3.0  # before a pause; a health check that takes longer has certainly started
 LAST_EVENTS_LIMIT_S = 1.0  # how long to wait for events that the engine sent before it became unreachable
+EXIT_NOTICE_S = 1.0  # how much later than the exit of its hook the engine may report that of a container
 KILLED_CODES = (137, 143, 255)  # exit codes after SIGKILL, SIGTERM, and a crash of the engine's machine
 CANNOT_RUN = 125  # the exit code of `docker run` when it cannot run a container
-
-
-async def retry_while_engine_down(engine: Engine, on_progress: OnProgress, work: Callable[[], Awaitable[T]]) -> T:
-    is_reported = False
-    while True:
-        try:
-            result = await work()
-        except EngineAway as error:
-            if not is_reported:
-                on_progress("waits for the container engine", unreachable_text(engine.address, error))
-                is_reported = True
-            await trio.sleep(ENGINE_RETRY_S)
-        else:
-            if is_reported:
-                on_progress("reconnected to the container engine")
-            return result
 
 
 class _Restarted(Struct, frozen=True):
@@ -114,6 +93,7 @@ class ContainerWorkload:
         self._is_reported_stopped = False  # whether the task's status says that its container was stopped
         self._probe = make_container_probe(plan, engine, lambda: self._id, launcher)
         self._probing = trio.Lock()
+        self._post_start = PostStart(engine, plan.task.spec.container_spec.post_start)
 
     @property
     def port(self) -> int:
@@ -163,6 +143,9 @@ class ContainerWorkload:
             raise TaskFailed(str(error)) from None
         return 0
 
+    async def wait_until_started(self) -> None:
+        await self._post_start.succeeded.wait()
+
     async def _take_over_slot(self) -> None:
         self._plan, self._reused = await self._stopped.take_over_slot(self._engine, self._plan)
         self._probe = make_container_probe(self._plan, self._engine, lambda: self._id, self._launcher)  # for new ports
@@ -195,9 +178,9 @@ class ContainerWorkload:
         if state is None or not state.get("Running"):
             await rename_container(self._engine, self._id, self._plan.config["Labels"])
             await self._networking.connect(self._engine, self._id)
-            await self._copy_synced_files()
+            await copy_synced_files(self._engine, self._id, self._plan, self._env)
             await self._discovery.start(self._id)
-            await run_hooks(self._engine, self._id, "post_start", self._plan.task.spec.container_spec.post_start)
+            self._post_start.is_due = True
         self._interrupted = False
 
     async def _subscribe_to_signals(self) -> None:
@@ -237,20 +220,6 @@ class ContainerWorkload:
     async def _got_stop_signal(self, state: dict[str, Any]) -> bool:
         sent = await self._engine.received_signals(self._id, state.get("StartedAt", ""))
         return signal_number(self._plan.config["StopSignal"]) in sent
-
-    async def _copy_synced_files(self) -> None:
-        task = self._plan.task
-        listed = load_sync_list(self._env.state_directory, task.service_name, self._plan.image_id)
-        if not listed:
-            return
-        mounts = await read_mount_points(self._engine, self._id)
-        if places := await files_to_sync(self._engine, self._id, listed, mounts):
-            try:
-                with tempfile.TemporaryFile(dir=self._plan.directory) as archive:
-                    await run_in_thread(pack_tar, places, archive)
-                    await self._engine.extract_archive(self._id, archive)
-            except (OSError, EngineRefused) as error:
-                raise OSError(f"cannot copy the files synced by watch (`down` discards them): {error}") from None
 
     async def _inspect_state(self) -> dict[str, Any] | None:
         """Return the container's `State` from the engine, or None if the container does not exist."""
@@ -326,12 +295,13 @@ class ContainerWorkload:
 
     async def _wait_for_exit(self) -> Exit | _Restarted:
         """Wait until the container has exited and all its output is copied. Raises EngineAway."""
-        copied = trio.Event()
+        copied, exited = trio.Event(), trio.Event()
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._copy_output, copied)
             nursery.start_soon(self._kill_if_launcher_dies)
             nursery.start_soon(self._watch_network_changes)
-            outcome = await self._wait_for_outcome()
+            nursery.start_soon(self._run_post_start, exited)
+            outcome = await self._wait_for_outcome(exited)
             if not isinstance(outcome, EngineAway):
                 await copied.wait()
             nursery.cancel_scope.cancel()
@@ -339,9 +309,10 @@ class ContainerWorkload:
             raise outcome
         return outcome
 
-    async def _wait_for_outcome(self) -> Exit | _Restarted | EngineAway:
+    async def _wait_for_outcome(self, exited: trio.Event) -> Exit | _Restarted | EngineAway:
         try:
             code = await self._engine.wait(self._id)
+            exited.set()
             state = await self._inspect_state() or {}
             if restarted := await self._wait_for_restart(state):
                 return restarted
@@ -353,6 +324,8 @@ class ContainerWorkload:
             return Exit(code, lost=True)
         if self._failure:
             return Exit(code or CANNOT_RUN, reason=self._failure)
+        if code == 0 and not self._stop_requested and (failure := await self._post_start.wait_for_failure()):
+            return Exit(CANNOT_RUN, reason=failure)
         limit = self._plan.task.spec.resources.limits.memory_bytes
         return Exit(code, cause=out_of_memory_text(limit) if await self._ran_out_of_memory(code, state) else "")
 
@@ -410,9 +383,21 @@ class ContainerWorkload:
         elif peer := self._networking.peer:
             await peer.wait_until_replaced(self._engine)
             # Stop a container that has lost its network, and let the restart policy decide.
-            if not self._stop_requested:
-                self._failure = f"lost its network because {peer.service} was restarted"
-                await self.stop()
+            await self._fail(f"lost its network because {peer.service} was restarted")
+
+    async def _run_post_start(self, exited: trio.Event) -> None:
+        """Stop the container if a hook fails. A hook also dies with the container, whose exit is then the cause."""
+        if failure := await self._post_start.run(self._id):
+            with trio.move_on_after(EXIT_NOTICE_S):
+                await exited.wait()
+                return
+            await self._fail(failure)
+
+    async def _fail(self, reason: str) -> None:
+        if not self._stop_requested:
+            self._failure = reason
+            self._on_progress(f"is stopping: {reason}")
+            await self.stop()
 
     async def _kill_if_launcher_dies(self) -> None:
         """Kill the container if the launcher dies. Only the launcher stores its output and cleans up after a crash."""

@@ -183,6 +183,9 @@ class ProcessWorkload:
             self._probe = make_probe(self._task_id, program, ports, self._output, self._launcher)
         return self._child.pid
 
+    async def wait_until_started(self) -> None:
+        return
+
     async def probe(self) -> str:
         return await self._probe() if self._probe is not None else ""
 

@@ -138,6 +138,10 @@ class Workload(Protocol):
         """Start the task and return the PID of its main process, or 0 for a container. Raises TaskFailed."""
         ...
 
+    async def wait_until_started(self) -> None:
+        """Wait until the `post_start` hooks have succeeded. They run during `wait`, which returns if they fail."""
+        ...
+
     async def probe(self) -> str:
         """Run the health check once. Return "" if it passes, or else the reason. Safe to cancel."""
         ...

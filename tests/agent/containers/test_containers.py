@@ -27,6 +27,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.specs import (
     ContainerSpec,
     HealthConfig,
+    Hook,
     Mount,
     PortConfig,
     ResourceRequirements,
@@ -245,7 +246,8 @@ async def test_a_container_is_restarted_after_its_engine_restarts(
     progress = ProgressLog()
     program = "echo up >> /tmp/log; cat /tmp/log; trap 'exit 0' TERM; while :; do sleep 0.05; done"
     async with executor(tmp_path, engine) as runner, trio.open_nursery() as nursery:
-        workload = await runner.prepare(container(program), {}, progress)
+        hook = Hook(("sh", "-c", "until [ $(grep -c up /tmp/log) = 2 ]; do sleep 0.05; done"))  # outlasts the first run
+        workload = await runner.prepare(container(program, post_start=(hook,)), {}, progress)
         await workload.start()
         nursery.start_soon(workload.wait)
         await until(lambda: len(stored_lines(tmp_path)) == 1, "it to be up")
@@ -258,6 +260,8 @@ async def test_a_container_is_restarted_after_its_engine_restarts(
             lambda: progress.texts[-1] == "reconnected to the container engine" and not progress.trouble, "its return"
         )
         await until(lambda: len(stored_lines(tmp_path)) == 3, "it to be up again, with what it had written")
+        with trio.fail_after(30):
+            await workload.wait_until_started()
         await workload.stop()
     assert engine.names() == []
 

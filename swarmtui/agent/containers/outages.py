@@ -1,0 +1,32 @@
+"""Waits for an unreachable engine, and says so in the task's status."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
+
+import trio
+
+from swarmtui.agent.task.executor import OnProgress
+from swarmtui.engine.address import unreachable_text
+from swarmtui.engine.api import Engine, EngineAway
+
+T = TypeVar("T")
+
+ENGINE_RETRY_S = 0.5
+
+
+async def retry_while_engine_down(engine: Engine, on_progress: OnProgress, work: Callable[[], Awaitable[T]]) -> T:
+    is_reported = False
+    while True:
+        try:
+            result = await work()
+        except EngineAway as error:
+            if not is_reported:
+                on_progress("waits for the container engine", unreachable_text(engine.address, error))
+                is_reported = True
+            await trio.sleep(ENGINE_RETRY_S)
+        else:
+            if is_reported:
+                on_progress("reconnected to the container engine")
+            return result

@@ -1,0 +1,26 @@
+"""Copies the files that `watch` has synced into a container that is about to start."""
+
+from __future__ import annotations
+
+import tempfile
+
+from swarmtui.agent.containers.request import ContainerPlan
+from swarmtui.agent.task.environment import TaskEnvironment
+from swarmtui.datadir.markers.synced_files import load_sync_list
+from swarmtui.engine.api import Engine, EngineRefused
+from swarmtui.engine.synced_archive import files_to_sync, pack_tar, read_mount_points
+from swarmtui.util.threads import run_in_thread
+
+
+async def copy_synced_files(engine: Engine, container: str, plan: ContainerPlan, env: TaskEnvironment) -> None:
+    listed = load_sync_list(env.state_directory, plan.task.service_name, plan.image_id)
+    if not listed:
+        return
+    mounts = await read_mount_points(engine, container)
+    if places := await files_to_sync(engine, container, listed, mounts):
+        try:
+            with tempfile.TemporaryFile(dir=plan.directory) as archive:
+                await run_in_thread(pack_tar, places, archive)
+                await engine.extract_archive(container, archive)
+        except (OSError, EngineRefused) as error:
+            raise OSError(f"cannot copy the files synced by watch (`down` discards them): {error}") from None
