@@ -6,7 +6,7 @@ Only one value is requested at a time, so that no message or queue grows with th
 from __future__ import annotations
 
 import shutil
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
 from pathlib import Path
 
@@ -18,6 +18,7 @@ from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.objects.dispatch import ValueGiven
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRET, task_files
+from swarmtui.util.screen_text import one_line
 from swarmtui.util.threads import run_in_thread
 
 RETRY_S = 0.5
@@ -33,7 +34,7 @@ class TaskSecrets:
         self._lock = trio.Lock()
         self._deliver, self._responses = trio.open_memory_channel[ValueGiven](1)
         self._wanted = ""
-        self._lines: dict[str, list[str]] = {}  # the lines of each live task's secrets, longest first, for masking
+        self._lines: dict[str, list[str]] = {}  # the lines of each live task's secrets, for masking
 
     async def install(self, task: Task) -> None:
         """Write the task's secrets and configs to disk, waiting for a leader if needed. Raises TaskRejected."""
@@ -42,10 +43,10 @@ class TaskSecrets:
             return
         texts = [value.decode(errors="replace") for file, value in files if file.kind == SECRET]
         lines = {line.strip() for text in texts for line in text.splitlines()}
+        lines |= {one_line(line).strip() for line in lines}  # as the launcher reports them
         try:
             directory = TaskDirectory(self._tasks, task.id)
-            maskable = (one for one in lines if len(one) >= MASKED_LENGTH_MIN)
-            self._lines[task.id] = sorted(maskable, key=len, reverse=True)
+            self._lines[task.id] = [one for one in lines if len(one) >= MASKED_LENGTH_MIN]
             await run_in_thread(directory.make)
             await run_in_thread(write_files, directory.path / SECRETS_NAME, files)
         except (OSError, ValueError) as error:
@@ -59,9 +60,11 @@ class TaskSecrets:
 
     def mask(self, task: Task, text: str) -> str:
         """Mask the task's secrets in a status text, because statuses may quote output and are replicated."""
-        for line in self._lines.get(task.id, ()) if text else ():
-            text = _mask_truncated(text.replace(line, MASK), line)
-        return text
+        # Find all of them first: replacing one could break up another that overlaps it.
+        hidden = {at for line in self._lines.get(task.id, ()) for place in _find_secret(text, line) for at in place}
+        return "".join(
+            letter if at not in hidden else "" if at - 1 in hidden else MASK for at, letter in enumerate(text)
+        )
 
     def on_response(self, response: ValueGiven) -> None:
         if response.id == self._wanted and not self._responses.statistics().current_buffer_used:
@@ -82,7 +85,11 @@ class TaskSecrets:
                         return response.data
 
 
-def _mask_truncated(text: str, line: str) -> str:
-    """Mask a secret `line` that was cut short at the end of a truncated `text`."""
-    start = text.find(line[: 2 * MASKED_LENGTH_MIN])
-    return text[:start] + MASK if start >= 0 and line.startswith(text[start:].rstrip("….")) else text
+def _find_secret(text: str, line: str) -> Iterator[range]:
+    """Yield the places of a secret `line` in `text`, including a beginning of it at which the text was cut."""
+    end, start = len(text.rstrip("….")), -1
+    while (start := text.find(line[:MASKED_LENGTH_MIN], start + 1)) >= 0:
+        if text.startswith(line, start):
+            yield range(start, start + len(line))
+        elif line.startswith(text[start:end]):
+            yield range(start, len(text))

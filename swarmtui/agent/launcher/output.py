@@ -68,6 +68,7 @@ class Recorder:
         self._flushed = dict.fromkeys(streams.values(), 0)  # bytes of `_partial` that are already stored
         self.flush_at: dict[str, float] = {}  # when `flush` is due, keyed by stream name
         self._error_lines: list[str] = []
+        self._is_inside_line = False  # whether the last piece of stderr was partial
         self._file = -1
         self._size = 0
         self._torn = False  # whether the file ends with an incomplete line because the disk was full
@@ -150,7 +151,10 @@ class Recorder:
     def _write(self, name: str, lines: list[tuple[bytes, bool]]) -> None:
         """Store lines, omitting the part that `flush` already stored, and remember the last lines of stderr."""
         if name == "stderr" or self.is_terminal:
-            non_blank = (text for line, _ in reversed(lines) if (text := one_line(_decode_line(line)[0]).rstrip()))
+            # Skip the later pieces of a long line. One could start inside a secret, which could then not be masked.
+            *are_later, self._is_inside_line = self._is_inside_line, *(is_partial for _, is_partial in lines)
+            starts = [line for (line, _), is_later in zip(lines, are_later, strict=True) if not is_later]
+            non_blank = (text for line in reversed(starts) if (text := one_line(_decode_line(line)[0]).rstrip()))
             self._error_lines += reversed(
                 [text[:LAST_LINE_CHARACTERS_MAX] for text in islice(non_blank, ERROR_LINES_KEPT)]
             )

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
 
+from swarmtui.agent.launcher.output import LAST_LINE_CHARACTERS_MAX, LINE_BYTES_MAX
 from swarmtui.agent.task.secret_files import with_real_paths
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.objects.dispatch import ValueGiven
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, FileReference, TaskSpec
+from tests.agent.test_unfinished_lines import record
 
 SPEC = ContainerSpec(secrets=(FileReference("key", id="x1"),), configs=(FileReference("site", "/etc/site", "c1"),))
 TASK = Task(id="t1", service_id="s1", service_name="api", spec=TaskSpec(SPEC))
@@ -47,3 +50,34 @@ async def test_secrets_are_installed_despite_lost_and_repeated_responses(tmp_pat
     assert secrets.mask(TASK, "listen: a-long-password, a-long-pass…") == "listen: ***, ***"
     await secrets.remove(TASK)
     assert not files.exists()
+
+
+URL = "postgres://app:password@db/shop"
+CUT = LAST_LINE_CHARACTERS_MAX
+
+
+@pytest.mark.parametrize(
+    ("secret", "printed", "shown"),
+    [
+        (URL, f"postgres: {URL}".rjust(CUT + 5, "x"), "xpostgres: ***"),
+        ("password", "password".rjust(CUT + 1, "x"), "x***"),
+        (URL, URL.rjust(LINE_BYTES_MAX + 20, "x"), "x"),
+        ("admin\tpassword", "bad login admin\tpassword!", "bad login ***!"),
+        ("admin\x1b[1mpassword", "bad login admin\x1b[1mpassword!", "bad login ***!"),
+        ("pass-word\nword-of-the-day", "is pass-word", "is ***"),
+        ("one-two\ntwo-three", "is one-two-three!", "is ***!"),
+        (URL, "postgres is down", "postgres is down"),
+    ],
+    ids=["cut", "cut short", "split", "tab", "escape", "ends like another", "overlapping", "absent"],
+)
+async def test_a_secret_is_masked_in_a_line_that_was_cut_or_cleaned(
+    tmp_path: Path, secret: str, printed: str, shown: str
+) -> None:
+    async def request(task_id: str, id: str) -> None:
+        secrets.on_response(ValueGiven("session", id, secret.encode()))
+
+    secrets = TaskSecrets(tmp_path, request)
+    await secrets.install(TASK)
+    data = f"{printed}\n".encode()
+    line = record(tmp_path, *filter(None, (data[:LINE_BYTES_MAX], data[LINE_BYTES_MAX:]))).last_error_line
+    assert re.sub("x+", "x", secrets.mask(TASK, line)) == shown
