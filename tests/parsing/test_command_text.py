@@ -118,11 +118,28 @@ def test_two_services_that_need_the_same_port_cannot_run_together(first: str, se
         ("sh -c 'a \\\n b' c\\\\\nd", ("sh", "-c", "a \\\n b", "c\\", "d")),
         (r'sh -c "echo \"a\" && b"', ("sh", "-c", 'echo "a" && b')),
         ('serve --format="a | b" --name="b \'c"', ("serve", "--format=a | b", "--name=b 'c")),
+        (r'sh -c "echo \$$f \`a\` \\$$g \d" \$$h', ("sh", "-c", r"echo $f `a` \$g \d", "$h")),
+        (r"""echo '"\$$f"' "'\$$g'" """, ("echo", r'"\$f"', "'$g'")),
         (r"find -exec ls \;", ("find", "-exec", "ls", ";")),
     ],
 )
 def test_quotes_and_continued_lines_are_read_as_by_a_shell(runtime: str, text: str, args: tuple[str, ...]) -> None:
     web = services(f"[services.web]\nimage = 'x'\nruntime = '{runtime}'\ncommand = {json.dumps(text)}\n")["web"]
+    assert web.task_template.container_spec.args == args
+
+
+@pytest.mark.parametrize(
+    ("text", "args"),
+    [
+        ("serve 'a b' > log", ("serve", "a b")),
+        ("serve 2>&1 | tee log", ("serve",)),
+        ("sh -c 'a && b' \\\n  && c", ("sh", "-c", "a && b")),
+        ("grep '|' \\| \"&&\"", ("grep", "|", "|", "&&")),
+        ("curl http://x/?a=1&b=2", ("curl", "http://x/?a=1&b=2")),
+    ],
+)
+def test_the_command_of_a_container_ends_at_a_shell_operator(text: str, args: tuple[str, ...]) -> None:
+    web = services(f"[services.web]\nimage = 'x'\nruntime = 'container'\ncommand = {json.dumps(text)}\n")["web"]
     assert web.task_template.container_spec.args == args
 
 
