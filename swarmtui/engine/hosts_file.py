@@ -27,6 +27,7 @@ UPDATE_INTERVAL_S = 0.5
 HOSTS_BYTES_MAX = 1024 * 1024  # a limit is needed because the container can write to the file
 
 _LINE_MARKER = b" # processes of this project"
+_OWN_LINE_MARKER = b" # this container"
 _DEFAULT_ENTRIES = b"127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n"
 
 
@@ -91,11 +92,15 @@ class HostsFile:
     """The /etc/hosts of one container, stored at `path`.
 
     `directory` is the cluster's directory, and `gateway` is this machine's address on the container's network. `links`
-    ("NAME:ALIAS") give processes additional names.
+    ("NAME:ALIAS") give processes additional names. `own_name` is the container's host name with its domain, if it was
+    given one.
     """
 
-    def __init__(self, path: Path, directory: Path, gateway: str, stack: str = "", links: Sequence[str] = ()) -> None:
-        self._gateway = gateway
+    def __init__(
+        self, path: Path, directory: Path, gateway: str, stack: str = "", links: Sequence[str] = (), own_name: str = ""
+    ) -> None:
+        self._gateway, self.own_name = gateway, own_name
+        self._own_lines: list[bytes] = []
         self._links = [link.encode().split(b":", 1) for link in links]
         self.path, self._directory, self._stack = path, directory, stack
         self._written: list[bytes] = []
@@ -110,6 +115,12 @@ class HostsFile:
         self.path.chmod(0o644)  # the container may run as any user
         self.update()
 
+    def set_own_addresses(self, addresses: Sequence[str]) -> None:
+        """List the container's own name as the engine does: in full, and then up to its first dot."""
+        names = " ".join(dict.fromkeys((self.own_name, self.own_name.partition(".")[0])))
+        self._own_lines = [f"{address}\t{names}".encode() + _OWN_LINE_MARKER for address in addresses]
+        self.update()
+
     async def keep_updated(self) -> None:
         """Keep the file up to date until cancelled."""
         while True:
@@ -121,12 +132,13 @@ class HostsFile:
         with contextlib.suppress(OSError):  # the next update retries
             names = _read_names_file(self._directory, self._stack)[1:]
             names += [alias for name, alias in self._links if name in names]
-            if names == self._written:
+            ours = [*self._own_lines, *(self._gateway.encode() + b"\t" + name + _LINE_MARKER for name in names)]
+            if ours == self._written:
                 return
             with self.path.open("r+b") as file:
-                lines = [line for line in file.read(HOSTS_BYTES_MAX).splitlines() if not line.endswith(_LINE_MARKER)]
-                lines += [self._gateway.encode() + b"\t" + name + _LINE_MARKER for name in names]
+                present = file.read(HOSTS_BYTES_MAX).splitlines()
+                lines = [line for line in present if not line.endswith((_LINE_MARKER, _OWN_LINE_MARKER))] + ours
                 file.seek(0)
                 file.write(b"\n".join(lines) + b"\n")
                 file.truncate()
-            self._written = names
+            self._written = ours

@@ -49,9 +49,15 @@ def test_tasks_and_run_get_hooks_hosts_proxies_and_shared_volumes(project: Proje
         "depends_on": {"data": {"condition": "service_completed_successfully"}},
         "ulimits": {"nofile": 99},
         "extra_hosts": ["one=192.0.2.1"],
+        "hostname": "mail",
+        "domainname": "example.test",
+        "read_only": True,
+        "healthcheck": {"disable": True},
     }
     write(project, web=web, data={"command": "touch /data/seed", "volumes": ["/data"]})
     project.run("up", "-d")
+    shown = project.run("exec", "web", "sh", "-c", "busybox hostname -f; echo >> /etc/hosts || echo read-only")
+    assert shown.stdout.split() == ["mail.example.test", "read-only"]
     for verb in ("exec", "run"):
         words = project.run(
             verb, "web", "sh", "-c", "ulimit -n; echo $NO_PROXY; ls /data; cat /etc/hosts"

@@ -96,6 +96,16 @@ def test_the_hosts_file_is_updated_in_place_and_keeps_the_containers_lines(tmp_p
         assert [line.split()[1] for line in mounted] == ["localhost", "localhost", "mine", "new"]
 
 
+def test_the_hosts_file_has_the_containers_current_addresses_under_its_full_name(tmp_path: Path) -> None:
+    hosts = HostsFile(tmp_path / "hosts", tmp_path, BRIDGE, own_name="mail.example.test")
+    (tmp_path / NAMES_NAME).write_text(BRIDGE)
+    hosts.make()
+    for addresses in (["172.18.0.2", "fd00::2"], ["172.18.0.3"], []):
+        hosts.set_own_addresses(addresses)
+        entries = [line.partition("#")[0].split() for line in hosts.path.read_text().splitlines()[2:]]
+        assert entries == [[address, "mail.example.test", "mail"] for address in addresses]
+
+
 @pytest.mark.parametrize("cached", [{"inactive_file": 30}, {"total_inactive_file": 30, "inactive_file": 1}])
 def test_a_containers_memory_is_counted_without_cached_files(cached: dict[str, int]) -> None:
     assert read_usage({"memory_stats": {"usage": 100, "stats": cached}}).memory_bytes == 70

@@ -181,6 +181,7 @@ class ContainerWorkload:
             await copy_synced_files(self._engine, self._id, self._plan, self._env)
             await self._discovery.start(self._id)
             self._post_start.is_due = True
+            await self._networking.add_own_name(self._engine, self._id)
         self._interrupted = False
 
     async def _subscribe_to_signals(self) -> None:
@@ -378,8 +379,8 @@ class ContainerWorkload:
 
     async def _watch_network_changes(self) -> None:
         """Keep /etc/hosts up to date. If the container uses a peer's network, stop it when that peer restarts."""
-        if hosts := self._networking.hosts:
-            await hosts.keep_updated()
+        if self._networking.hosts:
+            await self._networking.keep_hosts_updated(self._engine, self._id)
         elif peer := self._networking.peer:
             await peer.wait_until_replaced(self._engine)
             # Stop a container that has lost its network, and let the restart policy decide.

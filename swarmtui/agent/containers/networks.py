@@ -70,7 +70,8 @@ class Networking(Struct, frozen=True):
         host_config = {**config["HostConfig"], "NetworkMode": self.mode}
         if self.hosts is not None and all(mount["Target"] != HOSTS for mount in host_config["Mounts"]):
             mount = {"Type": "bind", "Source": str(self.hosts.path), "Target": HOSTS}
-            host_config["Mounts"] = [*host_config["Mounts"], mount]
+            access = {"ReadOnly": True} if host_config.get("ReadonlyRootfs") else {}
+            host_config["Mounts"] = [*host_config["Mounts"], {**mount, **access}]
         first = {name: endpoint for name, endpoint in self.endpoints.items() if name == self.mode}
         return {
             **config,
@@ -81,11 +82,26 @@ class Networking(Struct, frozen=True):
 
     async def connect(self, engine: Engine, container: str) -> None:
         """Connect the remaining networks before the container starts. Safe to repeat."""
+        if self.hosts is not None:
+            self.hosts.set_own_addresses(())  # The addresses of an earlier run may now be another container's.
         if len(self.endpoints) > 1:
             connected = (await engine.inspect(container))["NetworkSettings"]["Networks"]
             for name, endpoint in self.endpoints.items():
                 if name not in connected:
                     await engine.connect_network(name, container, endpoint)
+
+    async def add_own_name(self, engine: Engine, container: str) -> None:
+        """Add the container's `hostname` to its hosts file. The engine chooses the addresses only when it starts."""
+        if self.hosts is not None and self.hosts.own_name:
+            with contextlib.suppress(EngineAway, EngineRefused):  # The wait for the container's exit reports these.
+                joined = ((await engine.inspect(container))["NetworkSettings"]["Networks"] or {}).values()
+                addresses = [one.get(key) for one in joined for key in ("IPAddress", "GlobalIPv6Address")]
+                self.hosts.set_own_addresses([address for address in addresses if address])
+
+    async def keep_hosts_updated(self, engine: Engine, container: str) -> None:
+        assert self.hosts is not None
+        await self.add_own_name(engine, container)  # `docker restart` may have changed the addresses.
+        await self.hosts.keep_updated()
 
 
 async def prepare_networking(
@@ -173,7 +189,9 @@ async def _create_hosts_file(bridge: str, env: TaskEnvironment, plan: ContainerP
     gateway = bridge.partition("/")[0]
     await wait_for_bridge_listener(env.state_directory, gateway, plan.stack)
     links = plan.task.spec.container_spec.links
-    hosts = HostsFile(plan.directory / "hosts", env.state_directory, gateway, plan.stack, links)
+    hostname, domain = plan.config.get("Hostname", ""), plan.config.get("Domainname")
+    own_name = f"{hostname}.{domain}" if hostname and domain else hostname
+    hosts = HostsFile(plan.directory / "hosts", env.state_directory, gateway, plan.stack, links, own_name)
     hosts.make(plan.config["HostConfig"].get("ExtraHosts") or ())
     return hosts
 
