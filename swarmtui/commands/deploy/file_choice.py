@@ -16,6 +16,7 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.deploy.project import LoadedProject, describe_files, load_project, short_path
+from swarmtui.commands.deploy.temporary_rules import refuse_project_files
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
@@ -27,6 +28,7 @@ from swarmtui.datadir.markers.kept_files import KeptFiles, read_kept_files, writ
 def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProject:
     """Like `load_project`, but offer to switch to the directory's default files if the cluster uses different ones."""
     project = load_project(context, options)
+    refuse_project_files(project.existing)
     selection, start = project.selection, context.place.start
     if selection is None or selection.is_named or selection.defaults in ((), selection.files):
         return project

@@ -57,6 +57,7 @@ class LoadedProject:
     name_in_compose: str = ""  # the name that Compose gives these files, whatever the cluster is named
     directory_name: str = ""  # as Compose sees it, which may be the name of a link
     states_name: bool = False  # the command or its files state a name that is not the directory's
+    existing: Manifest | None = None  # the cluster as it was when the project was read
 
     @property
     def first_path(self) -> Path | None:
@@ -208,7 +209,7 @@ def _load_selected_project(context: Context, options: UpOptions) -> LoadedProjec
 def _identify(context: Context, selection: Selection, *, may_take_back: bool) -> tuple[LoadedProject, Manifest | None]:
     """Return the project without its file, and the cluster, present or former, after which it is named."""
     directory, former = selection.directory, None
-    cluster = _existing_manifest(context, selection.base)
+    cluster = existing = _existing_manifest(context, selection.base)
     if cluster is None and may_take_back and not _has_cluster_files(directory):
         former = find_former_cluster(context, selection)
     if former is not None:
@@ -223,6 +224,7 @@ def _identify(context: Context, selection: Selection, *, may_take_back: bool) ->
         selection=selection if selection.files else None,
         identity=identity,
         former=former,
+        existing=existing,
         name_in_compose=compose_name(stated.name if stated else directory_name) if is_compose else "",
         directory_name=directory_name,
         states_name=stated is not None and compose_name(stated.name) != compose_name(directory_name),

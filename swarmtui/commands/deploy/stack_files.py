@@ -21,6 +21,7 @@ from swarmtui.commands.deploy.orphan_writers import prevent_second_writers
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
 from swarmtui.commands.deploy.service_changes import find_orphans
 from swarmtui.commands.deploy.stack_removal import remove_services
+from swarmtui.commands.deploy.temporary_rules import refuse_project_files, refuse_shared_names
 from swarmtui.commands.deploy.volume_check import find_declared_volume_problems
 from swarmtui.commands.framework.command import Arguments, Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
@@ -88,6 +89,8 @@ async def _wait_for_deploy(context: Context, file: ClusterFile, started_at: floa
 
 async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -> ClusterFile:
     place, cluster = context.place, context.cluster
+    if not stack:
+        refuse_project_files(cluster.manifest)
     paths, choice = _select_files(context, arguments)
     directory = paths[0].parent
     choice = attrs.evolve(choice, is_stack=bool(stack))
@@ -99,6 +102,7 @@ async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -
     if not file.services:
         raise CommandFailed(f"{paths[0].name}: no services defined")
     refuse_port_conflicts(file.services)
+    refuse_shared_names(cluster.manifest, file.services.values())
     for note in file.notes:
         context.out.show(Note(note))
     file = await with_built_images(context, file, directory, rebuild=False)
