@@ -25,8 +25,10 @@ from swarmtui.client.arguments import as_names, as_text
 from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.client.connection import Connection
 from swarmtui.client.errors import ClientError, OldPortWarning, StartFailed
+from swarmtui.datadir.markers.shell_variables import NAMES as PROGRAM_VARIABLES
 from swarmtui.datadir.refusals import RefusalReader
 from swarmtui.objects.codec import decode_json, encode_json
+from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX
 from swarmtui.program import command
 
 if TYPE_CHECKING:
@@ -103,6 +105,20 @@ def start(
     return TemporaryConnection(request, added)
 
 
+def without_volume_paths(variables: Mapping[str, str], directory: Path) -> dict[str, str]:
+    """Omit the variables that lead to the caller's volumes, which it has under `swarmtui run web pytest`.
+
+    A volume that holds the test's own `directory` is shared in any case, and so are the programs.
+    """
+    volumes = [value for key, value in variables.items() if key.startswith(VOLUME_VARIABLE_PREFIX) and value]
+    foreign = [path for path in volumes if not directory.is_relative_to(path)]
+    return {
+        key: value
+        for key, value in variables.items()
+        if key in PROGRAM_VARIABLES or not any(path in value for path in foreign)
+    }
+
+
 def _warn(warning: OldPortWarning) -> None:
     warnings.warn(warning, stacklevel=1)
 
@@ -166,7 +182,7 @@ class TemporaryConnection(Connection):
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             cwd=self.directory,
-            env={**self.inherited, **added},
+            env={**without_volume_paths(self.inherited, self.directory), **added},
             start_new_session=True,  # Ctrl-C and a closed terminal must not interrupt the owner
         )
         try:

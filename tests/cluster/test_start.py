@@ -163,12 +163,16 @@ def test_stop_returns_when_the_tasks_have_ended(project: RealCluster) -> None:
 
 @slow
 @pytest.mark.parametrize("obstacle", ["a space", "another user"])
-def test_a_task_can_use_its_volume_wherever_the_state_directory_is(project: RealCluster, obstacle: str) -> None:
+def test_a_task_can_use_its_volume_wherever_the_state_directory_is(
+    project: RealCluster, obstacle: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     if obstacle == "another user" and os.geteuid() != 0:
         pytest.skip("needs root")
     state = project.directory / ("Application Support" if obstacle == "a space" else "private")
     state.mkdir(mode=0o700)
-    script = shlex.quote("touch $$SWARMTUI_VOLUME_DATA/file && echo written && exec sleep 100")
+    for key in ("SWARMTUI_VOLUME_DATA", "DATA"):  # as under `swarmtui run db pytest`; neither may reach the task
+        monkeypatch.setenv(key, str(project.directory / ".swarmtui/volumes/data"))
+    script = shlex.quote("touch $${DATA:-$$SWARMTUI_VOLUME_DATA}/file && echo written && exec sleep 100")
     user = ", user: nobody" if obstacle == "another user" else ""
     Path("compose.yaml").write_text(
         f"services: {{db: {{command: [sh, -c, {script}], healthcheck: {{output: written}}{user}}}}}"
@@ -360,7 +364,7 @@ def test_wait_healthy_follows_faults_on_services_and_tasks(project: RealCluster)
             cluster.host.power("web", "pause", for_s=1)
         with pytest.raises(Refused, match="unknown action 'kil'"):
             cluster.host.power("web", "kil")
-        with pytest.raises(Refused, match="web does not publish port 99"):
+        with pytest.raises(Refused, match="web has no address for port 99"):
             cluster.services.address("web", 99)
 
 

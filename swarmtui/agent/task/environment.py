@@ -35,7 +35,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_VARIABLE
 from swarmtui.objects.specs import ContainerSpec
 from swarmtui.objects.stacks import service_aliases, stack_of
-from swarmtui.objects.templates import check_template, fill_template
+from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX, check_template, fill_template
 from swarmtui.parsing.env_file import EnvFile, read_env_file
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
@@ -203,6 +203,7 @@ def expand_templates(text: str, task: Task, node: NodeEntry, port: int, volume: 
 def _inheritable_variables(environment: Mapping[str, str]) -> dict[str, str]:
     """Return the shell's variables. If the shell runs inside a task, omit those that swarmtui set for that task."""
     inherited = {key for key in environment if key.startswith("SWARMTUI_") and (key.endswith("_ADDR") or key == MARK)}
+    inherited |= {key for key in environment if key.startswith(VOLUME_VARIABLE_PREFIX)}
     return {key: value for key, value in environment.items() if key not in inherited}
 
 

@@ -50,7 +50,7 @@ def test_variables_from_later_sources_override_earlier_ones(tmp_path: Path) -> N
 
 
 def test_swarmtui_sets_its_own_variables_and_drops_inherited_ones(tmp_path: Path) -> None:
-    task_env = task_environment(tmp_path, SWARMTUI_TASK="outer", SWARMTUI_OLD_ADDR="outer")
+    task_env = task_environment(tmp_path, SWARMTUI_TASK="outer", SWARMTUI_OLD_ADDR="outer", SWARMTUI_VOLUME_A="outer")
     task = task_of(ports=(PortConfig(8080),))
     env = make(task, task_env, addresses={"web": "127.0.0.1:8080", "my-api": "127.0.0.1:9090"}).env
     own = {key: value for key, value in env.items() if key.startswith("SWARMTUI_")}

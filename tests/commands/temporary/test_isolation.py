@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from swarmtui.client.temporary import without_volume_paths
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.ports import fixed_ports, with_own_ports
@@ -215,3 +216,9 @@ networks: {back: {name: backend}, proxy: {external: true}}
 """)
     networks = container(isolate_project(file, Path("/shop"), ()), "db").networks
     assert {one.network.key: one.network.name for one in networks} == {"back": "", "proxy": "proxy"}
+
+
+def test_variables_that_lead_to_the_callers_volumes_are_not_inherited() -> None:
+    kept = {"COLOR": "red", "PATH": "/v/data/bin", "SWARMTUI_VOLUME_WORK": "/v/work", "PYTHONPATH": "/v/work/shop"}
+    omitted = {"SWARMTUI_VOLUME_DATA": "/v/data", "DB": "sqlite:////v/data/db"}
+    assert without_volume_paths(kept | omitted, Path("/v/work/shop")) == kept
