@@ -5,8 +5,10 @@ A service gets a volume by mentioning it, as `{{.Volume "pgdata"}}` or `$SWARMTU
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from swarmtui.agent.task.executor import TaskRejected
@@ -74,6 +76,21 @@ def _volume_reference_regex(name: str, variable: str) -> str:
     return rf"""(?:\.Volume\s+"{re.escape(name)}"\s*-?\}}\}}|{variable}\}}?)["']?"""
 
 
+def make_volumes(cluster_directory: Path, containers: Sequence[ContainerSpec]) -> None:
+    """Create the volumes of processes in advance, so that a task's variables do not depend on which task starts first.
+
+    Errors are left to the tasks, which report them.
+    """
+    with suppress(OSError):
+        if cluster_directory.stat().st_uid != os.geteuid():
+            return  # the cluster's owner could not write to them
+        for one in containers:  # names first, because they decide which volume a variable stands for
+            Volumes(cluster_directory, one.labels).create(_volume_references(one)[0])
+        for one in containers:
+            with suppress(TaskRejected):
+                Volumes(cluster_directory, one.labels).make(one)
+
+
 class Volumes:
     """The volumes that a task with these labels can see. Each stack has its own."""
 
@@ -94,6 +111,10 @@ class Volumes:
                 advice = f'name the one that you mean, as in {{{{.Volume "{name}"}}}}'
                 raise TaskRejected(f"${PREFIX}{found} could be the volume {' or '.join((name, *others))}; {advice}")
             names.add(name)
+        return self.create(names)
+
+    def create(self, names: Collection[str]) -> list[Path]:
+        """Create the volumes that do not exist, and return all their paths. Raises OSError."""
         for name in names:
             self._directory.mkdir(mode=0o700, exist_ok=True)
             Path(self.path(name)).mkdir(mode=0o700, exist_ok=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 
+from swarmtui.agent.task.volumes import make_volumes
 from swarmtui.commands.deploy.apply_secrets import store_values
 from swarmtui.commands.deploy.port_choice import with_chosen_ports
 from swarmtui.commands.deploy.port_moves import refuse_port_of_orphan, release_ports
@@ -80,6 +81,8 @@ async def apply_services(
     if not stack:
         await refuse_port_of_orphan(context, wanted, others)
         await release_ports(context, wanted)
+    processes = (spec.task_template for spec in wanted.values() if not spec.task_template.is_container)
+    make_volumes(context.cluster.directory, [one.container_spec for one in processes])
     refused: list[str] = []
     refused_for: Changes | None = None
     for _ in range(ATTEMPTS_MAX):

@@ -14,10 +14,12 @@ volumes: {data: {name: "db_${BRANCH}"}}
 
 async def test_another_name_is_refused_until_the_user_accepts_the_data(run_command, empty, tmp_path, autojump_clock):
     (tmp_path / "compose.yaml").write_text(FILE)
-    for run_command.environment["BRANCH"] in ("unused", "main"):
-        await run_command("up -d")
-    (tmp_path / ".swarmtui" / "volumes" / "data").mkdir(parents=True)
+    run_command.environment["BRANCH"] = "deleted"
     await run_command("up -d")
+    (tmp_path / ".swarmtui" / "volumes" / "data").rmdir()
+    run_command.environment["BRANCH"] = "main"
+    for _ in range(2):
+        await run_command("up -d")
 
     run_command.environment["BRANCH"] = "feature"
     for line in ("up -d", "run db true", "stack deploy -d"):
@@ -28,3 +30,14 @@ async def test_another_name_is_refused_until_the_user_accepts_the_data(run_comma
     record.unlink()
     await run_command("up -d")
     assert record.read_text() == "db_feature"
+
+
+async def test_volumes_exist_before_any_task_starts(run_command, empty, tmp_path, autojump_clock):
+    """A task gets the variable of each volume that exists. The fake cluster's tasks create none."""
+    (tmp_path / "compose.yaml").write_text("""
+services:
+  backup: {command: [sh, -c, 'cp $$SWARMTUI_VOLUME_PG_DATA $$SWARMTUI_VOLUME_COPIES']}
+  db: {command: [db, '{{.Volume "pg-data"}}']}
+""")
+    await run_command("up -d")
+    assert sorted(path.name for path in (tmp_path / ".swarmtui" / "volumes").iterdir()) == ["copies", "pg-data"]
