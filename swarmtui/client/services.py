@@ -13,7 +13,7 @@ from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.secrets import reference_binder
 from swarmtui.client.targets import ServiceTarget, live_tasks
 from swarmtui.client.tasks import wait_until_ended
-from swarmtui.objects.addresses import published_address
+from swarmtui.objects.addresses import published_address, slot_ports
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_label import with_image_label
@@ -85,8 +85,12 @@ class Services:
         found = await self.inspect(service)
         if address := published_address(found.spec, port) or published_address(found.spec, port, "udp"):
             return address
-        what = "a port" if port is None else f"port {port}"
-        raise Refused("absent", f"{found.name} does not publish {what}; add it to the service's `ports`")
+        ports = [f"{one.published_port}:{one.target_port or 'auto'}" for one in found.spec.endpoint_spec.ports]
+        ports += [f"{one}:{one}" for one in slot_ports(found.spec)]
+        if port is None or not ports:
+            raise Refused("absent", f"{found.name} does not publish a port; add one to the service's `ports`")
+        advice = "pass the port that it listens on, which follows the colon, or no port for the first"
+        raise Refused("absent", f"{found.name} has no address for port {port}; {advice}; its ports: {', '.join(ports)}")
 
     async def wait_healthy(self, *services: str, timeout_s: float = 60.0) -> None:
         """Wait until every replica of these services is healthy or has completed; by default, of all services that are

@@ -4,7 +4,10 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from swarmtui.client.errors import Refused
 from swarmtui.client.services import Services
+from swarmtui.objects.records import Service
+from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
 
 
 async def test_an_argument_of_the_wrong_type_raises_type_error_naming_it(cluster):
@@ -28,3 +31,20 @@ async def test_a_string_command_is_split_into_arguments():
     await Services(cluster).create("web", command="python 'my app.py'")
     (create,) = cluster.transact.call_args.args[0].operations
     assert create.record.spec.task_template.container_spec.args == ("python", "my app.py")
+
+
+@pytest.mark.parametrize(
+    ("ports", "message"),
+    [
+        ((), "queue does not publish a port; add one"),
+        ((PortConfig(12124),), "no address for port 4222; pass the port that it listens on.*: 12124:auto$"),
+        ((PortConfig(4222, target_port=14222),), "no address for port 4222; .*: 4222:14222$"),
+    ],
+)
+async def test_a_port_without_an_address_is_explained(ports, message):
+    state = AsyncMock()
+    state.records.return_value.records = [
+        Service(id="s1", spec=ServiceSpec("queue", endpoint_spec=EndpointSpec(ports)))
+    ]
+    with pytest.raises(Refused, match=message):
+        await Services(state).address("queue", 4222)
