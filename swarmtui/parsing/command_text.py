@@ -62,17 +62,12 @@ def _resolve_escapes_for_shlex(part: str) -> str:
     return "" if part == "\\\n" else part
 
 
-def _find_operator(text: str) -> re.Match[str] | None:
-    """Find the first unquoted word that is a shell operator."""
-    masked = _QUOTED.sub(lambda part: "_" * len(part[0]), text)
-    return next((word for word in re.finditer(r"\S+", masked) if word[0] in _SHELL_OPERATORS), None)
-
-
 def _split_rejecting_operators(text: str) -> tuple[str, ...]:
     hidden = _TEMPLATE.sub(lambda template: template[0].translate(_HIDE), text)
     words = tuple(word.translate(_RESTORE) for word in shell_split(hidden))
-    if operator := _find_operator(hidden):
-        raise ValueError(_needs_shell_message(operator[0], text))
+    found = next((word for word in _QUOTED.sub("_", hidden).split() if word in _SHELL_OPERATORS), None)
+    if found is not None:
+        raise ValueError(_needs_shell_message(found, text))
     return words
 
 
@@ -82,13 +77,9 @@ def _needs_shell_message(word: str, text: str) -> str:
 
 
 def read_container_argv(value: Any) -> tuple[str, ...]:
-    """Parse a container's argument list, which may be empty. Raises ValueError.
-
-    As in Compose, a string ends at a shell operator.
-    """
+    """Parse a container's argument list, which may be empty or contain shell operators. Raises ValueError."""
     if isinstance(value, str):
-        operator = _find_operator(value)
-        return shell_split(value[: operator.start()] if operator else value)
+        return shell_split(value)
     if not isinstance(value, list):
         raise ValueError(f"must be a string or a list of strings, not {describe_value(value)}")
     words = tuple(as_scalar_text(word) for word in value)

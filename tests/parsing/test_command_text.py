@@ -128,21 +128,6 @@ def test_quotes_and_continued_lines_are_read_as_by_a_shell(runtime: str, text: s
     assert web.task_template.container_spec.args == args
 
 
-@pytest.mark.parametrize(
-    ("text", "args"),
-    [
-        ("serve 'a b' > log", ("serve", "a b")),
-        ("serve 2>&1 | tee log", ("serve",)),
-        ("sh -c 'a && b' \\\n  && c", ("sh", "-c", "a && b")),
-        ("grep '|' \\| \"&&\"", ("grep", "|", "|", "&&")),
-        ("curl http://x/?a=1&b=2", ("curl", "http://x/?a=1&b=2")),
-    ],
-)
-def test_the_command_of_a_container_ends_at_a_shell_operator(text: str, args: tuple[str, ...]) -> None:
-    web = services(f"[services.web]\nimage = 'x'\nruntime = 'container'\ncommand = {json.dumps(text)}\n")["web"]
-    assert web.task_template.container_spec.args == args
-
-
 @pytest.mark.parametrize("name", ["compose.yaml", "cluster.toml"])
 @pytest.mark.parametrize(
     ("written", "args"),

@@ -15,7 +15,7 @@ DB = """
 services:
   db:
     image: postgres:16
-    command: postgres -c 'max_connections=5' '&&' $$HOME ${SIZE}
+    command: postgres -c 'max_connections=5' && $$HOME ${SIZE}
     entrypoint: [/entry.sh, "{{.Task.Slot}}"]
     user: 999
     working_dir: /srv
