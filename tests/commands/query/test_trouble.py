@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 import os
 import socket
 from collections.abc import Callable
@@ -67,14 +66,13 @@ def crash(
             cluster.write(Advance(task.id, ended, TaskState.SHUTDOWN))
 
 
-def crash_after(cluster: FakeCluster, polls: int, *, times: int = 3) -> None:
-    """Make `web` crash `times` times, with the last crash only after this many polls."""
-    seen = itertools.count(1)
+def crash_after(cluster: FakeCluster, seconds: float, *, times: int = 3) -> None:
+    """Make `web` crash `times` times, with the last crash only after this many seconds on trio's clock."""
+    last_at = trio.current_time() + seconds
 
     def play(cluster: FakeCluster) -> None:
-        poll = next(seen)
         if cluster.store.by_name(Service, "web") is not None:
-            crash(cluster, times=times - (poll < polls))
+            crash(cluster, times=times - (trio.current_time() < last_at))
 
     before_each_poll(cluster, play)
 
@@ -96,7 +94,7 @@ def before_each_poll(cluster: FakeCluster, play: Callable[[FakeCluster], None]) 
 async def test_up_fails_at_once_on_a_crash_loop(run_command, empty, tmp_path, autojump_clock):
     """A crash-looping service has a running task at almost any moment, and must not count as healthy."""
     (tmp_path / "cluster.toml").write_text(FILE)
-    empty.after_connect = lambda cluster: crash_after(cluster, 10, times=4)
+    empty.after_connect = lambda cluster: crash_after(cluster, 0.5, times=4)
     with pytest.raises(SomeFailed):
         await run_command("up -d")
     assert texts(run_command.out)[-2:] == [
@@ -138,7 +136,7 @@ async def test_a_full_disk_is_never_reported_as_healthy(run_command, empty, tmp_
 
 async def test_service_create_fails_on_a_crash_loop(run_command, cluster, autojump_clock):
     cluster.play = FakeCluster.run_services
-    crash_after(cluster, 8)
+    crash_after(cluster, 0.5)
     with trio.fail_after(20), pytest.raises(CommandFailed) as failed:
         await run_command("service create --name web -- ./app")
     assert str(failed.value) == "web is crashing: 3 restarts in 2 s: KeyError: 'DATABASE'; see: swarmtui logs web"

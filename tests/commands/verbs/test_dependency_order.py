@@ -7,6 +7,7 @@ import pytest
 from swarmtui.commands.framework.output import Note
 from swarmtui.objects.operations import Remove, Update
 from swarmtui.objects.records import Service
+from swarmtui.objects.run_state import RunState
 from tests.commands.fakes import FakeCluster
 
 CHAIN = """
@@ -41,7 +42,9 @@ def written(run_command, empty, tmp_path):
             cluster.transactions.clear()
             await run_command(line)
         operations = [one for transaction in cluster.transactions for one in transaction.operations]
-        return [names[one.record.id if isinstance(one, Update) else one.id] for one in operations]
+        # `up` first marks the services that it will start, which leaves them stopped.
+        marks = [one for one in operations if isinstance(one, Update) and one.record.run_state is RunState.LEFT_OUT]
+        return [names[one.record.id if isinstance(one, Update) else one.id] for one in operations if one not in marks]
 
     return run
 
