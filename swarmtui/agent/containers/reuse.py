@@ -36,8 +36,8 @@ class ReusedContainer(Struct, frozen=True):
     started_at: str  # the container's last start; until it restarts, its exit code is the previous task's
 
 
-class _StartedTask(Struct):
-    plan: ContainerPlan
+class _StartedContainer(Struct, eq=False):
+    plan: ContainerPlan  # of its latest task
     settings: object
     stopped: str = ""  # the container's ID, set once it has stopped
 
@@ -48,7 +48,7 @@ class StoppedContainers:
     def __init__(self, env: TaskEnvironment) -> None:
         self._env = env
         self._links = env.directory / LINKS_NAME
-        self._started: dict[str, _StartedTask] = {}  # keyed by task ID
+        self._started: dict[str, _StartedContainer] = {}  # keyed by the ID of each task that it was given to
         shutil.rmtree(self._links, ignore_errors=True)
 
     async def take_over_slot(self, engine: Engine, plan: ContainerPlan) -> tuple[ContainerPlan, ReusedContainer | None]:
@@ -66,12 +66,13 @@ class StoppedContainers:
             # Also remove a kept container that the user restarted with `docker start`: it belongs to no task.
             if container["State"] == "exited" or container["Id"] in kept:
                 await engine.remove(container["Id"])
-        if last and reused and self._started.pop(last.plan.task.id, None):  # `discard` may have run meanwhile.
-            plan = attrs.evolve(_mount_through_symlink(plan, last.plan.directory), ports=last.plan.ports)
+        if last and reused and last.stopped and last in self._started.values():  # It may have been taken meanwhile.
+            last.plan = attrs.evolve(_mount_through_symlink(plan, last.plan.directory), ports=last.plan.ports)
+            last.stopped = ""
         else:
-            plan, reused = _mount_through_symlink(plan, self._links / plan.task.id), None
-        self._started[plan.task.id] = _StartedTask(plan, settings)
-        return plan, reused
+            reused, last = None, _StartedContainer(_mount_through_symlink(plan, self._links / plan.task.id), settings)
+        self._started[plan.task.id] = last
+        return last.plan, reused
 
     async def keep_or_remove(self, engine: Engine, plan: ContainerPlan, container: str, *, may_keep: bool) -> None:
         """Keep or remove the container of a finished task. Raises EngineAway and EngineRefused.
@@ -89,8 +90,8 @@ class StoppedContainers:
             await rename_container(engine, survivor["Id"], survivor["Labels"])
 
     async def discard(self, engine: Engine, task_id: str) -> None:
-        """Remove the task's link and kept container. If the engine is unreachable, `down` removes the container."""
-        if started := self._started.pop(task_id, None):
+        """Remove a kept container and its link with the last of its tasks. If the engine is away, `down` does that."""
+        if (started := self._started.pop(task_id, None)) and started not in self._started.values():
             with contextlib.suppress(EngineAway, EngineRefused, OSError):
                 started.plan.directory.unlink(missing_ok=True)
                 if started.stopped:
@@ -109,10 +110,11 @@ class StoppedContainers:
         return (container, task.spec.resources, task.ports, plan.image_id, templated, token)
 
 
-async def _inspect_for_reuse(engine: Engine, last: _StartedTask) -> ReusedContainer | None:
-    """Return the stopped container for reuse, or None if its ports are taken or a resource that it needs is gone.
+async def _inspect_for_reuse(engine: Engine, last: _StartedContainer) -> ReusedContainer | None:
+    """Return the stopped container for reuse, or None if a resource that it needs is gone.
 
-    A container that `docker start` has already started is adopted as it is.
+    A container that `docker start` has already started is adopted as it is. Raises EngineAway, EngineRefused and
+    OSError for an obstacle that may pass, so that the container keeps its files.
     """
     try:
         found = await engine.inspect(last.stopped)
@@ -124,11 +126,19 @@ async def _inspect_for_reuse(engine: Engine, last: _StartedTask) -> ReusedContai
         # Check the networks, which `docker compose down` may have removed. Skip `bridge`, whose ID is not stable.
         ids = [one["NetworkID"] for name, one in joined.items() if one.get("NetworkID") and name != "bridge"]
         has_networks = all([await engine.network(id) for id in ids])
-    except EngineRefused:
+    except EngineRefused as error:
+        if error.status == 404:
+            return None
+        raise
+    if not (has_networks and hidden_directories_exist(found)):
         return None
-    has_ports = found["State"]["Running"] or all(is_free(port.published_port) for port in last.plan.ports)
-    can_start = has_ports and has_networks and hidden_directories_exist(found)
-    return ReusedContainer(last.stopped, found["State"]["StartedAt"]) if can_start else None
+    for port in () if found["State"]["Running"] else last.plan.ports:
+        if not is_free(port.published_port):
+            raise OSError(
+                f"its stopped container needs port {port.published_port}, which is in use; free the port, or replace "
+                f"the container and lose its own files: swarmtui up --force-recreate {last.plan.task.service_name}"
+            )
+    return ReusedContainer(found["Id"], found["State"]["StartedAt"])
 
 
 async def _is_superseded(engine: Engine, container: str) -> bool:

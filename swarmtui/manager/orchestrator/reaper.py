@@ -7,10 +7,13 @@
 Unlike in swarmkit, lowering the limit prunes at once. Regardless of the limit, a slot keeps the tasks needed to count
 restart attempts or to decide an update's outcome, and a finished slot keeps its newest task. Each deletion is
 conditional on the task's version, so a task that has just been assigned is not deleted.
+
+A slot also keeps the task that last ran its reusable container, because the node removes the container with that task.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import ClassVar
 
 from swarmtui.manager.nodes import is_drained
@@ -18,6 +21,7 @@ from swarmtui.manager.orchestrator.update_outcomes import first_task_with_outcom
 from swarmtui.manager.orchestrator.update_status import is_under_way
 from swarmtui.manager.reconciler import Decision, Moment, Reconciler, get_cluster
 from swarmtui.manager.tasks import SlotKey, creation_order, has_ended, is_runnable, slot_key, slot_tasks
+from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import OPERATIONS_MAX, Remove
 from swarmtui.objects.records import Cluster, Node, Service, Task
@@ -103,7 +107,8 @@ class Reaper(Reconciler):
                 -_max_attempts(service) - 1 :
             ]
             history = [task for task in history if task not in tried]
-        return history[: len(tasks) - limit]
+        holder = _container_holder(tasks)
+        return [task for task in history[: len(tasks) - limit] if task is not holder]
 
     def _task_that_decides_update(self, service: Service, oldest_first: list[Task]) -> Task | None:
         since = service.update_status.since if service.update_status is not None else 0
@@ -131,9 +136,17 @@ def _is_history_task(task: Task) -> bool:
     return not is_runnable(task) and (has_ended(task) or task.status.state < TaskState.ASSIGNED)
 
 
+def _container_holder(tasks: Iterable[Task]) -> Task | None:
+    """Return the task that runs the slot's reusable container, or that was the last to run it."""
+    started = (task for task in tasks if task.status.container_id and may_reuse_container(task))
+    return max(started, key=lambda task: (not has_ended(task), task.status.timestamp), default=None)
+
+
 def _may_need_pruning(before: object, task: Task) -> bool:
-    """Whether the task is new or has just become part of its slot's history, which may then need pruning."""
-    return not isinstance(before, Task) or (_is_history_task(task) and not _is_history_task(before))
+    """Whether the task is new, has just got a container, or has just become part of its slot's history."""
+    if not isinstance(before, Task) or task.status.container_id != before.status.container_id:
+        return True
+    return _is_history_task(task) and not _is_history_task(before)
 
 
 def _max_attempts(service: Service) -> int:
