@@ -16,12 +16,14 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from msgspec import Struct
 
 from swarmtui.objects.causes import cause_of, was_lost_in_restart
+from swarmtui.objects.engine_options import volume_owners
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import Dependency, ReplicatedMode, ServiceSpec, replicas_of
+from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import DependencyCondition, NodeState, TaskCause, TaskState
 
 Condition = DependencyCondition
@@ -173,6 +175,18 @@ def _is_complete(service: Service, tasks: Iterable[Task]) -> bool:
 
 def dependency_graph(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]:
     return {spec.name: tuple(one.service for one in spec.depends_on) for spec in specs}
+
+
+def heirs_of(owner: Service, services: Collection[Service]) -> set[str]:
+    """Return the names of the services that inherit the owner's mounts through `volumes_from`, even indirectly."""
+    found = [owner.name]
+    for name in found:  # The list grows during the loop.
+        for service in services:
+            container = service.spec.task_template.container_spec
+            owners = (prefix_of(stack_of(container.labels)) + one for one in volume_owners(container.engine_options))
+            if service.name not in found and name in owners:
+                found.append(service.name)
+    return set(found[1:])
 
 
 def starting_order(chosen: Iterable[Service], every: Iterable[Service] = ()) -> list[list[Service]]:

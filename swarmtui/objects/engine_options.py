@@ -44,6 +44,11 @@ def shared_namespaces(options: Mapping[str, Any]) -> dict[str, str]:
     return {field: mode.removeprefix("service:") for field, mode in modes.items() if mode.startswith("service:")}
 
 
+def volume_owners(options: Mapping[str, Any]) -> list[str]:
+    """Return the services that `volumes_from` names."""
+    return [name for is_service, name, _ in parse_volumes_from(options) if is_service]
+
+
 def parse_volumes_from(options: Mapping[str, Any]) -> list[tuple[bool, str, str]]:
     """Parse each entry of `volumes_from` into (is a service, name, suffix), with the suffix `:ro`, `:rw` or ""."""
     owners = []

@@ -29,7 +29,7 @@ from swarmtui.parsing.located import Located, Source
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_text, describe_value, join_names, typo_hint
 from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.project.compose.build import Build
-from swarmtui.project.compose.depends_on import check_dependencies, convert_awaited_to_jobs
+from swarmtui.project.compose.depends_on import check_dependencies, convert_awaited_to_jobs, with_inherited_files
 from swarmtui.project.compose.engine_values import texts
 from swarmtui.project.compose.ignored import ignored_key_warnings
 from swarmtui.project.compose.networks import with_networks
@@ -271,7 +271,7 @@ def _read_services(top: Table, surroundings: ServiceInputs) -> dict[str, Service
             services[key] = read_service(key, value, f"services.{key}", surroundings, top.problems)
     services = with_networks(services, top, surroundings.notes)
     check_dependencies(services, top.problems)
-    return convert_awaited_to_jobs(services)
+    return convert_awaited_to_jobs(with_inherited_files(services))
 
 
 def nodes_only_file(name: str, managers: int | None, workers: int | None) -> ClusterFile:

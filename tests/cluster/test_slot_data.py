@@ -160,17 +160,20 @@ def test_containers_wait_for_writable_volumes(cluster: RealCluster, engine: OwnE
     cluster.environment["DOCKER_HOST"] = engine.address
     mounts = {"named": "data:/data", "anonymous": "/data", "reader": "books:/data:ro", "bound": "./files:/data"}
     services = {name: container(mount) for name, mount in mounts.items()}
+    services["owner"] = container("/data") | {"deploy": {"placement": {"constraints": ["node.role==manager"]}}}
+    services["heir"] = container("/data") | {"volumes": [], "volumes_from": ["owner"]}
     compose(cluster, services, **{"x-swarmtui": {"managers": 1, "workers": 1}})
     cluster.run("up", "-d")
     cluster.run("swarm", "join")
     cluster.run("pause", "n2")
     assert "uses volume data;" in wait_for_reason(cluster, "named", "n2")
     assert "uses volume /data;" in wait_for_reason(cluster, "anonymous", "n2")
+    assert "uses volume from owner;" in wait_for_reason(cluster, "heir", "n2")
     for service in ("reader", "bound"):
         cluster.wait_running(service, 1, on={"n3"})
     assert [len(running(engine, service)) for service in mounts] == [1, 1, 2, 2]
 
     crash_with_launcher(cluster.data, "n2")
-    for service in ("named", "anonymous"):
+    for service in ("named", "anonymous", "heir"):
         cluster.wait_running(service, 1, on={"n3"})
         assert len(running(engine, service)) == 1

@@ -65,8 +65,11 @@ def test_tasks_and_run_get_hooks_hosts_proxies_and_shared_volumes(project: Proje
         assert words[:3] == ["99", "shop.test", "seed"]
         assert words[words.index("one") - 1] == "192.0.2.1"
     assert '"Soft": 99' in project.run("service", "inspect", "--pretty", "web").stdout
+    write(project, web=web, data={"command": "touch /data/new", "volumes": ["./other:/data"]})
+    project.run("up", "-d")
+    assert project.run("exec", "web", "ls", "/data").stdout.split() == ["new"]
     project.run("down")
-    assert (tmp_path / "out/log").read_text().split() == ["started", "stopping", "signal"]
+    assert (tmp_path / "out/log").read_text().split() == ["started", "stopping", "signal"] * 2
 
 
 def test_up_reports_a_failed_hook(project: Project) -> None:

@@ -13,6 +13,7 @@ from msgspec import Struct
 from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.agent.containers.discovery import NamedEndpoint, starts_with_names
 from swarmtui.agent.containers.request import ContainerPlan
+from swarmtui.agent.containers.sharing import PEER_LIMIT_S
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import (
@@ -32,7 +33,6 @@ from swarmtui.objects.stacks import TASKS_PREFIX, prefix_of, service_aliases
 from swarmtui.storage.files import replace_file
 
 HOSTS = "/etc/hosts"
-PEER_LIMIT_S = 10.0  # how long to wait for the container whose network this task joins
 PEER_POLL_S = 1.0
 
 

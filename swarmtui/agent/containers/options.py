@@ -6,27 +6,20 @@ These are added last because they depend on the engine: its containers, its API 
 from __future__ import annotations
 
 import os
-import posixpath
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-import trio
-
 from swarmtui.agent.containers.hidden_state import with_state_hidden
-from swarmtui.agent.containers.networks import PEER_LIMIT_S
+from swarmtui.agent.containers.sharing import RUNNING, wait_for_container, with_volumes_from
 from swarmtui.agent.containers.volumes import recheck_volumes
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.engine.address import read_docker_config
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 from swarmtui.engine.responses import Json
-from swarmtui.objects.engine_options import VOLUMES_FROM, parse_volumes_from, shared_namespaces, with_options
+from swarmtui.objects.engine_options import VOLUMES_FROM, shared_namespaces, with_options
 from swarmtui.objects.specs import ContainerSpec, Mount, TaskSpec
-from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import MountType
 
-POLL_S = 0.1
-_RUNNING = ("running", "paused")
 RESERVATION_BYTES_MIN = 6 * 1024 * 1024  # the engine's minimum
 # The minor API version that introduced each feature. Older versions ignore the feature silently.
 ANNOTATIONS_MINOR, RECURSIVE_MINOR, SUBPATH_MINOR, IMAGE_MOUNT_MINOR, GW_PRIORITY_MINOR = 43, 44, 45, 48, 48
@@ -44,10 +37,10 @@ async def create_container(
     body = with_options(await _with_mounts(engine, config, mounts, spec.mounts), _memory_reservation_option(task))
     body["Env"] = with_proxies(body["Env"], engine.address, env.shell_variables)
     for field, service in shared_namespaces(spec.engine_options).items():
-        owner_id = await _wait_for_container(engine, service, body["Labels"], _RUNNING)
+        owner_id = await wait_for_container(engine, service, body["Labels"], RUNNING)
         body = with_options(body, {field: f"container:{owner_id}"})
     if VOLUMES_FROM in spec.engine_options:
-        body, inherited = await _with_volumes_from(engine, body, spec)
+        body, inherited = await with_volumes_from(engine, body, spec)
         mounts += inherited
     body = await with_state_hidden(engine, body, mounts, env.state_directory)
     container = await engine.create(name, body, spec.platform)
@@ -115,46 +108,6 @@ async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
                 raise EngineRefused(
                     400, f"cannot mount {mount.target}: {key} needs an engine with API version 1.{minor}"
                 )
-
-
-async def _wait_for_container(engine: Engine, service: str, labels: Mapping[str, str], states: tuple[str, ...]) -> str:
-    """Return the ID of the service's newest task container in one of `states`.
-
-    This polls, because the service may be between two containers.
-    """
-    wanted = {CLUSTER: labels[CLUSTER], SERVICE: prefix_of(stack_of(labels)) + service}
-    with trio.move_on_after(PEER_LIMIT_S):
-        while True:
-            for container in await engine.list_containers(wanted, status=states):
-                if container["Labels"].get(NODE):  # Skip containers of `swarmtui run`, which have no node label.
-                    return str(container["Id"])
-            await trio.sleep(POLL_S)
-    raise EngineRefused(404, f"cannot share the volumes or namespaces of {service}: it has no running container")
-
-
-async def _with_volumes_from(engine: Engine, body: Json, spec: ContainerSpec) -> tuple[Json, list[Json]]:
-    """Return `body` with `volumes_from` resolved, and the inherited mounts as entries of `HostConfig.Mounts`."""
-    owners, inherited = [], dict[str, Json]()
-    for is_service, name, access in parse_volumes_from(spec.engine_options):
-        states = (*_RUNNING, "exited")
-        container = await _wait_for_container(engine, name, body["Labels"], states) if is_service else name
-        owners.append(container + access)
-        inspected = await engine.inspect(container)
-        inherited |= {mount["Destination"]: _mount_entry(mount) for mount in inspected["Mounts"]}
-    for mount in spec.mounts:
-        inherited.pop(posixpath.normpath(mount.target), None)
-    # Drop this slot's anonymous volumes where they would hide an inherited mount.
-    mounts = [one for one in body["HostConfig"]["Mounts"] if one["Type"] != "volume" or one["Target"] not in inherited]
-    return with_options(body, {VOLUMES_FROM: owners, "HostConfig.Mounts": mounts}), list(inherited.values())
-
-
-def _mount_entry(inspected: Json) -> Json:
-    return {
-        "Type": inspected["Type"],
-        "Source": inspected.get("Name") or inspected.get("Source", ""),
-        "Target": inspected["Destination"],
-        "BindOptions": {"Propagation": inspected.get("Propagation", "")},
-    }
 
 
 def with_proxies(env: Sequence[str], address: str, environment: Mapping[str, str]) -> list[str]:

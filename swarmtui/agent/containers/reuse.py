@@ -17,6 +17,7 @@ from msgspec import Struct
 from swarmtui.agent.containers.hidden_state import hidden_directories_exist
 from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.request import ContainerPlan
+from swarmtui.agent.containers.sharing import has_outdated_mounts
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.ports import is_free
 from swarmtui.datadir.markers.recreate import container_token
@@ -111,7 +112,7 @@ class StoppedContainers:
 
 
 async def _inspect_for_reuse(engine: Engine, last: _StartedContainer) -> ReusedContainer | None:
-    """Return the stopped container for reuse, or None if a resource that it needs is gone.
+    """Return the stopped container for reuse, or None if a resource that it needs is gone or replaced.
 
     A container that `docker start` has already started is adopted as it is. Raises EngineAway, EngineRefused and
     OSError for an obstacle that may pass, so that the container keeps its files.
@@ -122,6 +123,8 @@ async def _inspect_for_reuse(engine: Engine, last: _StartedContainer) -> ReusedC
             mode, _, peer = (found["HostConfig"].get(field) or "").partition(":")
             if mode == "container" and await _is_superseded(engine, peer):
                 return None
+        if await has_outdated_mounts(engine, found, last.plan.config, last.plan.task.spec.container_spec):
+            return None
         joined = found["NetworkSettings"].get("Networks") or {}
         # Check the networks, which `docker compose down` may have removed. Skip `bridge`, whose ID is not stable.
         ids = [one["NetworkID"] for name, one in joined.items() if one.get("NetworkID") and name != "bridge"]

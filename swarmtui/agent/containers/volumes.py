@@ -19,6 +19,7 @@ import attrs
 
 from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.agent.containers.data_uses import find_data_uses
+from swarmtui.agent.containers.sharing import find_inherited_mounts
 from swarmtui.agent.task.environment import TaskEnvironment, expand_templates
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.stored_paths import resolve_path
@@ -34,7 +35,7 @@ from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_vol
 from swarmtui.engine.one_writer import refusal_text
 from swarmtui.engine.responses import Json
 from swarmtui.objects.compose_containers import is_compose_container
-from swarmtui.objects.engine_options import with_options
+from swarmtui.objects.engine_options import VOLUMES_FROM, parse_volumes_from, with_options
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import rewrite_mount, volume_bind_source
 from swarmtui.objects.records import Task
@@ -127,9 +128,12 @@ def _normalize_target(target: str) -> str:
 
 
 def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[WritableVolume, ...]:
-    """Return the volumes that the container can write to. Messages refer to an anonymous volume by its path."""
+    """Return the volumes that the container can write to. Messages refer to an anonymous volume by its path.
+
+    All inherited volumes count as one, because their owners may have no containers yet.
+    """
     names = {mount.target: mount.source for mount in spec.mounts if is_named_volume(mount)}
-    return tuple(
+    own = tuple(
         WritableVolume(
             entry["Source"],
             names.get(target, target),
@@ -140,6 +144,8 @@ def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[Wr
         for entry in config["HostConfig"]["Mounts"]
         if entry["Type"] == MountType.VOLUME and not entry.get("ReadOnly") and (target := entry["Target"])
     )
+    owners = " and ".join(name for _, name, access in parse_volumes_from(spec.engine_options) if access != ":ro")
+    return (*own, WritableVolume(VOLUMES_FROM, f"from {owners}", has_path_per_slot(spec, ""))) if owners else own
 
 
 async def kill_abandoned_writers(engine: Engine, task: Task, config: Mapping[str, Any], env: TaskEnvironment) -> None:
@@ -148,7 +154,12 @@ async def kill_abandoned_writers(engine: Engine, task: Task, config: Mapping[str
     A dead node's launcher may not have removed them yet, or may have died too. Call this after `ensure_volumes`. Raises
     EngineRefused, EngineAway and OSError.
     """
-    private = [one.key for one in writable_volumes(task.spec.container_spec, config) if one.is_private_to(task)]
+    spec = task.spec.container_spec
+    private = [one.key for one in writable_volumes(spec, config) if one.is_private_to(task)]
+    if VOLUMES_FROM in private:
+        private.remove(VOLUMES_FROM)
+        inherited = await find_inherited_mounts(engine, config, spec) or {}
+        private += [mount["Source"] for mount in inherited.values() if mount["Type"] == MountType.VOLUME]
     if not private:
         return
     labels = {CLUSTER: env.manifest.id, SERVICE: task.service_name}

@@ -28,7 +28,17 @@ from swarmtui.manager.reconciler import (
     get_cluster,
 )
 from swarmtui.manager.sizes import tasks_per_transaction
-from swarmtui.manager.tasks import has_ended, is_runnable, set_all_desired, set_desired, slot_key, slot_tasks
+from swarmtui.manager.tasks import (
+    creation_order,
+    has_ended,
+    is_runnable,
+    set_all_desired,
+    set_desired,
+    slot_key,
+    slot_tasks,
+)
+from swarmtui.objects.dependencies import heirs_of
+from swarmtui.objects.engine_options import VOLUMES_FROM
 from swarmtui.objects.matching import is_paused_halfway, matches_spec
 from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Require, Update
 from swarmtui.objects.records import Cluster, Node, Service, Task
@@ -144,12 +154,16 @@ class Orchestrator(Reconciler):
     def _restart_dependents(self, service: Service) -> list[Operation]:
         """Return the updates that restart this service's dependents, if their dependency has `restart` set.
 
-        A dependent is skipped if all its tasks are already outdated or waiting, or if its update is paused halfway.
+        Those that inherit its mounts are also restarted if the mounts may change. A dependent is skipped if all its
+        tasks are already outdated or waiting, or if its update is paused halfway.
         """
+        heirs = heirs_of(service, list(self.store.all(Service))) if self._may_change_mounts(service) else set()
         return [
             Update(apply_restart(other), version=other.version)
             for other in self.store.all(Service)
-            if any(one.restart and one.service == service.name for one in other.spec.depends_on)
+            if (
+                other.name in heirs or any(one.restart and one.service == service.name for one in other.spec.depends_on)
+            )
             and not is_paused_halfway(other, self.store.tasks(service_id=other.id), partial(self.store.get, Node))
             and any(
                 task.desired_state is TaskState.RUNNING
@@ -158,6 +172,15 @@ class Orchestrator(Reconciler):
                 for task in self.store.tasks(service_id=other.id)
             )
         ]
+
+    def _may_change_mounts(self, service: Service) -> bool:
+        """Whether the service's next container may have other mounts than its newest one. An image can add some."""
+        started = (task for task in self.store.tasks(service_id=service.id) if task.status.container_id)
+        if (last := max(started, key=creation_order, default=None)) is None:
+            return False
+        old, new = last.spec.container_spec, service.spec.task_template.container_spec
+        before = (old.mounts, old.image, old.engine_options.get(VOLUMES_FROM), last.volumes_token)
+        return before != (new.mounts, new.image, new.engine_options.get(VOLUMES_FROM), service.volumes_token)
 
 
 class ReplicatedOrchestrator(Orchestrator):

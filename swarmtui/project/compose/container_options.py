@@ -9,7 +9,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.engine_options import parse_volumes_from, shared_namespaces
+from swarmtui.objects.engine_options import shared_namespaces, volume_owners
 from swarmtui.objects.notations import check_signal
 from swarmtui.objects.specs import ContainerSpec, Dependency, Hook
 from swarmtui.parsing.command_text import read_container_argv
@@ -67,7 +67,7 @@ def skip_container_options(table: Table) -> None:
 def shared_services(spec: ContainerSpec) -> dict[str, str]:
     """Return the services whose namespaces or volumes this container shares, each with the key that names it."""
     namespaces = shared_namespaces(spec.engine_options)
-    owners = {name: "volumes_from" for is_service, name, _ in parse_volumes_from(spec.engine_options) if is_service}
+    owners = dict.fromkeys(volume_owners(spec.engine_options), "volumes_from")
     return owners | {namespaces[row.field]: row.key for row in ENGINE_KEYS if row.field in namespaces}
 
 

@@ -1,15 +1,19 @@
-"""Parses the `depends_on` of a service, and checks a project for unknown dependencies and cycles."""
+"""Parses the `depends_on` of a service, checks it for unknown services and cycles, and applies what it implies."""
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Mapping
+from itertools import chain
 from typing import Any
 
 import attrs
 
-from swarmtui.objects.dependencies import dependency_graph, find_cycle
+from swarmtui.objects.dependencies import dependency_graph, find_cycle, topological_groups
+from swarmtui.objects.engine_options import volume_owners
 from swarmtui.objects.image_label import with_image_label
-from swarmtui.objects.specs import Dependency, ServiceSpec
+from swarmtui.objects.secret_references import CONFIG, SECRET, references_of, target_path
+from swarmtui.objects.specs import ContainerSpec, Dependency, ServiceSpec
 from swarmtui.objects.states import DependencyCondition, RestartCondition
 from swarmtui.parsing.tables import InvalidClusterFile, Problems, Table, as_choice, as_text, describe_value, typo_hint
 from swarmtui.project.compose.container_options import shared_services
@@ -68,6 +72,26 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
         if cycle and reported.isdisjoint(cycle):
             problems.add(key, f"dependency cycle: {' -> '.join(cycle)}")
         reported.update(cycle)
+
+
+def with_inherited_files(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:
+    """Give each service the secrets and configs of those in its `volumes_from`, whose copies end with their tasks."""
+    result = dict(services)
+    for name in chain.from_iterable(topological_groups(services, dependency_graph(services.values()))):
+        template = services[name].task_template
+        container = template.container_spec
+        for owner in reversed(volume_owners(container.engine_options)):  # As in the engine, the last owner wins.
+            if owner in result:
+                container = _with_files_of(result[owner].task_template.container_spec, container)
+        result[name] = attrs.evolve(services[name], task_template=attrs.evolve(template, container_spec=container))
+    return result
+
+
+def _with_files_of(owner: ContainerSpec, heir: ContainerSpec) -> ContainerSpec:
+    taken = {target_path(*one) for one in references_of(heir)} | {posixpath.normpath(one.target) for one in heir.mounts}
+    secrets = tuple(one for one in owner.secrets if target_path(SECRET, one) not in taken)
+    configs = tuple(one for one in owner.configs if target_path(CONFIG, one) not in taken)
+    return attrs.evolve(heir, secrets=heir.secrets + secrets, configs=heir.configs + configs)
 
 
 def convert_awaited_to_jobs(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import textwrap
 from pathlib import Path
 
 import pytest
@@ -84,6 +85,20 @@ def test_merged_files_keep_all_hosts_and_the_last_mount() -> None:
 
 def test_sharing_a_namespace_implies_a_dependency() -> None:
     assert project(web("ipc: service:db")).services["web"].depends_on == (Dependency("db", restart=True),)
+
+
+def test_volumes_from_includes_the_secrets_and_configs_that_the_service_does_not_hide() -> None:
+    text = """
+    services:
+      last: {image: a, volumes_from: ["heir:ro", "container:other"]}
+      heir: {image: a, volumes_from: [owner], secrets: [{source: own, target: b}], volumes: ["./c:/run/secrets/c"]}
+      owner: {image: a, secrets: [a, b, c], configs: [d]}
+    secrets: {a: {external: true}, b: {external: true}, c: {external: true}, own: {external: true}}
+    configs: {d: {external: true}}
+    """
+    for name in ("heir", "last"):
+        spec = project(textwrap.dedent(text)).services[name].task_template.container_spec
+        assert [one.name for one in (*spec.secrets, *spec.configs)] == ["own", "a", "d"]
 
 
 def test_a_raw_env_file_is_taken_literally() -> None:
