@@ -57,33 +57,22 @@ def test_a_restart_reuses_the_container_and_a_change_replaces_it(project: RealCl
     project.run("restart", "web")
     wait_starts(engine, 5)
 
+    task_port = int(engine.docker("port", "front").stdout.rpartition(b":")[2])
+    project.run("stop", "web")
+    with socket.create_server(("127.0.0.1", task_port)):
+        assert f"needs port {task_port}, which is in use" in project.run("start", "web", expect=1).stderr
+    wait_starts(engine, 6)
+    project.run("docker", "swarm", "update", "--task-history-limit", "1")
+    project.run("restart", "web")
+    wait_starts(engine, 7)
+    wait_for("the history to be pruned", lambda: len(project.tasks("web")) == 1)
+
     project.run("service", "update", "--force", "web")
     wait_starts(engine, 1)
     project.run("stop", "web")
     assert engine.names() == ["front"]
     project.run("service", "rm", "web")
     wait_for("the stopped container to be removed", lambda: engine.names() == [])
-
-
-def test_a_stopped_container_outlasts_failed_starts_and_the_history(project: RealCluster, engine: OwnEngine) -> None:
-    script = project.directory / "start"
-    script.write_text("#!/bin/sh\necho -n s >> /word; exec sleep 300")
-    script.chmod(0o755)
-    web = box(container_name="front", ports=[f"{free_port()}:80"], volumes=[".:/here:ro"], stop_signal="SIGKILL")
-    web |= {"command": ["/here/start"], "restart": "no", "deploy": QUICK}
-    compose(project, {"web": web}, **{"x-swarmtui": {"managers": 1, "workers": 0, "task_history_limit": 1}})
-    project.run("up", "-d")
-    wait_starts(engine, 1)
-    task_port = int(engine.docker("port", "front").stdout.rpartition(b":")[2])
-    project.run("stop", "web")
-    script.chmod(0o644)
-    assert "permission denied" in project.run("start", "web", expect=1).stderr
-    script.chmod(0o755)
-    with socket.create_server(("127.0.0.1", task_port)):
-        assert f"needs port {task_port}, which is in use" in project.run("start", "web", expect=1).stderr
-    project.run("start", "web")
-    wait_starts(engine, 2)
-    wait_for("the history to be pruned", lambda: len(project.tasks("web")) == 1)
 
 
 def test_an_unhealthy_container_runs_and_serves_until_a_replica_is_healthy(project: RealCluster) -> None:

@@ -22,6 +22,7 @@ from swarmtui.agent.task.output import OutputReader
 from swarmtui.agent.task.ports import Ports
 from swarmtui.engine.api import Engine
 from swarmtui.engine.leftovers import remove_all_containers
+from swarmtui.objects.compose_containers import COMPOSE_LABEL
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import (
@@ -101,6 +102,26 @@ async def test_a_container_runs_with_its_spec_and_is_removed_on_exit(tmp_path: P
     lines = stored_lines(tmp_path)
     assert [text for stream, text in lines if stream == "stdout"] == ["from here", "1 ", "/tmp", "12"]
     assert not (tmp_path / "data" / "x").exists()
+
+
+@pytest.mark.slow
+async def test_a_kept_container_outlasts_a_task_that_could_not_start_it(tmp_path: Path, engine: OwnEngine) -> None:
+    script = tmp_path / "start"
+    script.write_text("#!/bin/sh\n")
+    script.chmod(0o755)
+    keys = {"command": ("/start",), "mounts": (Mount(MountType.BIND, "start", "/start"),)}
+    first, second = (container("", id=id, labels={COMPOSE_LABEL: "true"}, **keys) for id in ("t1", "t2"))
+    async with executor(tmp_path, engine) as runner:
+        workload = await runner.prepare(first, {}, ignore_progress)
+        await workload.start()
+        await workload.wait()
+        script.chmod(0o644)
+        with pytest.raises(TaskFailed, match="permission denied"):
+            await (await runner.prepare(second, {}, ignore_progress)).start()
+        await runner.remove("t2")
+        assert len(engine.names()) == 1
+        await runner.remove("t1")
+        assert engine.names() == []
 
 
 USE_64_MB = "echo noise >&2; x=x; " + "x=$x$x; " * 26
