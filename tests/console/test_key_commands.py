@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import attrs
 import pytest
 
 from swarmtui.commands.framework.effects import Effect
@@ -35,6 +36,14 @@ def test_a_question_about_a_command_without_arguments_has_no_stray_space(observe
     question = confirmation_for(Invocation(("heal",)), Effect(""), observed.picture(), held_at="12:00:00")
     assert question is not None
     assert question.title == "Heal?"
+
+
+@pytest.mark.parametrize("has_records", [True, False])
+def test_a_typed_command_asks_while_its_effect_cannot_be_predicted(observed, has_records: bool) -> None:
+    picture = attrs.evolve(observed.picture(), has_records=has_records)
+    question = confirmation_for(Invocation(("kill", "web")), Effect(), picture, may_end_tasks=True)
+    assert (question is None) == has_records
+    assert question is None or "have not been received" in question.lines[0]
 
 
 def test_the_way_back_names_the_node(observed) -> None:

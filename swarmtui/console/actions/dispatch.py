@@ -150,6 +150,7 @@ class CommandDispatcher:
             roles=prediction.roles,
             typed=typed,
             is_open=is_open,
+            may_end_tasks=typed and prediction.may_ask,
         )
 
     def _show_result(self, invocation: Invocation, answer: Answer, typed: bool, began: float) -> None:

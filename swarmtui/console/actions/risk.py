@@ -10,7 +10,7 @@ from contextlib import suppress
 
 import attrs
 
-from swarmtui.commands.framework.command import Command, Risk
+from swarmtui.commands.framework.command import YES, Command, Risk
 from swarmtui.commands.framework.effects import Effect, View
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.logs.sources import with_stacks_expanded
@@ -45,6 +45,7 @@ class Prediction:
     command: Command
     effect: Effect
     roles: Mapping[str, str]  # the node that an argument such as `leader` selects now
+    may_ask: bool  # the command's effect is predicted, and --yes was not given
 
     @property
     def changes_cluster(self) -> bool:
@@ -65,7 +66,8 @@ def predict(invocation: Invocation, model: Model, picture: Picture) -> Predictio
         with suppress(CommandFailed):
             if command.effect is not None and word in NODE_ROLES and (name := resolve(word, view).name) != word:
                 roles[word] = name
-    return Prediction(command, predict_effect(command, view, parsed.arguments), roles)
+    may_ask = command.effect is not None and not parsed.arguments.get(YES)
+    return Prediction(command, predict_effect(command, view, parsed.arguments), roles, may_ask)
 
 
 def resolve_log_targets(words: Sequence[str], model: Model, picture: Picture) -> list[Target]:

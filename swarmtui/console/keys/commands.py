@@ -180,14 +180,17 @@ def confirmation_for(
     roles: Mapping[str, str] | None = None,
     typed: bool = False,
     is_open: bool = False,
+    may_end_tasks: bool = False,
 ) -> Question | None:
     """Return the confirmation question for a command, or None if it needs none.
 
     A command needs confirmation if it would lose the quorum or a last replica, or if the view is held. `held_at` is the
     time of day that a held view shows. `roles` has the node that an argument such as `leader` selects. A question
-    that `is_open` stays, even if the risk has passed.
+    that `is_open` stays, even if the risk has passed. A command that `may_end_tasks` also needs confirmation until
+    the tasks are known.
     """
-    if not (effect.needs_confirmation or held_at or is_open):
+    is_unknown = may_end_tasks and not picture.has_records
+    if not (effect.needs_confirmation or held_at or is_open or is_unknown):
         return None
     verb = verb or invocation.words[0]
     arguments = [(roles or {}).get(word, word) for word in invocation.words[1:]]
@@ -215,7 +218,9 @@ def confirmation_for(
         sides = complete_sides(parse_sides(arguments), [node.name for node in picture.nodes])
         lines.extend(describe_partition_side(side, picture) for side in sides)
     lines.extend(_describe_last_replica_losses(effect))
-    if not effect.needs_confirmation and not held_at:
+    if is_unknown:
+        lines.append("The tasks have not been received yet, so this may end a service's last replica.")
+    elif not effect.needs_confirmation and not held_at:
         lines.append("This no longer risks the quorum or a last replica.")
     way_back = _describe_way_back(invocation.words[0], arguments, picture, typed=typed) or undo or "not possible"
     if nodes := [word for word in arguments if picture.node(word)]:
