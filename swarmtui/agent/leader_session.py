@@ -157,6 +157,9 @@ class LeaderSession:
                 reasons.append(str(error))
             nursery.cancel_scope.cancel()
 
+        # The leader takes the first heartbeat to mean that it has heard of every task that ended before this session.
+        while (report := self._reports.next_report(NODE_CLOCK.now())) is not None:
+            await session.send(StatusReport(session_id, *report))
         async with trio.open_nursery() as nursery:
             nursery.start_soon(run_loop, self._send_heartbeats)
             nursery.start_soon(run_loop, self._send_reports)

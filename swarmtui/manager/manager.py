@@ -66,7 +66,7 @@ class Manager:
             ReplicatedOrchestrator(store, new_id),
             GlobalOrchestrator(store, new_id),
             JobOrchestrator(store, new_id),
-            Releaser(store, new_id),
+            Releaser(store, new_id, self.dispatcher.may_have_ended),
             Allocator(store, new_id),
             Scheduler(store, new_id),
             Enforcer(store, new_id),

@@ -258,6 +258,7 @@ async def test_tasks_keep_running_without_a_leader_and_are_reported_on_reconnect
         await session.accept(term=2)
         await session.until_state("t1", TaskState.RUNNING)
         await session.until_state("t2", TaskState.COMPLETE)
+        assert len(session.log) == 1, "the statuses come before the first heartbeat"
         assert w.executor.workloads["t1"].actions == ["start"]
         lost = [text for text in w.events.of("node") if "no session" in text]
         assert lost == [

@@ -133,9 +133,6 @@ class FakeAgent:
             busy = True
         for process in list(self.tasks.values()):
             busy |= self.advance(process, now)
-        if self.session and self.beat_at is not None and now >= self.beat_at:
-            self.beat_at = now + BEAT_S
-            self.cluster.send_to_manager(self, Beat(self.session))
         if self.unreported and self.beat_at is not None:
             self.serial += 1
             statuses = tuple((id, self.tasks[id].status) for id in self.unreported if id in self.tasks)
@@ -143,12 +140,15 @@ class FakeAgent:
             self.unreported.clear()
             self.cluster.send_to_manager(self, StatusReport(self.session, self.serial, statuses))
             busy = True
+        if self.session and self.beat_at is not None and now >= self.beat_at:
+            self.beat_at = now + BEAT_S
+            self.cluster.send_to_manager(self, Beat(self.session))
         return busy
 
     def receive(self, message: object) -> None:
         match message:
             case Registered(session=session) if session == self.session:
-                self.beat_at = self.cluster.now + BEAT_S
+                self.beat_at = self.cluster.now
                 self.unreported = dict.fromkeys(self.tasks)
             case SessionEnded(session=session) if session == self.session:
                 self.lose_session()

@@ -100,6 +100,7 @@ class Dispatcher:
         self._health.silence.reset(key.node_id, moment.now)
         match message:
             case Beat():
+                session.has_sent_heartbeat = True
                 self._send(key, Beat(key.session))
                 return False
             case StatusReport():
@@ -145,6 +146,11 @@ class Dispatcher:
         for node_id, session in self._sessions.items():
             session.complete_due = True
             self._dirty_nodes[node_id] = None
+
+    def may_have_ended(self, task: Task) -> bool:
+        """Whether the task may have ended although the store does not say so, as after its node was restarted."""
+        session = self._sessions.get(task.node_id)
+        return session is None or not session.has_sent_heartbeat or self._reports.is_end_unstored(task.id)
 
     # ---- drain
 

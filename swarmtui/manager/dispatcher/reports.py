@@ -85,6 +85,11 @@ class Reports(ControlLoop):
                     known.status = _truncate_texts(status)
         self._on_status_stored(pending)
 
+    def is_end_unstored(self, task_id: str) -> bool:
+        """Whether the task was reported to have ended, and that status is still on its way to the store."""
+        batches = (self._waiting, *self._in_flight.values())
+        return any(task_id in batch and batch[task_id].status.state.is_terminal for batch in batches)
+
     def _should_store(self, task_id: str, status: TaskStatus, node_id: str) -> bool:
         task = self.store.get(Task, task_id)
         if task is None or task.node_id != node_id:

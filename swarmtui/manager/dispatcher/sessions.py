@@ -32,6 +32,7 @@ class Session:
     register: Register
     live_task_ids: set[str] = attrs.field(factory=set)  # IDs of the tasks reported as alive in this session
     confirmed: bool = False  # a quorum has confirmed this leader since the session was opened
+    has_sent_heartbeat: bool = False  # the agent sends the statuses that it has before its first heartbeat
     complete_due: bool = True  # the next assignment must be the complete set of tasks
     managers_due: bool = False  # the managers' addresses have changed since they were sent
     _changed: dict[str, Task] = attrs.field(factory=dict)

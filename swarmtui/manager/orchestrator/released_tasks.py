@@ -6,7 +6,7 @@ A task that has to wait is created with desired state READY: it is scheduled and
 - Its restart delay is over. The delay starts when the previous task ended (by its node's clock) or when this leader
   first saw the new task, whichever is earlier.
 - Each old task in its slot has stopped, has lost its node, or has taken more than `STOP_WAIT_S` to stop.
-- Its service's dependencies are met (`objects.dependencies`).
+- Its service's dependencies are met (`objects.dependencies`), by tasks whose nodes have reported to this leader.
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 from typing import ClassVar
+
+from msgspec.structs import replace
 
 from swarmtui.manager.nodes import is_down
 from swarmtui.manager.orchestrator.restart import Cause, delay_s, restart_cause
@@ -30,6 +32,9 @@ from swarmtui.store import Change, Store
 STOP_WAIT_S = 60.0
 """How long a task waits for its predecessor to stop, on top of the predecessor's grace period."""
 
+RECHECK_S = 0.1
+"""How often to check whether the node of a dependency has reported. Its report may change nothing in the store."""
+
 
 class Releaser(Reconciler):
     """Starts delayed tasks once they may run. Keys are task IDs."""
@@ -37,8 +42,9 @@ class Releaser(Reconciler):
     name: ClassVar[str] = "release"
     tables: ClassVar[frozenset[str]] = frozenset({Task.TABLE, Service.TABLE, Node.TABLE, Cluster.TABLE})
 
-    def __init__(self, store: Store, new_id: Callable[[], str]) -> None:
+    def __init__(self, store: Store, new_id: Callable[[], str], may_have_ended: Callable[[Task], bool]) -> None:
         super().__init__(store, new_id)
+        self._may_have_ended = may_have_ended
         self._timings: dict[str, tuple[float, float]] = {}  # task ID -> (first seen, earliest release)
         self._waiting: dict[SlotKey, set[str]] = {}  # IDs of each slot's waiting tasks
         self._blocked_by: dict[str, dict[str, None]] = {}  # service name -> IDs of the tasks that wait for that service
@@ -125,9 +131,15 @@ class Releaser(Reconciler):
             blocked_s = max(seconds_until_met(dependency, known) for dependency in missing)
             for dependency in (*service.awaited, *missing):
                 self._blocked_by.setdefault(dependency.service, {})[task.id] = None
+        elif service is not None and unmet_dependencies(service.awaited, replace(known, tasks=self._verified_tasks)):
+            blocked_s = RECHECK_S
         if 0 < blocked_s < math.inf:
             self.requeue_at(task.id, moment.now + blocked_s)
         return blocked_s > 0
+
+    def _verified_tasks(self, service_id: str) -> list[Task]:
+        tasks = self.store.tasks(service_id=service_id)
+        return [task for task in tasks if has_ended(task) or not self._may_have_ended(task)]
 
     def _dependency_lookup(self, moment: Moment) -> RecordLookup:
         store = self.store

@@ -166,3 +166,34 @@ def test_restarting_a_dependency_does_not_spread_a_version_whose_update_is_pause
     cluster.respec("db", force=1)
     cluster.run(5.0)
     assert cluster.store.get(Service, "id-web") == paused
+
+
+@pytest.mark.parametrize("condition", [STARTED, HEALTHY])
+@pytest.mark.parametrize("late_s", [0.0, 0.5])
+def test_after_all_nodes_were_killed_a_task_waits_for_its_dependency_to_run_again(condition, late_s) -> None:
+    """Until its node reports, the store still says that the old task of the dependency is running."""
+    cluster = MiniCluster(death_is_down=False)
+    cluster.programs["db"] = Program(starts_s=3.0)
+    no_delay = RestartPolicy(delay_ns=0)
+    cluster.service("db", health=True, restart=no_delay, constraints=("node.hostname==n2",))
+    cluster.service("web", depends_on=(Dependency("db", condition),), restart=no_delay, constraints=("node.id==n1",))
+    cluster.run(5.0)
+    for name in cluster.agents:
+        cluster.kill(name)
+    cluster.lead()
+    cluster.start("n1")
+    cluster.run(late_s)
+    assert not cluster.agents["n1"].running()
+    cluster.start("n2")
+    cluster.run_until(lambda: bool(cluster.agents["n1"].running()))
+    (db,) = cluster.agents["n2"].running()
+    assert condition is STARTED or cluster.agents["n2"].tasks[db.id].status.state is TaskState.RUNNING
+
+
+def test_a_task_starts_once_the_node_of_its_dependency_has_reported_to_the_new_leader() -> None:
+    cluster = MiniCluster()
+    cluster.service("db")
+    cluster.run(5.0)
+    cluster.lead()
+    cluster.service("web", depends_on=(Dependency("db", HEALTHY),))
+    assert started_after(cluster) < 0.5
