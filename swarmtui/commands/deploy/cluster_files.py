@@ -11,7 +11,7 @@ import attrs
 from msgspec import Struct
 
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.commands.selection.variables import EnvFiles, read_dot_env
+from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import relative_if_inside, rewrite_service
@@ -44,6 +44,7 @@ class Choice:
     may_be_empty: bool = False  # whether every service may be in an inactive profile
     entered: Path | None = None  # the project's directory, if it was reached through a link
     piped: Mapping[Path, str] = {}  # the text from stdin, keyed by its placeholder path
+    outer_dot_envs: tuple[Path, ...] = ()  # the directories whose `.env` is read before the project's
 
 
 class ProjectTexts(Struct, frozen=True):
@@ -66,11 +67,12 @@ class ProjectTexts(Struct, frozen=True):
 def read_project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell: Mapping[str, str]) -> ProjectTexts:
     """Read the files and the `.env` beside the first one. The shell's variables override `.env`, as in Compose."""
     directory = paths[0].parent
-    env_files, is_compose = EnvFiles(choice.env_files, start, shell), is_yaml(paths[0].name)
+    env_files, is_compose = EnvFiles(choice.env_files, start, shell, choice.outer_dot_envs), is_yaml(paths[0].name)
     named = env_files.variables_replacing_dot_env(is_compose=is_compose)
     read = env_files.paths(is_compose=is_compose)
-    read += [directory / ".env"] if named is None and os.path.isfile(directory / ".env") else []
-    beside, notes = read_dot_env(directory, shell) if named is None else (named, [])
+    dot_envs = [one / ".env" for one in (*env_files.outer, directory)] if named is None else []
+    read += filter(os.path.isfile, dot_envs)
+    beside, notes = env_files.read_dot_envs(directory) if named is None else (named, [])
 
     def read_file(file_name: str) -> str:
         text = decode_text(read_user_file(path := directory / os.path.expanduser(file_name)))
@@ -82,7 +84,8 @@ def read_project_texts(paths: Sequence[Path], choice: Choice, start: Path, shell
         FileText(path.name, choice.piped[path]) if path in choice.piped else _read_file(path, directory)
         for path in paths
     ]
-    profiles = (*choice.profiles, *filter(None, environment.get("COMPOSE_PROFILES", "").split(",")))
+    listed = (name.strip() for name in environment.get("COMPOSE_PROFILES", "").split(","))
+    profiles = choice.profiles or tuple(filter(None, listed))
     return ProjectTexts(files, ServiceInputs(environment, read_file, named), profiles, notes, read)
 
 

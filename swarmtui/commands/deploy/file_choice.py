@@ -22,6 +22,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.identity import defaults_are_another_project, stated_name
+from swarmtui.commands.selection.surroundings import outer_dot_envs
 from swarmtui.datadir.markers.kept_files import KeptFiles, read_kept_files, write_kept_files
 
 
@@ -44,28 +45,37 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
         way_back = f"that has another project name; to switch, first delete this cluster's data: {delete}"
         context.out.show(Note(f"{difference}; {way_back}"))
     elif context.confirm is None:
-        words = _file_flags(selection.defaults, start)
+        words = _switch_flags(context, selection.defaults)
         context.out.show(Note(f"{difference}; to return to the default: swarmtui up {words}"))
     elif context.confirm(f"T{difference[1:]}.\nUse the default from now on?"):
-        named = attrs.evolve(options, file=tuple(map(str, selection.defaults)))
+        env_files = options.env_file or tuple(map(str, _env_files_to_name(context, selection.defaults[0])))
+        named = attrs.evolve(options, file=tuple(map(str, selection.defaults)), env_file=env_files)
         return load_project(attrs.evolve(context, place=attrs.evolve(context.place, selector=None)), named)
     return project
 
 
-def refuse_unused_compose_file(project: LoadedProject, start: Path) -> None:
+def refuse_unused_compose_file(context: Context, project: LoadedProject) -> None:
     """Raise CommandFailed if `.env` names other files than the cluster keeps, which may mount other volumes."""
-    selection = project.selection
+    selection, start = project.selection, context.place.start
     if selection is not None and selection.are_defaults_listed and selection.defaults not in ((), selection.files):
         kept, listed = describe_files(selection.files, start), describe_files(selection.defaults, start)
-        words = _file_flags(selection.defaults, start)
+        words = _switch_flags(context, selection.defaults)
         raise CommandFailed(
             f"COMPOSE_FILE in .env names {listed}, but this cluster keeps the files of an earlier up, {kept}; "
             f"name the files with -f, or switch with: swarmtui up {words}"
         )
 
 
-def _file_flags(paths: Sequence[Path], start: Path) -> str:
-    return shlex.join(word for path in paths for word in ("-f", short_path(path, start)))
+def _switch_flags(context: Context, paths: Sequence[Path]) -> str:
+    named = [*(("-f", path) for path in paths), *(("--env-file", one) for one in _env_files_to_name(context, paths[0]))]
+    return shlex.join(word for flag, path in named for word in (flag, short_path(path, context.place.start)))
+
+
+def _env_files_to_name(context: Context, first_file: Path) -> list[Path]:
+    """Return the env files that give a command with -f this one's variables, if the project's `.env` is not enough."""
+    outer = () if context.place.project.env_files else outer_dot_envs(context, first_file)
+    paths = [directory / ".env" for directory in (first_file.parent, *reversed(outer))]
+    return list(filter(os.path.isfile, paths)) if outer else []
 
 
 def remember_project_files(context: Context, options: UpOptions, project: LoadedProject, *, is_new: bool) -> None:

@@ -38,17 +38,13 @@ def services_to_skip(context: Context, view: View) -> set[str]:
 
 def _active_services(context: Context) -> set[str]:
     """Return the services of the command's files and profiles, or none if the files cannot be read."""
-    from swarmtui.commands.deploy.cluster_files import Choice, read_project_files  # loads the project's parsers
+    from swarmtui.commands.deploy.project import read_cluster_project  # loads the project's parsers
 
-    place, manifest = context.place, context.cluster.manifest
     try:
         selection = select_files_of(context, context.cluster.directory)
         if not selection.files:
             return set()
-        choice = Choice(place.project.env_files, place.project.profiles, piped=selection.piped, may_be_empty=True)
-        file = read_project_files(
-            selection.files, choice, place.start, place.environment, manifest.name, existing=manifest
-        )
+        file = read_cluster_project(context, selection, context.cluster.manifest)
     except CommandFailed:
         return set()
     return set(file.services)

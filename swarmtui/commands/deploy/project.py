@@ -27,6 +27,7 @@ from swarmtui.commands.selection.identity import Identity, read_identity, stated
 from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.project import Selection, select
 from swarmtui.commands.selection.scopes import Scope
+from swarmtui.commands.selection.surroundings import outer_dot_envs
 from swarmtui.datadir.cluster_records import ClusterRecord, is_remainder
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
@@ -246,6 +247,7 @@ def _with_files(
         awaited=options.exit_code_from,
         entered=entered_project(context, selection.files[0].parent),
         piped=selection.piped,
+        outer_dot_envs=outer_dot_envs(context, selection.files[0]),
     )
     file = read_project_files(
         selection.files, choice, place.start, place.environment, name, options.managers, options.workers, cluster
@@ -282,3 +284,16 @@ def _existing_manifest(context: Context, base: Path) -> Manifest | None:
     if _has_cluster_files(directory) and context.machine.find_copy_source(directory) is None:
         return context.machine.manifest(directory)
     return None
+
+
+def read_cluster_project(context: Context, selection: Selection, cluster: Manifest) -> ClusterFile:
+    """Read a cluster's selected files with the command's profiles and variables. Raises CommandFailed."""
+    place = context.place
+    choice = Choice(
+        env_files=place.project.env_files,
+        profiles=place.project.profiles,
+        may_be_empty=True,
+        piped=selection.piped,
+        outer_dot_envs=outer_dot_envs(context, selection.files[0]),
+    )
+    return read_project_files(selection.files, choice, place.start, place.environment, cluster.name, existing=cluster)

@@ -16,7 +16,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.deleted_cluster import wait_until_ended
 from swarmtui.commands.selection.former_cluster import find_former_cluster
-from swarmtui.commands.selection.identity import files_in_compose, read_identity, stated_name
+from swarmtui.commands.selection.identity import read_identity, stated_name
 from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.project import Selection, select, select_files_of
 from swarmtui.commands.selection.scopes import SCOPES, Scope
@@ -94,9 +94,7 @@ async def read_down_facts(context: Context, found: Found, options: DownOptions) 
     if found.target is Target.ABANDONED:  # its path may hold another project by now
         return attrs.evolve(facts, rules=UNKNOWN_FILES, volumes=await find_volumes(found.record, None))
     selection = found.selection or select_files_of(context, found.directory)
-    if not (context.place.selector or context.place.project.name):  # else COMPOSE_FILE may be another project's
-        selection = files_in_compose(context, selection, manifest)
-    rules, problem = read_rules(context, selection, manifest, options.profiles)
+    rules, problem = read_rules(context, selection, manifest)
     volumes = await find_volumes(found.record, found.directory, rules.mounted_by_name)
     return attrs.evolve(facts, rules=rules, volumes=volumes, file_problem=problem)
 

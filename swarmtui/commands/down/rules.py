@@ -1,18 +1,19 @@
-"""Reads what the files and profiles of a `down --volumes` say about the volumes."""
+"""Reads what the files and profiles of a `down --volumes` or an `rm` say about the volumes and services."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from pathlib import Path
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.agent.task.volumes import used_volumes
-from swarmtui.commands.deploy.cluster_files import Choice, read_project_files
+from swarmtui.commands.deploy.project import read_cluster_project
 from swarmtui.commands.down.plan import Rules
 from swarmtui.commands.down.volumes import volume_directories
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.selection.identity import files_in_compose
 from swarmtui.commands.selection.project import Selection, explicit_selector
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.states import MountType
@@ -23,16 +24,16 @@ from swarmtui.project.loader import is_cluster_file
 UNKNOWN_FILES = Rules(protected=None)
 
 
-def read_rules(context: Context, selection: Selection, cluster: Manifest, profiles: Sequence[str]) -> tuple[Rules, str]:
+def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tuple[Rules, str]:
     """Return the rules, and the error for which the command should rather be refused, or ""."""
+    if not (context.place.selector or context.place.project.name):  # else COMPOSE_FILE may be another project's
+        selection = files_in_compose(context, selection, cluster)
     is_full_reset = _is_full_reset(selection, cluster)
     if not selection.files:
         return Rules(is_full_reset=True) if is_full_reset else UNKNOWN_FILES, ""
 
-    def read(paths: Sequence[Path]) -> ClusterFile:
-        place = context.place
-        choice = Choice(place.project.env_files, tuple(profiles), piped=selection.piped, may_be_empty=True)
-        return read_project_files(paths, choice, place.start, place.environment, cluster.name, existing=cluster)
+    def read(paths: tuple[Path, ...]) -> ClusterFile:
+        return read_cluster_project(context, replace(selection, files=paths), cluster)
 
     try:
         file = read(selection.files)

@@ -33,7 +33,7 @@ async def prepared_for_run(
 ) -> AsyncIterator[LoadedProject]:
     """Provide what the service `name` needs for the duration of the block. Raises CommandFailed for a refusal."""
     refuse_project_files(project.existing)
-    refuse_unused_compose_file(project, context.place.start)
+    refuse_unused_compose_file(context, project)
     quiet = attrs.evolve(context, out=StderrOutput(context.out))
     service = project.services.get(name) if project.paths else None
     state = await read_state(quiet, project)

@@ -40,7 +40,7 @@ class FoundFiles(Struct, frozen=True):
 
     paths: tuple[Path, ...]
     is_listed: bool = False
-    is_from_dot_env: bool = False  # COMPOSE_FILE is set there, and not only for this command
+    listed_in: Path | None = None  # the directory whose `.env` sets COMPOSE_FILE, unless only this command does
 
     @property
     def base(self) -> Path:
@@ -117,8 +117,8 @@ def find_project_files(directories: Sequence[Path], env_files: EnvFiles) -> Foun
         if listed := _files_from_variable({**(named or {}), **env_files.shell}, env_files.start):
             return listed
         for base in directories if named is None else ():
-            if listed := _files_from_variable(_trusted_dot_env(base, env_files.shell), base):
-                return FoundFiles(listed.paths, is_listed=True, is_from_dot_env=True)
+            if listed := _files_from_variable(trusted_dot_env(base, env_files.shell), base):
+                return FoundFiles(listed.paths, is_listed=True, listed_in=base)
             if found is not None and base == found.parent:
                 break
     return FoundFiles((found,)) if found else None
@@ -133,7 +133,7 @@ def _files_from_variable(variables: Mapping[str, str], base: Path) -> FoundFiles
     return FoundFiles(paths, is_listed=True) if paths else None
 
 
-def _trusted_dot_env(base: Path, shell: Mapping[str, str]) -> Mapping[str, str]:
+def trusted_dot_env(base: Path, shell: Mapping[str, str]) -> Mapping[str, str]:
     """Read `.env` only if it belongs to this user or root, because another user must not choose the project files."""
     try:
         found = (base / ".env").stat()

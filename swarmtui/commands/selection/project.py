@@ -38,6 +38,11 @@ from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import BYTES_MAX
 from swarmtui.project.file_text import is_yaml
 
+_FILE_ELSEWHERE = (
+    "--project-directory must be the directory of the first file; to use a file from elsewhere, "
+    "write a compose.yaml there with: include: [{path: FILE, project_directory: .}]"
+)
+
 
 class ProjectNotStarted(NoCluster):
     """The selected project has no cluster: it was never started, or its data was deleted."""
@@ -142,12 +147,22 @@ class _Selector:
 
     def named_project(self) -> Selection:
         base = self._explicit_project_directory()
-        paths = files.named_files(self._options.paths, self._surroundings.entered, piped_in=base)
+        listed = () if self._options.files else self._listed_files(base)
+        paths = listed or files.named_files(self._options.paths, self._surroundings.entered, piped_in=base)
         if is_through_link := paths[0].parent != base:
             paths = tuple(path.resolve() for path in paths)
         defaults = self._surroundings.default_paths(base)
         piped = self._read_piped(paths)
         return Selection(base / DIRECTORY_NAME, paths, piped, defaults, is_named=True, is_through_link=is_through_link)
+
+    def _listed_files(self, base: Path) -> tuple[Path, ...]:
+        """Return the files that COMPOSE_FILE names for the directory of --project-directory."""
+        found = self._surroundings.try_find_files([base])
+        if found is None or not found.is_listed:
+            return ()
+        if found.base != base and found.listed_in and not discovery.holds_cluster(base / DIRECTORY_NAME):
+            raise WrongUsage(_FILE_ELSEWHERE)
+        return found.paths if found.base == base else ()
 
     def _found_project(self, found: FoundFiles) -> Selection:
         paths = found.trusted_paths(self._start)
@@ -158,7 +173,7 @@ class _Selector:
         start = directory.parent if self._context.place.selector else self._start
         paths = found.trusted_paths(start) if found else ()
         listed = self._surroundings.listed_files(directory.parent) if paths and is_yaml(paths[0].name) else None
-        if listed is not None and not listed.is_from_dot_env and listed.paths != paths:
+        if listed is not None and listed.listed_in is None and listed.paths != paths:
             # Without `defaults`, the cluster does not switch to these files for later commands.
             return Selection(directory, listed.trusted_paths(start), self._read_piped(listed.paths), is_named=True)
         defaults = self._surroundings.default_paths(directory.parent)
@@ -217,10 +232,7 @@ class _Selector:
             return earlier
         bases = {path if path.is_dir() else path.parent for path in paths}
         if len(bases) > 1:
-            raise WrongUsage(
-                "--project-directory must be the directory of the first file; to use a file from elsewhere, "
-                "write a compose.yaml there with: include: [{path: FILE, project_directory: .}]"
-            )
+            raise WrongUsage(_FILE_ELSEWHERE)
         return bases.pop() if bases else self._surroundings.working_directory()
 
     def _named_cluster(self) -> Path:

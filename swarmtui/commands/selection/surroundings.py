@@ -16,6 +16,7 @@ from swarmtui.commands.selection.links import entered_directory
 from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
 from swarmtui.datadir.markers.kept_files import read_kept_files
+from swarmtui.project.file_text import is_yaml
 
 
 class Surroundings:
@@ -48,14 +49,39 @@ class Surroundings:
         return (FoundFiles(paths), piped) if exist else (None, {})
 
     def _default_files(self, base: Path) -> FoundFiles | None:
-        found = self.try_find_files([base])
+        found = self._listed_from_here(base) or self.try_find_files([base])
         return found if found and found.base == base else None
+
+    def _listed_from_here(self, base: Path) -> FoundFiles | None:
+        """Return the files in `base` that a `.env` in or above the working directory names."""
+        found = self._project_from_here(base)
+        return found if found and found.listed_in else None
+
+    def _project_from_here(self, base: Path) -> FoundFiles | None:
+        """Return the files that a search from the working directory finds, if they are in `base`."""
+        if self._context.place.start == DELETED_DIRECTORY:
+            return None
+        found = self.try_find_files(self.upward_directories())
+        return found if found and found.base == base else None
+
+    def outer_dot_envs(self, first_file: Path) -> tuple[Path, ...]:
+        """Return the other directories whose `.env` applies to a project: this one, and the one that names its files.
+
+        As in Compose, there are none with -f or --project-directory.
+        """
+        place, base = self._context.place, first_file.parent
+        if place.project.paths or not is_yaml(first_file.name) or not (found := self._project_from_here(base)):
+            return ()
+        others = dict.fromkeys(one for one in (self.start, found.listed_in) if one and one != base)
+        return tuple(one for one in others if files.trusted_dot_env(one, place.environment))
 
     def listed_files(self, base: Path) -> FoundFiles | None:
         """Return the files that COMPOSE_FILE names for the project in `base`. Raises CommandFailed if one is missing.
 
         From outside the project, the variable may be meant for another one, so a missing file is ignored.
         """
+        if listed := self._listed_from_here(base):
+            return listed
         is_inside = self.start.is_relative_to(base)
         found = files.find_project_files([base], self._env_files) if is_inside else self.try_find_files([base])
         return found if found and found.is_listed and found.base == base else None
@@ -128,3 +154,8 @@ class Surroundings:
             if files.project_file_in(base) or os.path.isdir(base / DIRECTORY_NAME):
                 return self.start if base.resolve() in self.start.parents else base.resolve()
         return self.start
+
+
+def outer_dot_envs(context: Context, first_file: Path) -> tuple[Path, ...]:
+    """Return the directories whose `.env` the command reads before the one beside the project's first file."""
+    return Surroundings(context, context.place.project.env_files).outer_dot_envs(first_file)

@@ -1,6 +1,7 @@
 """Reads a project's variables from env files, by Compose's rules.
 
 `--env-file`, or else COMPOSE_ENV_FILES, replaces the project's `.env`, and COMPOSE_DISABLE_ENV_FILE turns it off.
+The `.env` of the working directory is read before the project's, and overrides it.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ class EnvFiles(Struct, frozen=True):
     names: Sequence[str]
     start: Path
     shell: Mapping[str, str]
+    outer: Sequence[Path] = ()  # the directories whose `.env` is read before the project's
 
     def variables_replacing_dot_env(self, *, is_compose: bool) -> dict[str, str] | None:
         """Return the variables that replace those of `.env`, or None if `.env` applies. Raises CommandFailed.
@@ -47,7 +49,17 @@ class EnvFiles(Struct, frozen=True):
     def project_variables(self, first_file: Path) -> dict[str, str]:
         """Return the variables of these env files, or else of the `.env` beside a project's first file."""
         named = self.variables_replacing_dot_env(is_compose=is_yaml(first_file.name))
-        return read_dot_env(first_file.parent, self.shell)[0] if named is None else named
+        return self.read_dot_envs(first_file.parent)[0] if named is None else named
+
+    def read_dot_envs(self, project: Path) -> tuple[dict[str, str], list[str]]:
+        """Return the variables of the `.env` files, and warnings. A file may refer to earlier ones, which win."""
+        variables: dict[str, str] = {}
+        notes = []
+        for directory in (*self.outer, project):
+            read, warnings = read_dot_env(directory, {**variables, **self.shell})
+            variables = read | variables
+            notes += warnings
+        return variables, notes
 
     def paths(self, *, is_compose: bool) -> list[Path]:
         """Return the env files that replace `.env`."""

@@ -284,3 +284,54 @@ def test_env_files_are_chosen_as_by_compose(shell, tmp_path, options, variables,
 def test_wrong_env_file_variables_are_errors(shell, shop):
     assert "cannot read COMPOSE_ENV_FILES file no.env" in shell(shop, "config", COMPOSE_ENV_FILES="no.env").error
     assert "must be true or false, not 'yes'" in shell(shop, "config", COMPOSE_DISABLE_ENV_FILE="yes").error
+
+
+@pytest.fixture
+def blog(tmp_path):
+    """A directory whose `.env` names Compose files in `docker/`, which has a second `.env`."""
+    texts = {
+        ".env": "COMPOSE_FILE=docker/compose.yaml:docker/dev.yaml\nCOMPOSE_PROJECT_NAME=blog\nA=outer",
+        "docker/.env": "A=inner\nB=with-${A}",
+        "docker/compose.yaml": "services: {web: {image: 'base:${A}.${B}.${COMPOSE_PROJECT_NAME}'}}",
+        "docker/dev.yaml": "services: {web: {image: 'dev:${A}.${B}.${COMPOSE_PROJECT_NAME}'}}",
+        "docker/plain/notes.txt": "",
+        "docker/own/.env": "A=own",
+        "src/notes.txt": "",
+    }
+    for name, text in texts.items():
+        write(tmp_path / "blog" / name, text)
+    return tmp_path / "blog"
+
+
+@pytest.mark.parametrize(
+    ("directory", "options", "image"),
+    [
+        (".", "", "dev:outer.with-outer.blog"),
+        ("src", "", "dev:outer.with-outer.blog"),
+        (".", "-f docker/compose.yaml", "base:inner.with-inner.docker"),
+        ("docker/plain", "", "base:inner.with-inner.docker"),
+        ("docker/own", "", "base:own.with-own.docker"),
+    ],
+)
+def test_the_working_directorys_dot_env_comes_before_the_projects(shell, blog, directory, options, image):
+    assert shell(blog / directory, f"{options} config --images").out == f"{image}\n"
+
+
+@pytest.mark.parametrize("line", ["down -v", "rm -sf"])
+def test_the_dot_env_that_names_the_files_also_names_the_project(shell, blog, line):
+    make_cluster(blog / "docker", "compose.yaml", "dev.yaml")
+    assert "COMPOSE_PROJECT_NAME is blog, but" in shell(blog, line).error
+
+
+def test_the_dot_env_that_names_the_files_sets_the_defaults_of_their_cluster(shell, blog):
+    make_cluster(blog / "docker", "compose.yaml")
+    write(blog / ".env", "COMPOSE_FILE=docker/compose.yaml:docker/dev.yaml")
+    error = shell(blog, "run web").error
+    assert "COMPOSE_FILE in .env names" in error
+    assert error.endswith(f"dev.yaml --env-file {blog}/docker/.env --env-file .env\n")
+
+
+def test_the_project_directorys_dot_env_names_its_files(shell, blog):
+    assert "must be the directory of the first file" in shell(blog, "--project-directory . config").error
+    write(blog / "docker/.env", "COMPOSE_FILE=dev.yaml\nA=a\nB=b")
+    assert shell(blog / "docker", "--project-directory . config --images").out == "dev:a.b.docker\n"

@@ -208,3 +208,14 @@ async def test_of_two_services_with_one_port_only_one_can_be_started(run_command
         await run_command("up -d")
     assert not (tmp_path / ".swarmtui").exists()
     await run_command("up -d mariadb")
+
+
+@pytest.mark.parametrize(
+    ("variable", "options", "services"),
+    [("other, debug", "", ["web", "db", "look"]), ("debug", "--profile other", ["web", "db"])],
+)
+async def test_the_profile_option_replaces_the_variable(run_command, empty, tmp_path, variable, options, services):
+    (tmp_path / "compose.yaml").write_text(COMPOSE)
+    (tmp_path / ".env").write_text(f"COMPOSE_PROFILES={variable}")
+    out = await run_command(f"config --services {options}")
+    assert [item.text for item in out.items if isinstance(item, Line)] == services
