@@ -89,17 +89,19 @@ async def _run_stop(context: Context, arguments: Arguments, run: LastRun) -> Non
 
 async def _run_rm(context: Context, arguments: Arguments, run: LastRun) -> None:
     from swarmtui.commands.machine.stopped_containers import remove_stopped_containers  # loads an HTTP client
-    from swarmtui.commands.verbs.rm import confirm_removal
+    from swarmtui.commands.verbs.rm import choose_services
 
     tables = await fetch(context, "service", "task")
     named = [find_service(word, tables.services) for word in arguments.get_texts("names")]
     tasks = tables.tasks_by_service()
-    services = {one.name: one.id for one in named or tables.services if tasks[one.id]}
+    manifest, stopped = (
+        context.machine.manifest(run.directory),
+        [one for one in named or tables.services if tasks[one.id]],
+    )
+    services = {one.name: one.id for one in choose_services(context, arguments, run.directory, manifest, stopped)}
     if not services:
-        context.out.show(Note("no stopped services"))
         return
-    confirm_removal(context, arguments, services)
-    await remove_stopped_containers(run.directory, context.machine.manifest(run.directory).id, services)
+    await remove_stopped_containers(run.directory, manifest.id, services)
     run.remove_tasks(set(services.values()))
     for name in services:
         context.out.show(Line(f"removed {name}"))

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from pathlib import Path
 
 from swarmtui.commands.deploy.service_changes import ended_service_tasks
 from swarmtui.commands.deploy.stack_removal import remove_in_order
@@ -12,7 +13,10 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.options.compose import SERVICES
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.selection.project import select_files_of
 from swarmtui.objects.file_labels import is_from_project
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.records import Service
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:
@@ -26,14 +30,45 @@ async def run_rm(context: Context, arguments: Arguments) -> None:
             if all(one.status.state.is_terminal for one in tasks)
         }
         services = [service for service in services if service.stopped or service.name in exited]
+    if chosen := choose_services(context, arguments, context.cluster.directory, context.cluster.manifest, services):
+        await remove_in_order(context, chosen, tables.services)
+
+
+def choose_services(
+    context: Context, arguments: Arguments, directory: Path, cluster: Manifest, services: Sequence[Service]
+) -> Sequence[Service]:
+    """Return which of these services to remove, once that is confirmed. Raises CommandFailed."""
     if not services:
         context.out.show(Note("no stopped services"))
-        return
-    confirm_removal(context, arguments, (service.name for service in services))
-    await remove_in_order(context, services, tables.services)
+    elif not arguments.repeated(SERVICES):
+        services = _without_unused_services(context, directory, cluster, services)
+    if services:
+        _confirm_removal(context, arguments, (service.name for service in services))
+    return services
 
 
-def confirm_removal(context: Context, arguments: Arguments, services: Iterable[str]) -> None:
+def _without_unused_services(
+    context: Context, directory: Path, cluster: Manifest, services: Sequence[Service]
+) -> list[Service]:
+    """Report and drop the project's services that the command's files and profiles lack. Raises CommandFailed."""
+    if not any(map(is_from_project, services)):
+        return list(services)
+    from swarmtui.commands.down.rules import read_rules  # loads the project's parsers
+
+    selection = select_files_of(context, directory)
+    rules, problem = read_rules(context, selection, cluster)
+    if rules.protected is None:
+        advice = "nothing was removed; name the services to remove"
+        raise CommandFailed(f"{problem or 'the project cannot be read'}\n{advice}")
+    unused = [
+        one.name for one in services if selection.files and is_from_project(one) and one.name not in rules.services
+    ]
+    if unused:
+        context.out.show(Note(f"keeping {', '.join(unused)}, which these files and profiles do not use"))
+    return [one for one in services if one.name not in unused]
+
+
+def _confirm_removal(context: Context, arguments: Arguments, services: Iterable[str]) -> None:
     names = ", ".join(services)
     if not arguments.get_flag("force") and not (context.confirm and context.confirm(f"Remove {names}?")):
         raise CommandFailed(f"nothing was removed; use --force to remove {names} without confirmation")
@@ -43,7 +78,10 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("rm",),
         summary="Remove the project's stopped services",
-        detail="The next up creates them again, with new anonymous volumes. Named volumes are kept.",
+        detail=(
+            "Without names, it removes only the services of this command's files and profiles. "
+            "The next up creates them again, with new anonymous volumes. Named volumes are kept."
+        ),
         parameters=(
             flag("-f --force", "Do not ask for confirmation"),
             flag("-s --stop", "Also stop and remove running services"),

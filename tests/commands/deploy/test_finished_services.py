@@ -1,10 +1,11 @@
-"""`start` and `restart` of all services do not run a finished service of another profile again."""
+"""Without names, `start` and `restart` do not run a finished service of another profile again, and `rm` keeps it."""
 
 from __future__ import annotations
 
 import attrs
 import pytest
 
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.operations import Advance, Remove
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
@@ -52,3 +53,25 @@ async def test_a_finished_service_runs_again_only_if_it_is_selected(
             await run_command(line)
     restarted = (one.name for one in cluster.store.all(Service) if one.spec.task_template.force_update)
     assert sorted(restarted) == expected.split()
+
+
+@pytest.mark.parametrize(
+    ("line", "left"),
+    [
+        ("rm -f", "debug gone seed viewer"),
+        ("--profile tools rm -f", "gone"),
+        ("rm -f debug gone", "db migrate seed viewer"),
+    ],
+)
+async def test_rm_removes_only_the_services_of_its_files_and_profiles(
+    run_command, empty, tmp_path, autojump_clock, line, left
+):
+    (tmp_path / "compose.yaml").write_text(f"{FILE}  gone: {{command: gone}}")
+    await run_command("up -d --profile tools")
+    await run_command("stop")
+    (tmp_path / "compose.yaml").write_text("services: [")
+    with pytest.raises(CommandFailed, match="nothing was removed"):
+        await run_command("rm -f")
+    (tmp_path / "compose.yaml").write_text(FILE)
+    await run_command(line)
+    assert sorted(one.name for one in empty.cluster.store.all(Service)) == left.split()
