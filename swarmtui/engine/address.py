@@ -49,6 +49,20 @@ def find_engine(environment: Mapping[str, str], exists: Callable[[str], bool] = 
     return f"unix://{found or (podman[0] if _has_only_podman(environment) else DOCKER_SOCKET)}"
 
 
+def is_selected_engine(address: str, environment: Mapping[str, str]) -> bool:
+    """Whether a shell with these variables uses the engine at `address`, also through a link to its socket."""
+    try:
+        one, other = (text.replace("//localhost:", "//127.0.0.1:") for text in (address, find_engine(environment)))
+    except NoEngine:
+        return False
+    return os.path.realpath(one.removeprefix("unix://")) == os.path.realpath(other.removeprefix("unix://"))
+
+
+def docker_host(address: str) -> str:
+    """Return an engine's address as the `docker` command writes it."""
+    return address.replace("http://", "tcp://", 1)
+
+
 def unreachable_text(address: str, reason: object) -> str:
     """Return a message that the engine is unreachable, with advice on how to start it."""
     advice = "start it"

@@ -6,6 +6,7 @@ This module imports little, so that the `removal` program starts quickly.
 from __future__ import annotations
 
 import enum
+import posixpath
 import re
 import zlib
 from collections.abc import Mapping
@@ -97,6 +98,11 @@ def slot_name(task: Task) -> str:
 def slot_key(task: Task) -> str:
     """Return the value of a task's SLOT label."""
     return f"{task.service_id}.{task.slot or task.node_id}"
+
+
+def normalize_target(target: str) -> str:
+    """Return the path in the container at which the engine mounts `target`."""
+    return posixpath.normpath("/" + target.lstrip("/"))
 
 
 def slot_volume_key(slot: str, target: str) -> str:

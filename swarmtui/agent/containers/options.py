@@ -13,7 +13,7 @@ from swarmtui.agent.containers.hidden_state import with_state_hidden
 from swarmtui.agent.containers.sharing import RUNNING, wait_for_container, with_volumes_from
 from swarmtui.agent.containers.volumes import recheck_volumes
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.engine.address import read_docker_config
+from swarmtui.engine.address import docker_host, read_docker_config
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.responses import Json
 from swarmtui.objects.engine_options import VOLUMES_FROM, shared_namespaces, with_options
@@ -113,8 +113,7 @@ async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
 def with_proxies(env: Sequence[str], address: str, environment: Mapping[str, str]) -> list[str]:
     """Add the proxy variables that config.json sets for this engine, as `docker run` does. Those in `env` win."""
     proxies = read_docker_config(environment).get("proxies")
-    host = address.replace("http://", "tcp://", 1)
-    settings = proxies.get(host, proxies.get("default")) if isinstance(proxies, dict) else None
+    settings = proxies.get(docker_host(address), proxies.get("default")) if isinstance(proxies, dict) else None
     entries, taken = list(env), {entry.partition("=")[0] for entry in env}
     for kind in _PROXY_KINDS:
         if isinstance(settings, dict) and (value := settings.get(f"{kind}Proxy")):

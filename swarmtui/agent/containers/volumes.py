@@ -10,7 +10,6 @@ from __future__ import annotations
 import contextlib
 import errno
 import os
-import posixpath
 import re
 from collections.abc import Mapping
 from typing import Any
@@ -30,7 +29,16 @@ from swarmtui.datadir.markers.recreate import volumes_token
 from swarmtui.datadir.markers.shared_volumes import read_shared_volumes
 from swarmtui.datadir.markers.volume_engines import record_volume_engine
 from swarmtui.engine.api import Engine, EngineRefused
-from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, Owner, name_with_id, slot_name, slot_volume_key
+from swarmtui.engine.labels import (
+    CLUSTER,
+    NODE,
+    SERVICE,
+    Owner,
+    name_with_id,
+    normalize_target,
+    slot_name,
+    slot_volume_key,
+)
 from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_volume, volume_labels
 from swarmtui.engine.one_writer import refusal_text
 from swarmtui.engine.responses import Json
@@ -107,24 +115,20 @@ def add_slot_volumes(config: Json, task: Task, env: TaskEnvironment, image: Mapp
     """Replace the container's anonymous volumes with the slot's volumes. Raises TaskRejected."""
     mounts = config["HostConfig"]["Mounts"]
     taken = {
-        _normalize_target(target) for target in (*config["HostConfig"]["Tmpfs"], *(one["Target"] for one in mounts))
+        normalize_target(target) for target in (*config["HostConfig"]["Tmpfs"], *(one["Target"] for one in mounts))
     }
-    of_image = {_normalize_target(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
+    of_image = {normalize_target(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
     mounts += [{"Type": "volume", "Source": "", "Target": target} for target in sorted(of_image - taken)]
     anonymous = [mount for mount in mounts if not mount["Source"]]
     token = volumes_token(env.state_directory, task)
     for mount in anonymous:
-        key = slot_volume_key(slot_name(task), _normalize_target(mount["Target"]))
+        key = slot_volume_key(slot_name(task), normalize_target(mount["Target"]))
         name = name_with_id(f"{key}.{task.service_id[:8]}", env.manifest) + (f".{token[:8]}" if token else "")
         try:
             adopted = "" if token else claim_volume(env.state_directory, key, name)
         except OSError as error:
             raise TaskRejected(f"cannot look up its volume at {mount['Target']}: {error}") from None
         mount.update({"Source": adopted} if adopted else _cluster_volume_fields(name, env))
-
-
-def _normalize_target(target: str) -> str:
-    return posixpath.normpath("/" + target.lstrip("/"))
 
 
 def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[WritableVolume, ...]:
@@ -139,7 +143,7 @@ def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[Wr
             names.get(target, target),
             target not in names
             or ".Task.Slot" in names[target]
-            or has_path_per_slot(spec, rf"(?<![\w/]){re.escape(_normalize_target(target))}"),
+            or has_path_per_slot(spec, rf"(?<![\w/]){re.escape(normalize_target(target))}"),
         )
         for entry in config["HostConfig"]["Mounts"]
         if entry["Type"] == MountType.VOLUME and not entry.get("ReadOnly") and (target := entry["Target"])

@@ -33,9 +33,9 @@ async def delete_data(
             problem = f"the cluster in {directory.parent} is still in use, so its data was not deleted"
             raise CommandFailed(f"{problem}; try again in a moment")
         # Look again, because a task may have created a volume while the cluster was stopping.
-        volumes = await find_volumes(record, directory if has_directory else None, rules.mounted_by_name)
+        volumes = await find_volumes(context, record, directory if has_directory else None, rules)
         kept = {volume: why for volume in volumes if (why := why_kept(volume, rules))}
-        for address in record.engines:
+        for address in sorted({volume.engine for volume in volumes if volume not in kept} - {""}):
             async with engine_of_volumes(address, record) as engine:
                 for volume in volumes:
                     if volume.engine == address and volume not in kept:
@@ -66,10 +66,13 @@ def _owns(directory: Path, record: ClusterRecord) -> bool:
 
 def _record_of_kept(record: ClusterRecord, kept: Mapping[Volume, Kept], target: Target) -> ClusterRecord:
     names = {volume.name for volume in kept}
+    protected = {volume.name for volume, why in kept.items() if why is Kept.PROTECTED}
+    if "" in names:  # an unreachable engine may have any of the recorded volumes
+        names, protected = {*record.adopted}, {*protected, *record.kept}
     return attrs.evolve(
         record,
         project=None if target is Target.COPY else record.project,  # no cluster may take over the original's ID
         engines=tuple(sorted({volume.engine for volume in kept} - {""})),
-        kept=tuple(sorted(volume.name for volume, why in kept.items() if why is Kept.PROTECTED)),
+        kept=tuple(sorted(protected)),
         adopted={name: key for name, key in record.adopted.items() if name in names},
     )

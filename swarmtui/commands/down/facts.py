@@ -11,7 +11,7 @@ from msgspec import Struct
 from swarmtui.client.discovery import CopiedCluster, UntrustedCluster, holds_cluster, uncertain_origin_message
 from swarmtui.client.errors import NoCluster
 from swarmtui.commands.down.plan import DownFacts, DownOptions, Target
-from swarmtui.commands.down.volumes import find_volumes
+from swarmtui.commands.down.volumes import find_unmounted, find_volumes
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.deleted_cluster import wait_until_ended
@@ -92,10 +92,13 @@ async def read_down_facts(context: Context, found: Found, options: DownOptions) 
     from swarmtui.commands.down.rules import UNKNOWN_FILES, read_rules  # loads the project's parsers
 
     if found.target is Target.ABANDONED:  # its path may hold another project by now
-        return attrs.evolve(facts, rules=UNKNOWN_FILES, volumes=await find_volumes(found.record, None))
+        return attrs.evolve(
+            facts, rules=UNKNOWN_FILES, volumes=await find_volumes(context, found.record, None, UNKNOWN_FILES)
+        )
     selection = found.selection or select_files_of(context, found.directory)
     rules, problem = read_rules(context, selection, manifest)
-    volumes = await find_volumes(found.record, found.directory, rules.mounted_by_name)
+    volumes = await find_volumes(context, found.record, found.directory, rules)
+    rules = attrs.evolve(rules, unmounted=await find_unmounted(found.record, volumes, rules))
     return attrs.evolve(facts, rules=rules, volumes=volumes, file_problem=problem)
 
 

@@ -1,13 +1,15 @@
 """What `down` does. `plan_down` turns the facts into steps or a refusal. It does no I/O.
 
 With --volumes, `why_kept` decides for each volume. In a Compose project, a volume is deleted only if this cluster
-created it and the command's files and profiles use it, which is never more than Compose deletes. For a `cluster.toml`
-or a Procfile, every volume that the cluster created is deleted, unless a file has protected it.
+created it in the command's engine and the command's files and profiles use it, which is never more than Compose
+deletes. For a `cluster.toml` or a Procfile, every volume that the cluster created is deleted, unless a file has
+protected it.
 """
 
 from __future__ import annotations
 
 import enum
+from collections.abc import Mapping
 
 import attrs
 from msgspec import Struct
@@ -15,6 +17,7 @@ from msgspec import Struct
 from swarmtui.commands.framework.refusal import Reason, Refusal
 from swarmtui.commands.selection.identity import Identity, Intent, identity_refusal
 from swarmtui.engine.labels import Owner
+from swarmtui.objects.specs import ContainerSpec
 
 
 class Target(enum.Enum):
@@ -28,11 +31,13 @@ class Target(enum.Enum):
 class Volume(Struct, frozen=True, kw_only=True):
     """A volume that exists, in an engine or as a directory in `.swarmtui/volumes/`."""
 
-    name: str
+    name: str  # "" stands for all that an unreachable engine may have
     engine: str = ""  # its address; "" for a directory
+    is_elsewhere: bool = False  # in another engine than the one that the command's shell selects
     owner: Owner = Owner.THIS_CLUSTER
     key: str = ""  # its name in the project's files; "" if it is anonymous
     service: str = ""  # whose anonymous volume it is
+    slot_key: str = ""  # which slot and path it belongs to, as `slot_volume_key` returns it
     is_recorded_as_protected: bool = False  # an earlier file made it `external` or gave it a `name`
     outside_user: str = ""  # a container outside this cluster that mounts it
 
@@ -47,11 +52,14 @@ class Rules:
     container_volumes: frozenset[str] = frozenset()  # the keys of the volumes that those services use
     process_volumes: frozenset[str] = frozenset()
     mounted_by_name: frozenset[str] = frozenset()  # the protected volumes that they use, to list them as kept
+    containers: tuple[Mapping[str, ContainerSpec], ...] = ()  # the active services' specs, for each list of files
+    unmounted: frozenset[str] = frozenset()  # the slot keys of their anonymous volumes that they do not mount
 
 
 class Kept(enum.Enum):
     CREATED_BY_COMPOSE = enum.auto()
     PROTECTED = enum.auto()  # it is or was `external`, has or had a `name`, or something else created it
+    ELSEWHERE = enum.auto()  # it is in another engine than the command's
     UNUSED = enum.auto()  # the command's files and profiles do not use it
     UNKNOWN = enum.auto()  # the files cannot be read, so it may be PROTECTED or UNUSED
 
@@ -62,12 +70,14 @@ def why_kept(volume: Volume, rules: Rules) -> Kept | None:
         return Kept.PROTECTED
     if volume.owner is not Owner.THIS_CLUSTER:
         return Kept.CREATED_BY_COMPOSE if volume.owner is Owner.COMPOSE else Kept.PROTECTED
+    if volume.is_elsewhere and not rules.is_full_reset:
+        return Kept.ELSEWHERE
     if rules.protected is None:
         # A broken cluster.toml must not prevent a reset, but it may have made a container's named volume external.
         may_be_external = bool(volume.engine and volume.key)
         return Kept.UNKNOWN if may_be_external or not rules.is_full_reset else None
     used_keys = rules.container_volumes if volume.engine else rules.process_volumes
-    is_used = volume.key in used_keys or volume.service in rules.services
+    is_used = volume.key in used_keys or (volume.service in rules.services and volume.slot_key not in rules.unmounted)
     return None if is_used or rules.is_full_reset else Kept.UNUSED
 
 

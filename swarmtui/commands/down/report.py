@@ -19,6 +19,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.confirmation import is_interactive
+from swarmtui.engine.address import docker_host
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
 SIZES_TIMEOUT_S = 10.0  # the engine measures all its volumes, not only ours
@@ -27,6 +28,7 @@ _UNITS = ("B", "kB", "MB", "GB", "TB")
 _KEPT = {
     Kept.CREATED_BY_COMPOSE: "that Docker Compose created",
     Kept.PROTECTED: "that a file has declared `external` or given a `name`",
+    Kept.ELSEWHERE: "in another engine than this shell's",
     Kept.UNUSED: "that these files and profiles do not use",
     Kept.UNKNOWN: "of a project whose files cannot be read",
 }
@@ -74,17 +76,21 @@ def _file_sizes(path: Path) -> Iterator[int]:
 
 
 async def _measure(found: Found, volumes: Sequence[Volume]) -> list[MeasuredVolume]:
-    sizes: dict[str, int] = {}
+    sizes: dict[str, Mapping[str, int]] = {}
     for address in sorted({volume.engine for volume in volumes} - {""}):
         with trio.move_on_after(SIZES_TIMEOUT_S), suppress(CommandFailed):
             async with engine_of_volumes(address, found.record) as engine:
-                sizes |= await engine.volume_sizes()
+                sizes[address] = await engine.volume_sizes()
     return [
-        MeasuredVolume(one.name, sizes.get(one.name))
+        MeasuredVolume(_name_with_engine(one), sizes.get(one.engine, {}).get(one.name))
         if one.engine
         else measure_directory(found.directory / VOLUMES_DIRECTORY / one.name)
         for one in volumes
     ]
+
+
+def _name_with_engine(volume: Volume) -> str:
+    return f"{volume.name} in {docker_host(volume.engine)}" if volume.is_elsewhere else volume.name
 
 
 async def confirm_deletion(context: Context, found: Found, facts: DownFacts, *, is_confirmed: bool) -> None:
@@ -106,14 +112,19 @@ async def confirm_deletion(context: Context, found: Found, facts: DownFacts, *, 
 
 def describe_kept(kept: Mapping[Volume, Kept], directory: Path, *, are_found_again: bool) -> list[str]:
     """Return a line for each reason, with the commands that delete those volumes."""
-    lines = []
+    unreachable = (docker_host(volume.engine) for volume in kept if not volume.name)
+    lines = [f"kept any volumes in the engine at {address}, which is unreachable" for address in unreachable]
     for why, which in _KEPT.items():
-        volumes = [volume for volume in kept if kept[volume] is why]
-        names = [one.name for one in volumes if one.engine]
-        paths = [str(directory / VOLUMES_DIRECTORY / one.name) for one in volumes if not one.engine]
-        words = ((("docker", "volume", "rm"), names), (("rm", "-r"), paths))
-        if commands := [shlex.join((*command, *targets)) for command, targets in words if targets]:
-            again = ", and the next `up` uses them again" if are_found_again else ""
+        volumes = [volume for volume in kept if kept[volume] is why and volume.name]
+        words: dict[tuple[str, ...], list[str]] = {}
+        for one in volumes:
+            if one.engine:  # this shell's engine may have a volume of the same name
+                host = ("--host", docker_host(one.engine)) if one.is_elsewhere else ()
+                words.setdefault(("docker", *host, "volume", "rm"), []).append(one.name)
+        words["rm", "-r"] = [str(directory / VOLUMES_DIRECTORY / one.name) for one in volumes if not one.engine]
+        if commands := [shlex.join((*command, *targets)) for command, targets in words.items() if targets]:
+            there = " with that engine" if why is Kept.ELSEWHERE else ""
+            again = f", and the next `up`{there} uses them again" if are_found_again else ""
             lines.append(f"kept the volumes {which}{again}; delete them with: {' && '.join(commands)}")
     return lines
 

@@ -55,6 +55,7 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
     return attrs.evolve(
         rules,
         services=rules.services & usual.services,
+        containers=(*rules.containers, *usual.containers),
         container_volumes=rules.container_volumes & usual.container_volumes,
         process_volumes=rules.process_volumes & usual.process_volumes,
     ), ""
@@ -70,6 +71,7 @@ def _rules_of(file: ClusterFile, directory: Path, *, is_full_reset: bool) -> Rul
         is_full_reset=is_full_reset,
         protected=file.protected_volumes,
         services=frozenset(file.services),
+        containers=({name: one.task_template.container_spec for name, one in file.services.items()},),
         container_volumes=frozenset(mount.source for mount in volumes if not mount.external),
         process_volumes=frozenset(name for process in processes for name in used_volumes(process, existing)),
         mounted_by_name=frozenset(mount.source for mount in volumes if mount.external),

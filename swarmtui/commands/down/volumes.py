@@ -3,23 +3,32 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import AsyncIterator, Collection
+import itertools
+from collections.abc import AsyncIterator, Collection, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from swarmtui.commands.down.plan import Volume
+from msgspec.structs import replace
+
+from swarmtui.commands.down.plan import Rules, Volume
+from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.datadir.cluster_records import ClusterRecord
 from swarmtui.datadir.markers.volume_engines import VOLUME_ENGINES_NAME
+from swarmtui.engine.address import is_selected_engine
 from swarmtui.engine.labels import (
     CLUSTER,
     COMPOSE_VOLUME,
     Owner,
     name_with_id,
+    normalize_target,
     owner_from_labels,
     parse_slot_volume,
+    slot_volume_key,
 )
+from swarmtui.objects.specs import ContainerSpec
+from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
 if TYPE_CHECKING:
@@ -27,20 +36,52 @@ if TYPE_CHECKING:
 
 
 async def find_volumes(
-    record: ClusterRecord, directory: Path | None, mounted_by_name: Collection[str] = ()
+    context: Context, record: ClusterRecord, directory: Path | None, rules: Rules
 ) -> tuple[Volume, ...]:
     """Return the volumes that the cluster created or mounts. `directory` is its `.swarmtui/`.
 
-    Raises CommandFailed if an engine is unreachable, because nothing may be decided without its volumes.
+    Raises CommandFailed if an engine whose volumes may be deleted is unreachable.
     """
     volumes = [
         Volume(name=path.name, key=path.name, is_recorded_as_protected=path.name in record.kept)
         for path in (volume_directories(directory) if directory is not None else ())
     ]
     for address in record.engines:
-        async with engine_of_volumes(address, record) as engine:
-            volumes += await _engine_volumes(engine, record, mounted_by_name)
+        is_elsewhere = not is_selected_engine(address, context.place.environment)
+        try:
+            async with engine_of_volumes(address, record) as engine:
+                found = await _engine_volumes(engine, record, rules.mounted_by_name)
+        except CommandFailed:
+            if rules.is_full_reset or not is_elsewhere:
+                raise
+            found = [Volume(name="", engine=address)]
+        volumes += [replace(volume, is_elsewhere=is_elsewhere) for volume in found]
     return tuple(volumes)
+
+
+async def find_unmounted(record: ClusterRecord, volumes: Collection[Volume], rules: Rules) -> frozenset[str]:
+    """Return the slot keys of the anonymous volumes that the services do not mount with these files."""
+    unmounted = set()
+    anonymous = [one for one in volumes if one.service in rules.services and not one.is_elsewhere]
+    for address in () if rules.is_full_reset else {one.engine for one in anonymous}:
+        async with engine_of_volumes(address, record) as engine:
+            for volume, specs in itertools.product(anonymous, rules.containers):
+                spec = specs[volume.service]
+                if not may_mount(spec, await engine.image(spec.image) if spec.image else {}, volume.slot_key):
+                    unmounted.add(volume.slot_key)
+    return frozenset(unmounted)
+
+
+def may_mount(spec: ContainerSpec, image: Mapping[str, Any] | None, slot_key: str) -> bool:
+    """Whether a container would mount this anonymous volume. An image that is missing may have a volume at any path."""
+
+    def is_its_path(target: str) -> bool:
+        return slot_volume_key(slot_key.rpartition(".")[0], normalize_target(target)) == slot_key
+
+    for mount in spec.mounts:
+        if is_its_path(mount.target):
+            return mount.type is MountType.VOLUME and not mount.source
+    return image is None or any(map(is_its_path, (image.get("Config") or {}).get("Volumes") or ()))
 
 
 def volume_directories(directory: Path) -> list[Path]:
@@ -74,6 +115,7 @@ async def _engine_volumes(engine: Engine, record: ClusterRecord, mounted_by_name
                     owner=owner,
                     key="" if slot else key,
                     service=slot.service if slot else "",
+                    slot_key=slot.key if slot else "",
                     is_recorded_as_protected=name in record.kept,
                     outside_user=users.get(name, ""),
                 )

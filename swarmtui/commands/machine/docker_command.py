@@ -11,7 +11,7 @@ from typing import Any
 import trio
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.engine.address import PODMAN_SOCKET, NoEngine, find_engine
+from swarmtui.engine.address import PODMAN_SOCKET, NoEngine, docker_host, find_engine
 
 _PLAIN_NAME = re.compile(r"[A-Za-z]\w*", re.ASCII)
 # The variables that configure docker or podman, their helpers, or a shell script that stands in for them.
@@ -45,7 +45,7 @@ def exec_variables(variables: Mapping[str, str], shell: Mapping[str, str]) -> tu
 
 
 def docker_argv_for_engine(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:
-    address, path = engine.replace("http://", "tcp://"), shell.get("PATH")
+    address, path = docker_host(engine), shell.get("PATH")
     if shutil.which("docker", path=path) is None and shutil.which("podman", path=path):
         return ("podman", "--url", address)
     return ("docker", "--host", address)
