@@ -23,6 +23,7 @@ from swarmtui.datadir.manifest_file import has_manifest
 from swarmtui.datadir.markers.adopted_volumes import adopted_volumes, record_adopted_volume
 from swarmtui.datadir.markers.home import exists_elsewhere, forget_home, record_home
 from swarmtui.datadir.markers.image_engines import image_engines, record_image_engine
+from swarmtui.datadir.markers.kept_files import read_kept_files
 from swarmtui.datadir.markers.kept_volumes import keep_volume, kept_volumes
 from swarmtui.datadir.markers.volume_engines import record_volume_engine, volume_engines
 from swarmtui.datadir.output_directory import ORPHAN_AGE_MAX_S
@@ -41,6 +42,7 @@ class ClusterRecord:
 
     manifest: Manifest
     project: DirectoryId | None
+    is_named_by_run: bool = False  # as in `KeptFiles`
     engines: tuple[str, ...] = ()
     image_engines: tuple[str, ...] = ()
     kept: tuple[str, ...] = ()
@@ -82,6 +84,7 @@ def describe_cluster(directory: Path, manifest: Manifest, engines: Iterable[str]
     return ClusterRecord(
         manifest=attrs.evolve(manifest.with_home(str(directory)), nodes=()),
         project=directory_id(directory.parent),
+        is_named_by_run=read_kept_files(directory, manifest).is_named_by_run,
         engines=tuple(sorted({*volume_engines(directory), *engines})),
         image_engines=tuple(image_engines(directory)),
         kept=tuple(sorted(kept_volumes(directory))),

@@ -85,7 +85,7 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
     kept = read_kept_files(project.directory, context.machine.manifest(project.directory))
     names = tuple(os.path.relpath(path, project.base) for path in selection.files)
     is_from_run = is_new and options.for_run
-    is_named_by_run = is_from_run and project.states_name and project.former is None
+    is_named_by_run = is_from_run and project.states_name and (project.former is None or project.former.is_named_by_run)
     files = KeptFiles(names, "".join(selection.piped.values()), is_from_run, is_named_by_run)
     are_defaults = selection.is_named and selection.files == selection.defaults
     replaces = not options.for_run and (kept.is_from_run or are_defaults or names == kept.names)

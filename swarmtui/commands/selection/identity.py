@@ -27,9 +27,11 @@ from swarmtui.commands.selection.project import Selection, explicit_selector, se
 from swarmtui.commands.selection.scopes import Scope, command_scope
 from swarmtui.commands.selection.surroundings import Surroundings, outer_dot_envs
 from swarmtui.commands.selection.variables import EnvFiles
+from swarmtui.datadir.cluster_records import read_remainder
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.markers.kept_files import read_kept_files
 from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.file_text import FileText, is_yaml
@@ -60,6 +62,9 @@ class Identity:
     other_name: StatedName | None = None
     included_file: Path | None = None  # the working directory has this file, which the cluster's project includes
     has_other_files: bool = False
+    is_left_by_run: bool = (
+        False  # a `run` named the cluster, and `down --volumes` has left only the volumes that it keeps
+    )
 
 
 def identity_refusal(identity: Identity, intent: Intent) -> Refusal | None:
@@ -70,7 +75,11 @@ def identity_refusal(identity: Identity, intent: Intent) -> Refusal | None:
         advice = f"to use that cluster and its data: {by_name}"
         if stated.source == DIRECTORY_SOURCE:
             problem += " after the `run` that created it"
-            advice += f"; to delete them: swarmtui -p {shlex.quote(name)} down --volumes"
+            volumes = identity.base / DIRECTORY_NAME / VOLUMES_DIRECTORY
+            delete = (
+                ("rm", "-r", str(volumes)) if identity.is_left_by_run else ("swarmtui", "-p", name, "down", "--volumes")
+            )
+            advice += f"; to delete them: {shlex.join(delete)}"
         return Refusal(Reason.OTHER_NAME, f"{problem}; {advice}; a second project needs its own directory")
     if intent >= Intent.STOP and identity.included_file:
         problem = f"{identity.included_file} is only a part of the project in {identity.base}"
@@ -107,7 +116,9 @@ def read_identity(context: Context, directory: Path, cluster: Manifest, selectio
     selection = files_in_compose(context, selection or select_files_of(context, directory), cluster)
     stated = None if is_selected else stated_name(context, selection, cluster)
     kept = read_kept_files(directory, cluster)
-    if stated is None and kept.is_named_by_run and not is_selected:
+    remainder = read_remainder(directory)
+    is_left_by_run = remainder is not None and remainder.manifest.id == cluster.id and remainder.is_named_by_run
+    if stated is None and (kept.is_named_by_run or is_left_by_run) and not is_selected:
         stated = StatedName(entered_project(context, base).name, DIRECTORY_SOURCE)
     own = [os.path.realpath(base / name) for name in kept.names[:1]]
     has_own_file = any(os.path.realpath(path) in own for path in selection.files) and selection.base == base
@@ -115,6 +126,7 @@ def read_identity(context: Context, directory: Path, cluster: Manifest, selectio
         cluster=cluster.name,
         base=base,
         other_name=None if stated is None or stated.is_name_of(cluster, base.name) else stated,
+        is_left_by_run=is_left_by_run,
         included_file=None if options.paths else Surroundings(context, options.env_files).file_below(directory),
         has_other_files=selection.is_through_link
         or (not has_own_file if selection.is_named else defaults_are_another_project(context, selection, cluster)),

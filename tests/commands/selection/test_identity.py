@@ -10,11 +10,19 @@ import attrs
 import pytest
 
 from swarmtui.commands.framework.command import Risk
+from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.commands.selection.former_cluster import choose_former_cluster
 from swarmtui.commands.selection.scopes import Scope
-from swarmtui.datadir.cluster_records import ClusterRecord, former_clusters, remember_cluster
+from swarmtui.datadir.cluster_records import (
+    ClusterRecord,
+    describe_cluster,
+    former_clusters,
+    remember_cluster,
+    write_remainder,
+)
 from swarmtui.datadir.manifest_file import encode_manifest, read_manifest
+from swarmtui.datadir.markers.kept_files import KeptFiles, write_kept_files
 from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.stated_name import StatedName
@@ -204,3 +212,18 @@ def test_nothing_starts_while_the_data_is_being_deleted(shell, shop):
 def test_a_missing_env_file_does_not_keep_a_cluster_from_stopping(shell, shop):
     assert shell(shop, "down", COMPOSE_ENV_FILES="gone.env").used == shop
     assert "gone.env" in shell(shop, "down -v", COMPOSE_ENV_FILES="gone.env").error
+
+
+@pytest.mark.parametrize("line", ["up -d", "run db", "down -v"])
+def test_the_volumes_that_a_named_run_left_do_not_pass_its_name_on(shell, tmp_path, line):
+    directory = make_cluster(project(tmp_path / "ci", "db"), "compose.yaml", is_noted=False)
+    write_kept_files(directory, KeptFiles(("compose.yaml",), is_from_run=True, is_named_by_run=True))
+    record = describe_cluster(directory, ThisMachine().manifest(directory))
+    shutil.rmtree(directory)
+    write(directory / "volumes/data/file", "")
+    write_remainder(directory, record)
+    shop = directory.parent.rename(tmp_path / "shop")
+    error = shell(shop, line).error
+    assert "this directory's cluster is named ci after the `run`" in error
+    assert f"rm -r {shop}/.swarmtui/volumes" in error
+    assert shell(shop, f"-p ci {line}").used == shop
