@@ -14,6 +14,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.objects.templates import check_template, escape_unknown_templates, fill_template
+from swarmtui.project.cluster_file import parse_project
+from swarmtui.project.file_text import FileText
 from tests.objects.project_files import args, env, project, refusal
 
 
@@ -81,3 +83,11 @@ def test_config_escapes_what_an_ascii_terminal_cannot_show(tmp_path: Path) -> No
     environment = {**os.environ, "PYTHONIOENCODING": "ascii"}
     printed = subprocess.check_output([sys.executable, "-m", "swarmtui", "config"], cwd=tmp_path, env=environment)
     assert tomllib.loads(printed.decode("ascii"))["services"]["web"]["environment"] == {"É": "café 🙂"}
+
+
+@pytest.mark.parametrize("environment", ["[UNSET, SET]", "{UNSET: , SET: }"])
+@pytest.mark.parametrize(("program", "entries"), [("image: box", {"SET=1", "UNSET"}), ("command: run", {"SET=1"})])
+def test_a_variable_without_a_value_is_unset_in_a_container(environment: str, program: str, entries: set[str]) -> None:
+    text = f"services: {{web: {{{program}, environment: {environment}}}}}"
+    file = parse_project([FileText("compose.yaml", text)], environment={"SET": "1"}, name="shop")
+    assert set(file.services["web"].task_template.container_spec.env) == entries

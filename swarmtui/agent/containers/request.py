@@ -73,7 +73,7 @@ def make_config(
     mounts = [mount for mount in spec.mounts if mount.type is not MountType.TMPFS]
     config: dict[str, Any] = {
         "Image": spec.image,
-        "Env": [f"{key}={expand(value)}" for key, _, value in (entry.partition("=") for entry in spec.env)],
+        "Env": [key + equals + expand(value) for key, equals, value in (entry.partition("=") for entry in spec.env)],
         "Hostname": spec.labels.get(HOSTNAME_LABEL, ""),
         "User": spec.user,
         "WorkingDir": expand(spec.dir),

@@ -35,6 +35,7 @@ from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, NODE, TASK
 from swarmtui.engine.removal import remove_containers
+from swarmtui.objects.notations import merge_env
 from swarmtui.objects.specs import PortConfig, ServiceSpec
 from swarmtui.platforms.ports import accepts_connections, bind_error
 from swarmtui.util import loopback
@@ -99,13 +100,13 @@ def _can_publish(port: PortConfig) -> bool:
 
 
 def _apply_request(config: dict[str, Any], request: Request, labels: Mapping[str, str]) -> dict[str, Any]:
-    variables = dict(entry.split("=", 1) for entry in config["Env"]) | dict(request.variables)
+    variables = (f"{key}={value}" for key, value in dict(request.variables).items())
     return {
         **config,
         **({"Cmd": list(request.command)} if request.command else {}),
         **dict.fromkeys(("OpenStdin", "StdinOnce", "AttachStdin", "AttachStdout", "AttachStderr"), True),
         "Tty": request.is_terminal,
-        "Env": [f"{key}={value}" for key, value in variables.items()],
+        "Env": list(merge_env(config["Env"], variables)),
         "Labels": {**config["Labels"], **labels, NODE: ""},  # no node, or that node's cleanup would remove it
     }
 

@@ -155,14 +155,13 @@ def _read_container(table: Table, surroundings: ServiceInputs) -> ContainerSpec:
     if not table.text("image", ""):
         table.refuse("image", "is missing", 'a container needs an image, such as "redis:7"')
     from_files = read_env_files(table, attrs.evolve(surroundings, for_all={}))
-    for name in _unset_variable_names(table, surroundings):  # as in Compose, a name without a value unsets the variable
-        from_files.pop(name, None)
+    unset = _unset_variable_names(table, surroundings)  # as in Compose, a name without a value unsets the variable
     spec = ContainerSpec(
         image=table.text("image", ""),
         command=table.read("entrypoint", lambda value: read_container_argv(value) or NO_ENTRYPOINT, ()),
         stop_signal="",  # use the image's signal
         args=table.read("command", read_container_argv, ()),
-        env=merge_env(_as_env_entries(from_files), _read_environment(table, surroundings)),
+        env=merge_env(_as_env_entries(from_files), unset, _read_environment(table, surroundings)),
     )
     spec = _with_common_keys(table, spec, is_container=True)
     return with_container_options(spec, table, surroundings.read_file, surroundings.environment)
@@ -227,7 +226,7 @@ def _read_environment(table: Table, surroundings: ServiceInputs) -> tuple[str, .
 def _unset_variable_names(table: Table, surroundings: ServiceInputs) -> list[str]:
     """Return the names in `environment` that have no value, either in the file or in the shell."""
     entries = table.read("environment", as_entries, list[str]()) if isinstance(table.raw("environment"), list) else []
-    return [entry for entry in entries if "=" not in entry and entry not in surroundings.environment]
+    return [entry for entry in entries if entry and "=" not in entry and entry not in surroundings.environment]
 
 
 def _as_env_entries(variables: Mapping[str, str]) -> tuple[str, ...]:

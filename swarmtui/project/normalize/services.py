@@ -159,8 +159,8 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
     if environment := service.get("environment"):
         if (port := environment.get("PORT")) and is_procfile(port.source.name) and _has_auto_port(service):
             environment = environment.without("PORT")  # a fixed PORT would override the task's own port
-        has_env_file = bool(service.get("env_file"))
-        changed["environment"] = _fill_valueless_variables(environment, reader.environment, has_file=has_env_file)
+        may_unset = is_container or bool(service.get("env_file"))
+        changed["environment"] = _fill_valueless_variables(environment, reader.environment, may_unset=may_unset)
     if (develop := service.get("develop")) and (watch := develop.get("watch")) and isinstance(watch.value, list):
         relative_rules = [_relative_to_project(rule) for rule in watch.value]
         changed["develop"] = develop.with_entries(watch=watch.with_value(relative_rules))
@@ -216,7 +216,7 @@ def _interpolate_command(command: Located, key: str, has_port: bool, reader: Pro
     return reader.interpolate_value(command, key, environment)
 
 
-def _fill_valueless_variables(environment: Located, shell: Mapping[str, str], *, has_file: bool) -> Located:
+def _fill_valueless_variables(environment: Located, shell: Mapping[str, str], *, may_unset: bool) -> Located:
     """Fill in variables that have no value from the environment of the file that declares them."""
     if isinstance(environment.value, list):
         return environment.with_value([_fill_from_include_env(entry, shell) for entry in environment.value])
@@ -226,9 +226,9 @@ def _fill_valueless_variables(environment: Located, shell: Mapping[str, str], *,
         name: item.with_value(item.source.environment.get(name)) if item.value is None else item
         for name, item in environment.table().items()
     }
-    if has_file and any(item.value is None for item in table.values()):
+    if may_unset and any(item.value is None for item in table.values()):
         with suppress(ValueError):  # reported when the table is read
-            # Use the list form: only it can hold a name without a value, which unsets the env file's variable.
+            # Use the list form: only it can hold a name without a value, which unsets the variable.
             return environment.with_value([_as_entry(name, item) for name, item in table.items()])
     return environment.with_value(table)
 
