@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import itertools
-from collections.abc import AsyncIterator, Collection, Mapping
+from collections.abc import AsyncIterator, Collection
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -17,18 +18,16 @@ from swarmtui.commands.interactive.attach import NotReached
 from swarmtui.datadir.cluster_records import ClusterRecord
 from swarmtui.datadir.markers.volume_engines import VOLUME_ENGINES_NAME
 from swarmtui.engine.address import is_selected_engine
+from swarmtui.engine.anonymous_volumes import has_anonymous_volume
 from swarmtui.engine.labels import (
     CLUSTER,
     COMPOSE_VOLUME,
     Owner,
     name_with_id,
-    normalize_target,
     owner_from_labels,
     parse_slot_volume,
     slot_volume_key,
 )
-from swarmtui.objects.specs import ContainerSpec
-from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
 if TYPE_CHECKING:
@@ -67,21 +66,14 @@ async def find_unmounted(record: ClusterRecord, volumes: Collection[Volume], rul
         async with engine_of_volumes(address, record) as engine:
             for volume, specs in itertools.product(anonymous, rules.containers):
                 spec = specs[volume.service]
-                if not may_mount(spec, await engine.image(spec.image) if spec.image else {}, volume.slot_key):
+                image = await engine.image(spec.image) if spec.image else {}
+                if not has_anonymous_volume(spec, image, partial(_is_path_of, volume)):
                     unmounted.add(volume.slot_key)
     return frozenset(unmounted)
 
 
-def may_mount(spec: ContainerSpec, image: Mapping[str, Any] | None, slot_key: str) -> bool:
-    """Whether a container would mount this anonymous volume. An image that is missing may have a volume at any path."""
-
-    def is_its_path(target: str) -> bool:
-        return slot_volume_key(slot_key.rpartition(".")[0], normalize_target(target)) == slot_key
-
-    for mount in spec.mounts:
-        if is_its_path(mount.target):
-            return mount.type is MountType.VOLUME and not mount.source
-    return image is None or any(map(is_its_path, (image.get("Config") or {}).get("Volumes") or ()))
+def _is_path_of(volume: Volume, target: str) -> bool:
+    return slot_volume_key(volume.slot_key.rpartition(".")[0], target) == volume.slot_key
 
 
 def volume_directories(directory: Path) -> list[Path]:

@@ -7,6 +7,7 @@ bring_up               gathers, decides, and carries the plan out: detached, in 
 create, apply          the steps before the host starts, and those once there is a leader
 take_back, taken_names,
 changed_programs,
+dropped_mounts,
 recreate, free_ports   the longer of those steps
 foreground, hints      `up --foreground`, and advice about the user's shell
 differences            reports the settings and nodes in the file that `up` does not apply

@@ -22,6 +22,7 @@ from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.commands.up.changed_programs import restart_changed_programs
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.up.differences import describe_node_differences, describe_setting_differences
+from swarmtui.commands.up.dropped_mounts import with_dropped_mounts
 from swarmtui.commands.up.free_ports import apply_with_free_port
 from swarmtui.commands.up.plan import Apply
 from swarmtui.commands.up.recreate import mark_for_recreation, recreate, renewal_for
@@ -33,6 +34,7 @@ from swarmtui.commands.waiting.stop_start import (
     start_lost_services,
     start_with_file,
 )
+from swarmtui.objects.records import Service
 from swarmtui.project.cluster_file import ClusterFile
 
 
@@ -118,8 +120,9 @@ async def _apply_steps(
             case Apply.START_NAMED_SERVICES:
                 await start_with_file(context, selected)
             case Apply.WRITE_SERVICES:
-                await prevent_second_writers(context, file, "--remove-orphans")
-                rejected += await _write_services(context, deployment, file)
+                wanted = await _with_kept_mounts(context, deployment, file, selected)
+                await prevent_second_writers(context, wanted, "--remove-orphans")
+                rejected += await _write_services(context, deployment, wanted)
             case Apply.RESTART_CHANGED_PROGRAMS:
                 await restart_changed_programs(context, file.services, deployment.previous_path)
             case Apply.REPORT_STOPPED_SERVICES:
@@ -139,6 +142,14 @@ def _compare_settings(context: Context, deployment: Deployment, file: ClusterFil
     for line in settings:
         context.out.show(Failure(line))
     return len(settings)
+
+
+async def _with_kept_mounts(
+    context: Context, deployment: Deployment, file: ClusterFile, stored: Sequence[Service]
+) -> ClusterFile:
+    renewed = (deployment.options.names or file.services) if deployment.options.renew_anon_volumes else ()
+    others = [one for one in stored if one.name not in renewed]
+    return await with_dropped_mounts(context, file, others, was_running=deployment.was_running)
 
 
 async def _write_services(context: Context, deployment: Deployment, file: ClusterFile) -> int:

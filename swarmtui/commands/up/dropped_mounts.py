@@ -1,0 +1,62 @@
+"""Keeps a mount that the files have dropped, if an anonymous volume would take its place.
+
+Compose hands such a mount from the old container to the new one. Without that, a database would start on other data
+after an `up` that leaves out the override file with its volume.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import attrs
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
+from swarmtui.engine.anonymous_volumes import has_anonymous_volume
+from swarmtui.engine.labels import normalize_target
+from swarmtui.objects.compose_containers import is_compose_container
+from swarmtui.objects.records import Service
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec
+from swarmtui.project.cluster_file import ClusterFile
+
+
+async def with_dropped_mounts(
+    context: Context, file: ClusterFile, stored: Iterable[Service], *, was_running: bool
+) -> ClusterFile:
+    """Return the file with the mounts that these services keep, and report them. `down` ends that, as in Compose."""
+    services = dict(file.services)
+    for service in stored:
+        name = service.name
+        if service.file_spec is None or not is_compose_container(services[name].task_template):
+            continue
+        before, now = (spec.task_template.container_spec for spec in (service.file_spec, services[name]))
+        for mount in await _replaced_by_anonymous_volumes(context, before, now):
+            place = f"{mount.source} at {mount.target}"
+            if was_running and service.run_state is not RunState.LEFT_OUT:
+                services[name] = _with_mount(services[name], mount)
+                text = f"{name} keeps {place} until `down`, as in Compose, although these files do not mount it"
+            else:
+                text = f"{name} now has an anonymous volume at {mount.target}; its earlier data is in {mount.source}"
+            context.out.show(Note(text))
+    return attrs.evolve(file, services=services)
+
+
+async def _replaced_by_anonymous_volumes(context: Context, before: ContainerSpec, now: ContainerSpec) -> list[Mount]:
+    def is_replaced(mount: Mount, image: dict[str, object] | None) -> bool:
+        return bool(mount.source) and has_anonymous_volume(now, image, normalize_target(mount.target).__eq__)
+
+    if not (dropped := [mount for mount in before.mounts if is_replaced(mount, None)]):
+        return []
+    from swarmtui.commands.deploy.declared_volumes import ask_engine  # loads an HTTP client
+
+    image = await ask_engine(context, lambda engine: engine.image(now.image))
+    return [mount for mount in dropped if is_replaced(mount, image or {})]
+
+
+def _with_mount(spec: ServiceSpec, mount: Mount) -> ServiceSpec:
+    """Put the mount in the place of any other at its path."""
+    container, path = spec.task_template.container_spec, normalize_target(mount.target)
+    mounts = (*(one for one in container.mounts if normalize_target(one.target) != path), mount)
+    template = attrs.evolve(spec.task_template, container_spec=attrs.evolve(container, mounts=mounts))
+    return attrs.evolve(spec, task_template=template)

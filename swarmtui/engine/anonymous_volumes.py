@@ -1,0 +1,20 @@
+"""Tells at which paths a container gets an anonymous volume."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from swarmtui.engine.labels import normalize_target
+from swarmtui.objects.specs import ContainerSpec
+from swarmtui.objects.states import MountType
+
+
+def has_anonymous_volume(spec: ContainerSpec, image: Mapping[str, Any] | None, is_path: Callable[[str], bool]) -> bool:
+    """Whether a container gets one at the path that `is_path` accepts. A missing image may have one at any path."""
+    for mount in spec.mounts:
+        if is_path(normalize_target(mount.target)):
+            return mount.type is MountType.VOLUME and not mount.source
+    if image is None:
+        return True
+    return any(is_path(normalize_target(target)) for target in (image.get("Config") or {}).get("Volumes") or ())

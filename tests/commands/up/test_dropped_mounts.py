@@ -1,0 +1,58 @@
+"""As in Compose, a container keeps a mount that the files drop, if an anonymous volume would take its place."""
+
+from __future__ import annotations
+
+import pytest
+
+from swarmtui.commands.framework.output import Note
+
+
+@pytest.fixture
+async def up(empty, run_command, tmp_path, monkeypatch, autojump_clock):
+    """Run `up` with these keys in the service, and return its mounts' sources and the notes."""
+
+    async def ask_engine(context, question):
+        return {"Config": {"Volumes": {"/data": {}}}}
+
+    run_command.environment["DOCKER_HOST"] = f"unix://{tmp_path}/no-engine"
+    monkeypatch.setattr("swarmtui.commands.deploy.declared_volumes.ask_engine", ask_engine)
+    monkeypatch.setattr("swarmtui.commands.deploy.declared_volumes.find_volume_problems", no_problems)
+
+    async def run(keys: str, options: str = "") -> tuple[list[str], str]:
+        (tmp_path / "compose.yaml").write_text(f"services: {{db: {{image: postgres, {keys}}}}}\nvolumes: {{a: , b: }}")
+        items = (await run_command(f"up -d {options}")).items
+        mounts = empty.cluster.service("db").spec.task_template.container_spec.mounts
+        return [one.source for one in mounts], " ".join(one.text for one in items if isinstance(one, Note))
+
+    return run
+
+
+async def no_problems(*_):
+    return [], []
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "options", "sources"),
+    [
+        ("a:/data", "", "", ["a"]),
+        ("a:/cache", "volumes: [/cache/]", "", ["a"]),
+        ("a:/cache", "", "", []),
+        ("a:/data", "volumes: ['b:/data']", "", ["b"]),
+        ("a:/data", "", "-V", []),
+    ],
+)
+async def test_a_dropped_mount_stays_only_in_the_place_of_an_anonymous_volume(up, before, after, options, sources):
+    await up(f"volumes: ['{before}']")
+    assert (await up(after, options))[0] == sources
+
+
+async def test_a_dropped_mount_stays_until_down(up, run_command):
+    await up("volumes: ['a:/data']")
+    for _ in range(2):
+        sources, notes = await up("")
+        assert sources == ["a"]
+        assert "db keeps a at /data until `down`" in notes
+    await run_command("down")
+    sources, notes = await up("")
+    assert sources == []
+    assert "db now has an anonymous volume at /data" in notes
