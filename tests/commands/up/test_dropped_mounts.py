@@ -11,12 +11,11 @@ from swarmtui.commands.framework.output import Note
 async def up(empty, run_command, tmp_path, monkeypatch, autojump_clock):
     """Run `up` with these keys in the service, and return its mounts' sources and the notes."""
 
-    async def ask_engine(context, question):
-        return {"Config": {"Volumes": {"/data": {}}}}
+    async def image(self, name, platform=""):
+        return {"Id": "sha256:1", "Config": {"Volumes": {"/data": {}}}}
 
     run_command.environment["DOCKER_HOST"] = f"unix://{tmp_path}/no-engine"
-    monkeypatch.setattr("swarmtui.commands.deploy.declared_volumes.ask_engine", ask_engine)
-    monkeypatch.setattr("swarmtui.commands.deploy.declared_volumes.find_volume_problems", no_problems)
+    monkeypatch.setattr("swarmtui.engine.api.Engine.image", image)
 
     async def run(keys: str, options: str = "") -> tuple[list[str], str]:
         (tmp_path / "compose.yaml").write_text(f"services: {{db: {{image: postgres, {keys}}}}}\nvolumes: {{a: , b: }}")
@@ -25,10 +24,6 @@ async def up(empty, run_command, tmp_path, monkeypatch, autojump_clock):
         return [one.source for one in mounts], " ".join(one.text for one in items if isinstance(one, Note))
 
     return run
-
-
-async def no_problems(*_):
-    return [], []
 
 
 @pytest.mark.parametrize(
