@@ -104,8 +104,8 @@ class Restarts:
         await wait_for_one_shots(self._context, ids, quiet=False)
 
 
-def _restarted_dependents(restarted: Sequence[Service], services: Sequence[Service]) -> list[str]:
-    """Return the IDs of the services that the leader restarts along with `restarted`, in dependency order."""
+def _restarted_dependents(restarted: Sequence[Service], services: Sequence[Service]) -> list[Service]:
+    """Return the services that the leader restarts along with `restarted`, in dependency order."""
     by_name = {service.name: service for service in services}
     names = {service.name for service in restarted}
     found = []
@@ -114,5 +114,5 @@ def _restarted_dependents(restarted: Sequence[Service], services: Sequence[Servi
             restarts_too = any(one.restart and one.service in names for one in service.spec.depends_on)
             if not service.stopped and not service.is_job and restarts_too:
                 names.add(service.name)
-                found.append(service.id)
+                found.append(service)
     return found

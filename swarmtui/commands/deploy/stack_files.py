@@ -80,10 +80,10 @@ async def _wait_for_deploy(context: Context, file: ClusterFile, started_at: floa
     services = {service.name: service for service in (await fetch(context, "service")).services}
     groups = topological_groups(file.services, dependency_graph(file.services.values()))
     names = [name for group in groups for name in group]
-    ids = [services[name].id for name in names if name in services and not services[name].schedule]
-    await wait_for_services(context, ids, quiet=quiet, until_updated=True)
+    awaited = {one.id: one for name in names if (one := services.get(name)) and not one.schedule}
+    await wait_for_services(context, list(awaited.values()), quiet=quiet, until_updated=True)
     for service in (await fetch(context, "service")).services:  # check for a rollback during the wait
-        if service.id in ids and (trouble := find_rollback_since(service, started_at)):
+        if service.id in awaited and (trouble := find_rollback_since(service, started_at)):
             raise CommandFailed(str(trouble))
 
 

@@ -84,8 +84,7 @@ async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
         services = await value_store(context, kind).update(arguments.get_text("name"), value)
     context.out.show(Line(arguments.get_text("name")))
     if services and not arguments.get(DETACH):
-        ids = [service.id for service in services]
-        await wait_for_services(context, ids, quiet=arguments.get_flag("quiet"), until_updated=True)
+        await wait_for_services(context, services, quiet=arguments.get_flag("quiet"), until_updated=True)
 
 
 async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:

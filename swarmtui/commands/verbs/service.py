@@ -84,7 +84,7 @@ async def run_create(context: Context, arguments: Arguments) -> None:
     await context.cluster.transact(Transaction((Create(service),)))
     context.out.show(Line(service.id, "ID"))
     if not arguments.get_flag("detach"):
-        await wait_for_services(context, [service.id], quiet=arguments.get_flag("quiet"))
+        await wait_for_services(context, [service], quiet=arguments.get_flag("quiet"))
 
 
 def _service_inputs(context: Context) -> ServiceInputs:

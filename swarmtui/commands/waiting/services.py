@@ -36,7 +36,7 @@ EMPTY_GLOBAL_S = 2.0  # a global service that has no task after this long matche
 
 
 async def wait_for_services(
-    context: Context, service_ids: Sequence[str], *, quiet: bool = False, until_updated: bool = False
+    context: Context, services: Sequence[Service], *, quiet: bool = False, until_updated: bool = False
 ) -> None:
     """Show progress until each service has run as specified for HEALTHY_AFTER_S, or has exited for good.
 
@@ -44,10 +44,11 @@ async def wait_for_services(
     cluster. Raises CommandFailed if tasks fail for good or in a loop, if an update is paused or rolled back, or if
     progress stalls.
     """
-    for service_id in service_ids:
-        await wait_for_service(context, service_id, UpdateOutcome(), quiet=quiet, until_updated=until_updated)
-    if len(service_ids) > 1:
-        await wait_for_one_shots(context, service_ids, quiet=quiet)
+    for service in services:
+        outcome = UpdateOutcome(service.version)
+        await wait_for_service(context, service.id, outcome, quiet=quiet, until_updated=until_updated)
+    if len(services) > 1:
+        await wait_for_one_shots(context, [service.id for service in services], quiet=quiet)
 
 
 async def wait_for_changed_services(context: Context, written: Sequence[Service], *, quiet: bool = False) -> None:

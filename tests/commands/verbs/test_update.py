@@ -8,8 +8,10 @@ import attrs
 import pytest
 import trio
 
+from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.commands.framework.output import Line
+from swarmtui.commands.framework.output import Line, Recorder
+from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode, UpdateConfig
@@ -175,3 +177,20 @@ async def test_update_fails_if_the_update_is_paused_or_rolled_back(run_command, 
         with pytest.raises(CommandFailed) as failed:
             await run_command("service update --env-add A=1 web")
     assert str(failed.value) == said
+
+
+async def test_a_rollback_is_reported_that_ends_while_another_service_is_awaited(run_command, cluster, autojump_clock):
+    """`secret update` and `restart` wait for several services in turn."""
+    cluster.play = FakeCluster.run_services
+    for line in ("create -d --name api -- x", "create -d --name web -- x", "update -d --env-add A=1 web"):
+        await run_command(f"service {line}")
+    services = [cluster.service("api"), cluster.service("web")]
+    back = apply_rollback(services[1], 0.0, FAILURE)
+    cluster.write(Update(back, version=back.version))
+    back = cluster.service("web")
+    status = attrs.evolve(back.update_status, state=UpdateState.ROLLBACK_COMPLETED)
+    cluster.write(Update(attrs.evolve(back, update_status=status), version=back.version))
+    cluster.run_services()
+    context = Context(out=Recorder(), place=Place(None, cluster.directory, {}), machine=None, found=cluster)
+    with pytest.raises(CommandFailed, match="web: update rolled back"):
+        await wait_for_services(context, services, until_updated=True)
