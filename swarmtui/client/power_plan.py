@@ -129,6 +129,7 @@ def _plan_for_task(names: Names, target: TaskTarget, action: PowerAction, now: f
     if action == "restart":
         for service in names.services:
             if service.id == task.service_id:
+                _refuse_if_not_replaced(service, target)
                 refuse_if_kept_down(names, service, now)
                 _refuse_if_being_updated(service)
         return RestartTask(task)
@@ -182,6 +183,15 @@ def _refuse_if_update_paused(names: Names, service: Service) -> None:
             f"cannot restart {service.name}: its update is paused, and the tasks that still run the "
             f"other version would get the one that failed; {paused_update_advice(service, tasks, standing)}",
         )
+
+
+def _refuse_if_not_replaced(service: Service, target: TaskTarget) -> None:
+    """Refuse to restart a task that would only be stopped. A job would also take the exit for its result."""
+    problem = f"cannot restart {target.name}: {service.name} is"
+    if service.stopped:
+        raise Refused("task", f"{problem} stopped; start it with: swarmtui start {service.name}")
+    if service.is_job:
+        raise Refused("task", f"{problem} a job; run all of it again with: swarmtui restart {service.name}")
 
 
 def _refuse_if_being_updated(service: Service) -> None:

@@ -79,10 +79,7 @@ async def stops_in_time(context: Context, service_id: str, spec: TaskSpec) -> bo
 
 
 async def wait_until_replaced(context: Context, task: Task) -> None:
-    """Wait until a stopping task has a running replacement. Start one if the restart policy does not.
-
-    A job's task is replaced only if its restart policy says so.
-    """
+    """Wait until a stopping task has a running replacement. Start one if the restart policy does not."""
     from swarmtui.client import power
 
     with trio.move_on_after(time_to_stop_s(task.spec.container_spec) + STOP_MARGIN_S) as waiting:
@@ -95,7 +92,7 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
             f"timed out waiting for {task.name} to stop", advice=f"see: swarmtui service ps {task.service_name}"
         )
     for service in tables.services:
-        if service.id == task.service_id and not service.is_job:
+        if service.id == task.service_id:
             revived = await power.revive_exited_replicas(context.cluster, service, only=task.name)
             outcome = UpdateOutcome((revived or service).version)
             await wait_for_service(context, service.id, outcome, quiet=False, until_updated=True, slot=task.name)

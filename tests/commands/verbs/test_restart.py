@@ -10,14 +10,16 @@ import trio
 
 from swarmtui.client.compatibility import OLDER_CLUSTER, unsupported_features
 from swarmtui.client.errors import Refused
+from swarmtui.client.power_plan import plan_power
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.query.targets import resolve
 from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY
 from swarmtui.objects.matching import predates_start
 from swarmtui.objects.operations import Advance, Remove, Update
 from swarmtui.objects.records import Task, TaskStatus, UpdateStatus
-from swarmtui.objects.specs import Dependency
+from swarmtui.objects.specs import Dependency, ReplicatedJobMode
 from swarmtui.objects.states import DependencyCondition, TaskState, UpdateState
-from swarmtui.objects.updates import apply_rollback
+from swarmtui.objects.updates import apply_rollback, apply_stop
 from tests.commands.fakes import FakeCluster
 from tests.commands.verbs.test_update import FAILED, FAILURE, set_state
 
@@ -292,3 +294,19 @@ async def test_restart_waits_for_the_update_that_a_dependent_tries_again(run_com
     nursery.start_soon(fail_during_the_monitor_period)
     with pytest.raises(CommandFailed, match="web: update paused"):
         await run_command("restart db")
+
+
+@pytest.mark.parametrize(
+    ("change", "advice"),
+    [
+        (lambda web: attrs.evolve(web, spec=attrs.evolve(web.spec, mode=ReplicatedJobMode())), "restart web"),
+        (apply_stop, "start web"),
+    ],
+    ids=["a job", "a stopped service"],
+)
+async def test_restart_refuses_a_task_that_would_not_be_replaced(run_command, cluster, change, advice: str):
+    await run_command("service create -d --name web -- x")
+    view = await cluster.view()
+    view = attrs.evolve(view, services=(change(cluster.service("web")),))
+    with pytest.raises(Refused, match=f"swarmtui {advice}$"):
+        plan_power(view, resolve("web.1", view), "restart", view.now)
