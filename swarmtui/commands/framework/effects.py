@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 
 NO_NODE = "no other node satisfies the placement constraints"
 NO_RESTART = "it is set not to restart"
+VOLUME_IN_USE = "the paused task may keep its volumes"
 
 
 @attrs.frozen
@@ -128,6 +129,8 @@ def _predict_endings(
         )
         if not any(meets_placement(node, service.spec.task_template.placement) for node in nodes_left):
             why = NO_NODE
+        elif action == "pause" and any(task.node_id in node_ids and _may_have_volumes(task) for task in lost):
+            why = VOLUME_IN_USE
         else:
             why = str(find_obstacle(service, view, view.now) or "") if is_replaced else NO_RESTART
         if why:
@@ -148,6 +151,13 @@ def _with_tasks_ended(view: View, task_ids: Collection[str]) -> View:
         return attrs.evolve(task, status=TaskStatus(TaskState.SHUTDOWN, view.now), desired_state=TaskState.SHUTDOWN)
 
     return attrs.evolve(view, tasks=tuple(end(task) if task.id in task_ids else task for task in view.tasks))
+
+
+def _may_have_volumes(task: Task) -> bool:
+    """Whether a replacement may have to wait for the task's volumes. A container can get some from its image."""
+    from swarmtui.agent.task.volumes import uses_volumes  # slow to import, and only `pause` needs it
+
+    return task.spec.is_container or uses_volumes(task.spec.container_spec)
 
 
 def _is_ever_restarted(task: Task) -> bool:

@@ -164,3 +164,13 @@ async def test_an_unknown_target_does_not_hide_a_quorum_loss(view: View) -> None
     parsed = parse(split_line("kill n1 n2 nobody n3"))
     assert parsed.command is not None
     assert predict_effect(parsed.command, view, parsed.arguments).loses_quorum
+
+
+@pytest.mark.parametrize(
+    ("action", "args", "comes_back"),
+    [("pause", ("x",), True), ("pause", ('{{.Volume "data"}}',), False), ("kill", ('{{.Volume "data"}}',), True)],
+)
+async def test_no_replacement_is_promised_while_a_paused_task_has_a_volume(view: View, action, args, comes_back):
+    (task,) = (task for task in view.tasks if task.service_name == "ticker")
+    view = attrs.evolve(view, tasks=(attrs.evolve(task, spec=TaskSpec(ContainerSpec(args=args))),))
+    assert effect_of(view, f"{action} {task.node_id}").endings == (Ending("ticker", 1, 1, comes_back),)
