@@ -17,6 +17,7 @@ from swarmtui.commands.query.views import Tables
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.file_labels import FILE_LABEL, is_from, outside_file_of
+from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_pins import with_current_image
 from swarmtui.objects.matching import with_slots_revived
@@ -231,6 +232,9 @@ def plan_changes(
                 f"{name}: cannot change the mode of a service; remove it first with: swarmtui service rm {name}"
             )
         elif change := plan_change(service, file, reset=name in reset, ended_tasks=ended.get(name), skipped=skipped):
+            if (why := why_limited_to_one_task(change.wanted)) and not why_limited_to_one_task(service.spec):
+                refused.append(f"{name}: the file conflicts with a change made by hand: {why}")
+                continue
             (new if service.run_state is RunState.LEFT_OUT else update).append(attrs.evolve(change, renewal=renewal))
     orphans = [service.name for service in find_orphans(existing.values(), wanted, others, stack)]
     return Changes((*create, *update), tuple(refused), tuple(orphans))

@@ -81,3 +81,16 @@ def test_a_new_service_is_written_after_the_changed_one_that_it_depends_on() -> 
     )
     existing = Service(id="1", spec=with_digest_label(old["migrate"]), file_spec=old["migrate"])
     assert [str(change) for change in plan_changes(new, [existing]).write] == ["updated migrate", "created web"]
+
+
+def test_a_fixed_port_is_refused_for_a_service_that_was_scaled_by_hand() -> None:
+    def of_file(port: str) -> ServiceSpec:
+        text = f'[services.web]\ncommand = "app"\nports = ["{port}"]\n'
+        return parse_cluster_file(text, environment={}, name="x").services["web"]
+
+    before, fixed = of_file("8000:auto"), {"web": of_file("8000:8000")}
+    scaled = [Service(id="1", spec=attrs.evolve(with_digest_label(before), mode=ReplicatedMode(3)), file_spec=before)]
+    changes = plan_changes(fixed, scaled)
+    assert changes.write == ()
+    assert "only one task can run" in changes.refused[0]
+    assert [change.wanted.mode for change in plan_changes(fixed, scaled, reset=["web"]).write] == [ReplicatedMode(1)]
