@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import attrs
 import trio
 
@@ -11,6 +13,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.listings import task_display_name
 from swarmtui.commands.query.views import Tables, fetch
 from swarmtui.objects.causes import was_lost_in_restart
+from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
@@ -37,7 +40,7 @@ class ExitWatcher:
 
     async def _poll(self, context: Context) -> int | None:
         try:
-            tables = await fetch(context, "task", "node")
+            tables = await fetch(context, "service", "task", "node")
         except ExpectedError:
             return None  # there is no leader at the moment
         ended = [task for task in tables.tasks if self._has_ended(task)]
@@ -45,25 +48,14 @@ class ExitWatcher:
             if task.id not in self._reported:
                 self._reported.add(task.id)
                 context.out.show(Line(_describe_exit(task, tables)))
-        own = [task for task in ended if self._is_awaited(task)]
-        if own:
-            status = min(own, key=lambda task: task.status.timestamp).status
-            exit_code = 1 if status.exit_code is None else status.exit_code
-            return 0 if status.state is TaskState.COMPLETE else exit_code
+        if (code := awaited_exit_code(self._options, ended, tables)) is not None:
+            return code
         service = self._options.exit_code_from
         aborts = self._options.abort_on_container_exit or self._options.abort_on_container_failure
         if self.cannot_start and (not self._is_awaited_service_running(tables) if service else aborts):
             context.out.show(Note(f"{service or 'the project'} cannot start"))
             return 1
         return None
-
-    def _is_awaited(self, task: Task) -> bool:
-        options = self._options
-        if options.abort_on_container_failure and task.status.state is not TaskState.COMPLETE:
-            return True
-        return (
-            task.service_name == options.exit_code_from if options.exit_code_from else options.abort_on_container_exit
-        )
 
     def _has_ended(self, task: Task) -> bool:
         status = task.status
@@ -72,6 +64,28 @@ class ExitWatcher:
     def _is_awaited_service_running(self, tables: Tables) -> bool:
         running = (task for task in tables.tasks if task.status.state is TaskState.RUNNING)
         return any(task.service_name == self._options.exit_code_from for task in running)
+
+
+def awaited_exit_code(options: UpOptions, ended: Sequence[Task], tables: Tables) -> int | None:
+    """Return the exit code if one of these exits ends the command. A job has succeeded only once its whole run has."""
+    own = [task for task in ended if _is_awaited(options, task)]
+    if not own:
+        return None
+    job = next((one for one in tables.services if one.name == options.exit_code_from and one.is_job), None)
+    if job is not None:
+        own = [task for task in own if task.status.state is not TaskState.COMPLETE]
+        if not own:
+            run = run_progress(job, tables.tasks)
+            return (0 if run.is_complete else 1) if run.is_over else None
+    status = min(own, key=lambda task: task.status.timestamp).status
+    exit_code = 1 if status.exit_code is None else status.exit_code
+    return 0 if status.state is TaskState.COMPLETE else exit_code
+
+
+def _is_awaited(options: UpOptions, task: Task) -> bool:
+    if options.abort_on_container_failure and task.status.state is not TaskState.COMPLETE:
+        return True
+    return task.service_name == options.exit_code_from if options.exit_code_from else options.abort_on_container_exit
 
 
 def _describe_exit(task: Task, tables: Tables) -> str:
