@@ -9,37 +9,55 @@ from typing import Any
 
 _NAME = (
     r"(?:(?<!by)pass|passw(?:or)?d|passphrase|pwd|secret|token|credentials?|(?:[_.-]|api|access|secret|private)key"
-    r"|key[_-]base|masterauth|authorization|(?:auth|basic|digest)\.users|[_.-]pw)"
+    r"|key[_-]base|masterauth|authorization|oauth2-bearer|(?:auth|basic|digest)\.users|[_.-]pw)"
 )
 _QUOTED = r"""\\"[^"]+"|"[^"]+"|'[^']+'"""
-_VALUE = rf"""(?P<value>{_QUOTED}|[^\s"'&;]+)"""
-_WORDS = rf"""(?P<value>{_QUOTED}|[^\s"'&;]+(?: +\w[^\s"'&;=:]*(?![^\s"'&;]))*)"""
+_CONTINUATION = r"\\\r?\n"
+_GAP = rf"(?:[ \t]|{_CONTINUATION}|\\ )++"  # YAML's folding turns a line continuation into a backslash and a space
+_WORD = rf"""(?:\\ |{_CONTINUATION}(?=\S)|(?!{_CONTINUATION})[^\s"'&;])+"""
+_VALUE = rf"(?P<value>{_QUOTED}|{_WORD})"
+_WORDS = rf"""(?P<value>{_QUOTED}|{_WORD}(?: +\w[^\s"'&;=:]*(?![^\s"'&;]))*)"""
+_BLOCK_HEADER = r"[|>][-+\d]{0,2}[ \t]*\r?\n"  # in YAML, the value is on the following lines
+# The rest of one command. The `&` of a URL and the `;` of a header or a statement do not end it.
+_ARGUMENTS = r"""(?:[^;&|]|&(?=\w)|;(?=["']| ?\w+=))*?\s"""
+_CURL_FLAGS = r"-[#0-46aBfgGiIjJkLlMnNOpqRsSvVZ]*"  # those without a value, which may precede another in one word
+# These take `NAME:PASSWORD`. Each has patterns of its own, because one command may have several of them.
+_CURL_OPTIONS = [
+    rf"\bcurl\b{_ARGUMENTS}(?:{_CURL_FLAGS}{short}|--{long}(?![\w-])=?)(?:{_GAP})?"
+    for short, long in (("u", "user"), ("U", "proxy-user"), ("E", "(?:proxy-)?cert"))
+]
 _IS_NAME = re.compile(rf"{_NAME}$", re.IGNORECASE)
 _IS_OPTION = re.compile(r"pass(?:w|=)|token|secret|key|credential|://[^/]*@", re.IGNORECASE)
 _NOTATIONS = (
     re.compile(r"//[^\s/:@]*:(?P<value>[^\s/]+|(?!\d+/)[^\s@]+)@"),  # the password of a URL
     re.compile(r"https?://(?P<value>[^\s/:@]+)@"),  # a token in place of the user
     re.compile(r"(?<![\w.-])[\w.-]+:(?P<value>\S{1,256})@(?:tcp[46]?|unix)\("),  # an address of Go's MySQL driver
-    re.compile(rf"{_NAME}={_VALUE}", re.IGNORECASE),
-    re.compile(rf"(?<![\w-])-[\w.-]*{_NAME} +(?!-){_VALUE}", re.IGNORECASE),
+    re.compile(rf"{_NAME}=(?:{_CONTINUATION}[ \t]*)?{_VALUE}", re.IGNORECASE),
+    re.compile(rf"(?<![\w-])-[\w.-]*{_NAME}{_GAP}(?!-){_VALUE}", re.IGNORECASE),
     re.compile(rf"""{_NAME}\\?["']\s*:\s*(?P<value>{_QUOTED}|\d+)""", re.IGNORECASE),
-    re.compile(rf"(?:authorization|\bx-[\w-]*{_NAME}): *(?:(?:basic|bearer|token) +)?{_VALUE}", re.IGNORECASE),
-    re.compile(rf"\b(?:mysql|mariadb)[^;&|]*? -p{_VALUE}"),
-    re.compile(rf"\b(?:redis|valkey)-cli\b[^;&|]*? -a +{_VALUE}"),
-    re.compile(rf"\bcurl\b[^;&|]*? (?:-u|--user) +[\"']?[^\s:]*:{_VALUE}"),
+    re.compile(
+        rf"(?:authorization|\bx-[\w-]*{_NAME}):(?:{_GAP})?(?:(?:basic|bearer|token){_GAP})?{_VALUE}", re.IGNORECASE
+    ),
+    re.compile(rf"\b(?:mysql|mariadb){_ARGUMENTS}-p{_VALUE}"),
+    re.compile(rf"\b(?:redis|valkey)-cli\b{_ARGUMENTS}-a{_GAP}{_VALUE}"),
+    *(re.compile(rf"""{option}(\\?["'])[^\s:"']*:(?P<value>(?:(?!\1).)+)\1""") for option in _CURL_OPTIONS),
+    *(re.compile(rf"{option}[^\s:]*:{_VALUE}") for option in _CURL_OPTIONS),
 )
 # Lines of a configuration file. They also match sentences, such as `failed to fetch token: timeout`.
 _SETTINGS = (
     re.compile(
-        rf"""{_NAME}(?:[ \t]*:[ \t]+|:(?=\\?["']\w)|\\?["']?[ \t]+=>?[ \t]*)(?!(?:basic|bearer|token) ){_WORDS}""",
+        rf"""{_NAME}(?:[ \t]*:{_GAP}|:(?=\\?["']\w)|\\?["']?[ \t]+=>?(?:{_GAP})?)"""
+        rf"(?!(?:basic|bearer|token) |{_BLOCK_HEADER}){_WORDS}",
         re.IGNORECASE,
     ),
-    re.compile(rf"(?<![\w-])(?:requirepass|masterauth) +{_VALUE}"),
-    re.compile(r"\b(?:password|identified by) +(?P<value>'[^']+')", re.IGNORECASE),
+    re.compile(rf"{_NAME}: +{_BLOCK_HEADER}\n*([ \t]+)(?P<value>\S.*(?:\n+\1.*)*)", re.IGNORECASE),
+    re.compile(rf"{_NAME}: *\r?\n[ \t]+(?!- |\S+:(?!\S)){_WORDS}", re.IGNORECASE),  # unless a list or mapping follows
+    re.compile(rf"(?<![\w-])(?:requirepass|masterauth){_GAP}{_VALUE}"),
+    re.compile(rf"\b(?:password|identified by)(?:\s|{_CONTINUATION})+(?P<value>'[^']+')", re.IGNORECASE),
 )
 # These values are not credentials: paths, shell variables and booleans.
 _REFERENCE = re.compile(r"/[a-z0-9_./-]*|\$\(.*|\$\{?[A-Z_][A-Z0-9_]*\}?|(?i:true|false|yes|no)|<hidden.*")
-_SEPARATOR = re.compile(r"[=:@ ]|^-")  # a quick first test: every pattern needs one of these
+_SEPARATOR = re.compile(r"[=:@\s]|^-")  # a quick first test: every pattern needs one of these
 _NEXT_OPTION = re.compile(r",(?=[\w.-]+=)")
 
 
@@ -83,7 +101,13 @@ def find_in_command(words: Sequence[str]) -> Iterator[str]:
     """Yield the credentials in a command. An argument is a whole value, even if it contains spaces."""
     pairs = [*pairwise(words), *(word.partition("=")[::2] for word in words)]
     yield from (value for flag, value in pairs if flag[:1] == "-" != value[:1] and is_credential_pair(flag, value))
-    yield from _credential_values(" ".join(words))
+    for text in (*words, " ".join(map(_as_shell_word, words))):
+        yield from _credential_values(text)
+
+
+def _as_shell_word(word: str) -> str:
+    """Quote an argument at which a pattern would stop early. An option, or one that has quotes, stays as it is."""
+    return f"'{word}'" if re.search(r"[\s&;]", word) and not re.search(r"""^-|["']""", word) else word
 
 
 def _credential_values(text: str) -> Iterator[str]:

@@ -131,6 +131,57 @@ def test_a_short_credential_in_a_command_is_hidden_where_it_stands():
     ]
 
 
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("redis-server --requirepass \\\n  * \\\n  --save 1", SECRET),
+        ("echo requirepass \\\n\t*", SECRET),
+        ("serve --password\\\r\n  *", SECRET),
+        ("serve --password \\ *", SECRET),  # YAML has folded the lines
+        ("serve --password\t*\\\n  --quiet", SECRET),
+        ("serve --password *", "Zebra\\\n4711"),
+        ("serve --password *", "Zebra\\ 4711"),
+        ("PASSWORD=\\\n* serve", SECRET),
+        ("redis-cli \\\n-a \\\n  * ping", SECRET),
+        ("mysql -e 'select 1;' \\\n-p*", SECRET),
+        ('psql -c "CREATE USER app PASSWORD\n  *"', "'a b'"),
+        ("secret: >\n  *\nport: 1", SECRET),
+        ("app:\n  api_key: |-\n    *\n  port: 1", "Zebra4711 one\n\n    two"),
+        ("password:\n  *\nport: 1", SECRET),
+        ("password: *", "Zebra4711 and more"),
+        *((f"curl {option}app:* db", SECRET) for option in ("-u \\\n ", "-su ", "-fsSu", "-u", "--user=", "-U ")),
+        ("curl --proxy-user a:* -u b:* db", SECRET),
+        ("curl --oauth2-bearer * db", SECRET),
+        ("curl -E client.pem:* db", SECRET),
+        ("curl -u 'app:*' db", "a&b c;d"),
+        ('curl --user="app:*" db', "a'b c"),
+        ("curl 'db?a=1&b=2' -H 'Accept: text/plain; q=1' -u app:*", SECRET),
+    ],
+)
+def test_exactly_the_credential_is_hidden_however_a_script_is_laid_out(text, value):
+    shown = redacted(container(Args=["sh", "-c", text.replace("*", value), "name"]))["ContainerSpec"]["Args"]
+    assert [re.sub(r"<hidden \w+>", "*", word) for word in shown] == ["sh", "-c", text, "name"]
+
+
+@pytest.mark.parametrize("words", [["curl", "-su", "app:*", "db"], ["redis-cli", "-a", "*", "ping"]])
+def test_a_password_that_is_an_argument_of_its_own_is_hidden_whole(words):
+    shown = redacted(container(Args=[word.replace("*", "a&b c") for word in words]))["ContainerSpec"]["Args"]
+    assert [re.sub(r"<hidden \w+>", "*", word) for word in shown] == words
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "serve --token \\\n-v --password \\\n  $PASSWORD",
+        "curl -ouser:1 --url http://db:80 && date -u +%H:%M",
+        'curl -su "app:$PASSWORD" db',
+        "secret:\n  file: a\ntoken:\n  - b",
+    ],
+)
+def test_a_script_without_a_credential_stays_readable(text):
+    assert redacted(container(Args=[text])) == container(Args=[text])
+
+
 def test_text_that_is_not_a_credential_stays_readable():
     template = container(
         Args=["serve", "--no-auth", "now", "--tls-key", "/run/secrets/key", "--password-file=/run/pw", "--token", "-v"],
