@@ -82,6 +82,12 @@ class _DeclaredValue:
             self._digests[salt] = _digest(self.data, salt)
         return self._digests[salt]
 
+    def can_compare(self, stored: Mapping[str, Any]) -> bool:
+        return self.kind == CONFIG or DIGEST_LABEL in get_labels(stored)
+
+    def is_known_to_equal(self, stored: Mapping[str, Any]) -> bool:
+        return self.can_compare(stored) and self.may_equal(stored)
+
     def may_equal(self, stored: Mapping[str, Any]) -> bool:
         spec, labels = stored["Spec"], get_labels(stored)
         if spec.get("Driver") or (spec.get("Templating") or {}).get("Name", "") != self.template_driver:
@@ -135,13 +141,16 @@ def _declared_value(plan: Plan, source: ValueSource, data: bytes, cluster_id: st
 
 
 def _reusable_versions(plan: Plan, wanted: _DeclaredValue) -> list[Mapping[str, Any]]:
-    """Return the stored values that may be reused. Values already used by the stack come first."""
+    """Return the stored values that may be reused. Values already used by the stack come first.
+
+    Another owner's secret without a digest is left out, because comparing it would change its labels.
+    """
     used = _referenced_names(plan.stack_objects("services"), wanted.kind, "Spec")
     own = plan.stack_objects(f"{wanted.kind}s")
     versions = {
         name: one
         for name, one in plan.existing[f"{wanted.kind}s"].items()
-        if _is_version_of(wanted.base, name) and (name in own or name in used)
+        if _is_version_of(wanted.base, name) and (name in own or name in used or wanted.can_compare(one))
     }
     if wanted.kind != CONFIG and len(versions) > 1:  # skip unused secrets without a digest: they rarely match
         versions = {name: one for name, one in versions.items() if name in used or DIGEST_LABEL in get_labels(one)}
@@ -154,12 +163,12 @@ def _is_version_of(base: str, name: str) -> bool:
 
 def _other_user_warnings(plan: Plan, wanted: _DeclaredValue, name: str) -> Iterator[str]:
     """Name the services outside the file that keep another version than `name`."""
-    updated = set(map(plan.full_name, plan.tables["services"]))
+    updated, stored = set(map(plan.full_name, plan.tables["services"])), plan.existing[f"{wanted.kind}s"]
     for service, one in sorted(plan.existing["services"].items()):
         if service in updated or ("service", one) in plan.removals:
             continue
-        for used in sorted(_referenced_names({service: one}, wanted.kind, "Spec") - {name}):
-            if _is_version_of(wanted.base, used):
+        for used in sorted((_referenced_names({service: one}, wanted.kind, "Spec") & stored.keys()) - {name}):
+            if _is_version_of(wanted.base, used) and not wanted.is_known_to_equal(stored[used]):
                 problem = f"{service} is not part of this deploy, and keeps {wanted.kind} {used}"
                 yield f"{problem}; to give it this stack's value, make it use {name}"
 
@@ -181,8 +190,13 @@ def _outdated_external_warnings(plan: Plan, kind: str) -> Iterator[str]:
 
 
 def _plan_new_value(plan: Plan, wanted: _DeclaredValue) -> NewValue:
-    name = _next_version_name(wanted.base, plan.existing[f"{wanted.kind}s"])
-    effect = " with a new value; the file's tasks that use it are replaced" if name != wanted.base else ""
+    stored = plan.existing[f"{wanted.kind}s"]
+    name = _next_version_name(wanted.base, stored)
+    unknown = [one for one in sorted(stored) if _is_version_of(wanted.base, one) and wanted.may_equal(stored[one])]
+    used = _referenced_names(plan.stack_objects("services"), wanted.kind, "Spec")
+    has_changed = any(_is_version_of(wanted.base, one) for one in used)
+    why = f", because {', '.join(unknown)} cannot be compared" if unknown and not has_changed else " with a new value"
+    effect = f"{why}; the file's tasks that use it are replaced" if name != wanted.base else ""
     plan.changes.append(f"create {wanted.kind} {name}{effect}")
     options = (*wanted.docker_options(wanted.labels), f"--label={DIGEST_LABEL}={wanted.digest(wanted.labels)}")
     return NewValue(wanted.kind, name, options, wanted.data)
@@ -190,7 +204,7 @@ def _plan_new_value(plan: Plan, wanted: _DeclaredValue) -> NewValue:
 
 def _plan_value_reuse(plan: Plan, wanted: _DeclaredValue, stored: Mapping[str, Any]) -> list[NewLabels]:
     kind, name, old = wanted.kind, stored["Spec"]["Name"], get_labels(stored)
-    is_compared = kind == CONFIG or DIGEST_LABEL in old
+    is_compared = wanted.can_compare(stored)
     labels = dict(wanted.labels if name in plan.stack_objects(f"{kind}s") else old)  # keep other stacks' labels
     if kind != CONFIG or DIGEST_LABEL in old:
         labels[DIGEST_LABEL] = wanted.digest(labels)

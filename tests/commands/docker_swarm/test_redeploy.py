@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 from types import SimpleNamespace
 
 import pytest
@@ -105,3 +106,29 @@ def test_an_external_secret_that_its_stack_has_replaced_gets_a_warning(external,
     plan = Plan("other", {"secrets": {"key": {"external": True, "name": external}}}, existing)
     plan_secrets_and_configs(plan, [], None, "id", prune=False)
     assert [warning.endswith(f"set its name to {current}") for warning in plan.warnings] == [True] * is_warned
+
+
+def plan_shared_value(stack, kind, existing):
+    plan = Plan(stack, {"services": {"web": {}}, f"{kind}s": {"key": {}}}, existing)
+    source = SimpleNamespace(kind=kind, key="key", name="shared", is_named=True)
+    return plan, plan_secrets_and_configs(plan, [source], SimpleNamespace(read=lambda _: b"same"), "id", prune=False)
+
+
+@pytest.mark.parametrize("kind", ["secret", "config"])
+@pytest.mark.parametrize("users", [{"app_web": "shared"}, {"app_web": "shared", "other_web": "shared.v2"}])
+def test_a_value_that_another_stack_has_stored_is_not_called_new(kind, users, monkeypatch):
+    monkeypatch.setattr("swarmtui.commands.docker_swarm.deploy_secrets._digest", lambda data, salt: "old")
+    existing = swarm_with_values(kind, users)
+    for stored in existing[f"{kind}s"].values():
+        stored["Spec"]["Data"] = base64.b64encode(b"same").decode()
+    plan, values = plan_shared_value("other", kind, existing)
+    assert (plan.changes, plan.warnings, values.new, values.relabelled) == ([], [], [], [])
+    assert plan.tables[f"{kind}s"]["key"]["name"] == users.get("other_web", "shared")
+
+
+def test_a_secret_of_another_owner_that_cannot_be_compared_is_left_alone():
+    existing = swarm_with_values("secret", {"app_web": "shared"})
+    del existing["secrets"]["shared"]["Spec"]["Labels"][DIGEST_LABEL]
+    plan, values = plan_shared_value("other", "secret", existing)
+    assert plan.changes[0].startswith("create secret shared.v2, because shared cannot be compared;")
+    assert not values.relabelled
