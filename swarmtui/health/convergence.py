@@ -29,7 +29,8 @@ class Convergence(Struct, frozen=True):
 
     `unplaceable` slots fit on no node, for the reasons in `stuck`. In `ended` slots the task has finished and will not
     be restarted; `failures` has the errors of those that failed. `outdated` slots still run an earlier spec, and
-    `updating` is true while an update is replacing such tasks or monitoring their replacements.
+    `updating` is true while an update is replacing such tasks or monitoring their replacements. A global service's
+    outdated slot on a paused node becomes unplaceable once the other slots are done.
     """
 
     service: str
@@ -103,7 +104,7 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
     progress: list[SlotProgress] = []
     running, outdated, surplus, stuck = 0, 0, 0, []
     ended: list[Task] = []
-    kept = 0
+    kept, skipped = 0, []
     for name in sorted(by_slot, key=natural_sort_key):
         wanted_here = [task for task in by_slot[name] if task.desired_state <= TaskState.RUNNING]
         surplus += sum(
@@ -125,6 +126,10 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
         if slot.mark is SlotMark.FAILED:
             stuck.append(slot.text)
             kept += any(map(_is_running, wanted_here))
+        elif slot.mark is not SlotMark.RUNNING and all(_is_skipped(task, by_id) for task in wanted_here):
+            skipped.append(paused_node_text(name))
+    if running + len(ended) + len(stuck) + len(skipped) == len(progress):  # the update has nothing else left to do
+        stuck, outdated, kept = [*stuck, *skipped], outdated - len(skipped), kept + len(skipped)
     if service.stopped:
         return Convergence(service.name, (), 0, 0, running + surplus)
     wanted = service.mode.replicas if isinstance(service.mode, ReplicatedMode) else len(progress)
@@ -146,6 +151,16 @@ def compute_convergence(service: Service, tasks: Iterable[Task], nodes: Iterable
         is_restart=is_plain_restart(service),
         lost_in_restart=any(was_lost_in_restart(task.status) for task in ended),
     )
+
+
+def paused_node_text(node_name: str) -> str:
+    return f"{node_name} keeps its old task while its availability is pause"
+
+
+def _is_skipped(task: Task, nodes: Mapping[str, Node]) -> bool:
+    """Whether an update leaves this running task alone, as it does with a global service's task on a paused node."""
+    node = None if task.slot else nodes.get(task.node_id)
+    return node is not None and node.spec.availability is Availability.PAUSE and _is_running(task)
 
 
 def _mark_ended_if_node_lost(task: Task, node: Node | None) -> Task:

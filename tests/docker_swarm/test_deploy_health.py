@@ -82,3 +82,14 @@ def test_a_rejected_task_that_docker_is_about_to_replace_is_part_of_a_crash_loop
     for attempt in range(3):
         state = health.observe(WEB, [task(str(attempt), "rejected", "ready", error="No such image")], 5.0 * attempt)
     assert (state.mark, state.text) == (SlotMark.FAILED, "0/1 running; keeps failing: No such image")
+
+
+@pytest.mark.parametrize(("is_other_updated", "mark"), [(True, SlotMark.FAILED), (False, SlotMark.MOVING)])
+def test_a_paused_node_is_named_once_the_other_nodes_are_updated(is_other_updated, mark):
+    service, health = {"Spec": {"Mode": {"Global": {}}, "TaskTemplate": {}}}, ServiceHealth("agent", ())
+    old = {"ID": "b", "NodeID": "id2", "Status": {"State": "running"}, "DesiredState": "running"}
+    tasks = [task("a", is_current=is_other_updated), TaskReport.read(old, service, False, {"id2": "n2"})]
+    health.observe(service, tasks, 0)
+    state = health.observe(service, tasks, STUCK_S)
+    assert state.mark is mark
+    assert ("n2 keeps its old task while its availability is pause" in state.text) is is_other_updated

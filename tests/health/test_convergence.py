@@ -262,6 +262,19 @@ def test_a_global_service_has_not_failed_on_a_node_where_it_is_not_to_run():
         assert (standing.is_converged, standing.wanted, standing.failure_summary) == (True, 1, ""), case
 
 
+def test_a_global_update_is_stuck_when_only_paused_nodes_are_left():
+    agent = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=GlobalMode()))
+    nodes = [NODES[0], attrs.evolve(NODES[1], spec=NodeSpec("n2", availability=Availability.PAUSE))]
+    old = attrs.evolve(TEMPLATE, container_spec=ContainerSpec(args=("old",)))
+    skipped = task(0, TaskState.RUNNING, node="id2", spec=old)
+    assert not compute_convergence(agent, [task(0, TaskState.RUNNING, spec=old), skipped], nodes).is_settled
+    standing = compute_convergence(agent, [task(0, TaskState.RUNNING), skipped], nodes)
+    assert standing.stuck == ("n2 keeps its old task while its availability is pause",)
+    assert (standing.is_settled, standing.running, standing.serving_count) == (True, 1, 2)
+    replicas = [task(1, TaskState.RUNNING), attrs.evolve(skipped, slot=2)]
+    assert compute_convergence(WEB, replicas, nodes).stuck == ()  # a replica moves to another node
+
+
 def test_a_global_task_that_waits_for_its_own_node_is_not_stuck():
     """A stopping node keeps a pending replacement until it is marked down, which needs a quorum."""
     agent = attrs.evolve(WEB, spec=attrs.evolve(WEB.spec, mode=GlobalMode()))

@@ -12,6 +12,7 @@ from typing import Any
 
 import attrs
 
+from swarmtui.health.convergence import paused_node_text
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 
 STEADY_MIN_S, STEADY_MAX_S = 1.0, 5.0  # bounds on how long tasks must stay up (the service's `monitor` period)
@@ -31,9 +32,13 @@ class TaskReport:
     error: str
     job_iteration: int
     is_current: bool
+    paused_node: str = ""  # the name of its node, if that is paused and the service is global
 
     @classmethod
-    def read(cls, task: Mapping[str, Any], service: Mapping[str, Any], is_current: bool) -> TaskReport:
+    def read(
+        cls, task: Mapping[str, Any], service: Mapping[str, Any], is_current: bool, paused_nodes: Mapping[str, str]
+    ) -> TaskReport:
+        """Read a task. `paused_nodes` has the names of the nodes whose availability is `pause`, by ID."""
         is_global = any(mode.startswith("Global") for mode in service["Spec"]["Mode"])
         return cls(
             task["ID"],
@@ -43,6 +48,7 @@ class TaskReport:
             task["Status"].get("Err", ""),
             task.get("JobIteration", {}).get("Index", 0),
             is_current,
+            paused_nodes.get(task.get("NodeID", ""), "") if is_global else "",
         )
 
     @property
@@ -89,6 +95,9 @@ def _count_tasks(service: Mapping[str, Any], tasks: Sequence[TaskReport]) -> _Ta
     is_short = len({task.slot for task in (*live, *completed)}) < wanted  # fewer slots are filled than wanted
     given_up = [task for task in ended if is_short and task.desired == "shutdown" and task not in completed]
     obstacles += [f"not restarted after: {task.error or 'exit code 0'}" for task in given_up]
+    outdated = [task for task in live if not task.is_current]
+    if all(task.paused_node for task in outdated):  # Docker's update skips these nodes, and has done the others
+        obstacles += [paused_node_text(task.paused_node) for task in outdated]
     has_old_tasks = any(task.state == "running" and not task.is_current for task in tasks)
     has_no_node = mode.startswith("Global") and not wanted
     obstacles += ["no node is eligible"] if has_no_node else []

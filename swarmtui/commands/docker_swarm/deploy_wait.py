@@ -79,7 +79,13 @@ class StackWatch:
         up_to_date = await self._swarm.get(
             "/tasks", {"filters": json.dumps({"label": self._label, "_up-to-date": ["true"]})}
         )
-        nodes = {node["ID"]: node["Status"]["State"] for node in await self._swarm.get("/nodes")}
+        listed = await self._swarm.get("/nodes")
+        nodes = {node["ID"]: node["Status"]["State"] for node in listed}
+        paused = {
+            node["ID"]: node.get("Description", {}).get("Hostname", node["ID"])
+            for node in listed
+            if node["Spec"].get("Availability") == "pause"
+        }
         found = {one["Spec"]["Name"]: one for one in await self._swarm.get("/services", filters(label=self._label))}
 
         current, states = {task["ID"] for task in up_to_date}, []
@@ -95,7 +101,7 @@ class StackWatch:
             if "unknown" in nodes.values():  # a new leader has not heard from every node yet
                 health.restart_timers()
             of_service = (one for one in tasks if one["ServiceID"] == service["ID"])
-            own = [TaskReport.read(one, service, one["ID"] in current) for one in of_service]
+            own = [TaskReport.read(one, service, one["ID"] in current, paused) for one in of_service]
             states.append(health.observe(service, own, trio.current_time(), _last_healthy_at(services)))
         return states
 
