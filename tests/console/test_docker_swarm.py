@@ -5,15 +5,20 @@ import copy
 import gzip
 import re
 import time
+from types import SimpleNamespace
 
 import pytest
 import trio
 
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.live.swarm_link import SwarmLink
+from swarmtui.console.model.swarm_situation import SwarmSituation
 from swarmtui.console.swarm_app import SwarmApp
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.objects.records import Node, NodeStatus
+from swarmtui.objects.specs import NodeSpec
+from swarmtui.objects.states import NodeState
 from tests.cluster.conftest import PATIENCE_S, RealCluster
 from tests.commands.docker_swarm.conftest import writes
 from tests.console.real_terminal import on_terminal
@@ -76,6 +81,12 @@ def test_the_screen_has_dockers_facts_and_nothing_of_raft(console, fake_swarm, s
         assert "5/4" not in text
 
     console(scene, size=size)
+
+
+def test_a_task_is_lost_at_the_time_when_its_node_went_down():
+    node = Node(id="id4", spec=NodeSpec("n4"), status=NodeStatus(NodeState.DOWN), updated_at=50.0)
+    situation = SwarmSituation({}, [node], SimpleNamespace(managers=()), 60.0)
+    assert situation.outages.died == {"n4": situation.banner.since} == {"n4": 50.0}
 
 
 @pytest.mark.slow

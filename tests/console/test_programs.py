@@ -107,6 +107,11 @@ def test_every_end_of_a_task_has_a_mark(observed, changes, text):
     assert [mark.text for mark in marks_of([task])] == ([text] if text else [])
 
 
+def test_a_loss_at_an_unknown_time_shows_no_time(observed):
+    task = attrs.evolve(observed.picture().tasks[0], override=Override.LOST, since=0.0)
+    assert [mark.has_time for mark in marks_of([task])] == [False]
+
+
 def test_a_restart_is_marked_above_the_first_line_of_the_new_task(observed):
     old = attrs.evolve(observed.picture().tasks[0], state=TaskState.FAILED, exit_code=1, since=2.0, past=True)
     new = attrs.evolve(old, id="new", state=TaskState.RUNNING, exit_code=None, since=5.0, started_at=5.0, past=False)

@@ -39,7 +39,7 @@ def marks_of(tasks: Sequence[TaskRow]) -> list[Mark]:
             text = "started as a replacement" if _overlaps(older.get(task.id), time) else "restarted"
             marks.append(Mark(task.id, time, text, "good", is_start=True, has_time=bool(task.started_at)))
         if ending := _ending(task):
-            marks.append(Mark(task.id, task.since, *ending))
+            marks.append(Mark(task.id, task.since, *ending, has_time=bool(task.since)))
     return marks
 
 

@@ -67,7 +67,7 @@ class SwarmSituation(Situation):
     @property
     def death_times(self) -> Mapping[str, float]:
         """The nodes that are down. An unreachable manager does not count, because it may still run its tasks."""
-        return {node.name: 0.0 for node in self._records if node.status.state is NodeState.DOWN}
+        return {node.name: node.updated_at for node in self._records if node.status.state is NodeState.DOWN}
 
     @cached_property
     def quorum(self) -> Quorum:
