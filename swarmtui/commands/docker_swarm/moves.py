@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator
+
+import attrs
 
 from swarmtui.commands.framework.effects import View
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.records import Node, Service
-from swarmtui.objects.specs import TaskSpec
+from swarmtui.objects.specs import ReplicatedMode, TaskSpec
 from swarmtui.objects.states import Availability, MountType, TaskState
+from swarmtui.placement.filters import explain, first_failed_filter, is_available
+from swarmtui.placement.node_usage import cluster_usage, is_active
 
 
 def constraint_change_warnings(
@@ -45,6 +50,28 @@ def node_change_warnings(changed: Collection[Node], view: View) -> Iterator[str]
         drained = [node.name for node in used if node.spec.availability is Availability.DRAIN]
         if volumes and (left := {*unfit, *drained}):
             yield f"{service.name} must leave {_join(left)}; {_describe_volumes(volumes)}"
+
+
+def no_room_warnings(drained: Collection[str], view: View, already_named: Collection[str]) -> Iterator[str]:
+    """Name the services with replicas on the drained nodes that fit on no other node.
+
+    This is an estimate, because Docker may place the tasks in another order.
+    """
+    left = cluster_usage((node for node in view.nodes if node.name not in drained and is_available(node)), view.tasks)
+    drained_ids = {node.id for node in view.nodes if node.name in drained}
+    services = {one.id for one in view.services if isinstance(one.mode, ReplicatedMode)}
+    reasons: dict[str, list[str]] = defaultdict(list)
+    for task in view.tasks:
+        if task.node_id not in drained_ids or task.service_id not in services or not is_active(task):
+            continue
+        refusals = {usage: first_failed_filter(usage, task) for usage in left.nodes.values()}
+        if fitting := [usage for usage, refusal in refusals.items() if refusal is None]:
+            chosen = min(fitting, key=lambda usage: (usage.active_task_count(task.service_id), usage.active))
+            left.put(attrs.evolve(task, node_id=chosen.node.id))
+        elif refusals and task.service_name not in already_named:
+            reasons[task.service_name].append(explain(filter(None, refusals.values())))
+    for name, found in sorted(reasons.items()):
+        yield f"no other node can take {len(found)} {'task' if len(found) == 1 else 'tasks'} of {name}: {found[-1]}"
 
 
 def _nodes_in_use(service: Service, view: View) -> set[str]:

@@ -11,7 +11,7 @@ import msgspec
 import trio
 
 from swarmtui.commands.docker_swarm.confirmation import confirm, describe_unchanged_quorum
-from swarmtui.commands.docker_swarm.moves import node_change_warnings
+from swarmtui.commands.docker_swarm.moves import no_room_warnings, node_change_warnings
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import wait_until
@@ -144,7 +144,8 @@ def _describe_effects(values: Values, changed: Sequence[Node], view: View) -> li
 def _drain_effects(view: View, names: Sequence[str]) -> list[str]:
     stranded = predict_drain(view, names)
     moved = sorted(set(predict_node_loss(view, names).last_replicas).difference(stranded.last_replicas))
-    return [stranded.text, f"{', '.join(moved)} will be down until a task has started on another node" if moved else ""]
+    down = f"{', '.join(moved)} will be down until a task has started on another node" if moved else ""
+    return [stranded.text, down, *no_room_warnings(names, view, stranded.last_replicas)]
 
 
 async def _wait_for_role(context: Context, change: Change, timeout_s: float) -> None:

@@ -110,6 +110,24 @@ def test_the_question_before_a_drain_says_which_services_stay_down(shell, fake_s
 
 
 @pytest.mark.parametrize(
+    ("limit", "reason"),
+    [
+        ({"Placement": {"MaxReplicas": 1}}, "2 nodes are at the max replicas limit"),
+        ({"Resources": {"Reservations": {"NanoCPUs": 15 * 10**8}}}, "2 nodes have insufficient CPU or memory"),
+    ],
+)
+def test_the_question_before_a_drain_names_tasks_that_fit_nowhere_else(shell, fake_swarm, limit, reason):
+    service = fake_swarm.add_service("wide", 3)
+    for template in (service["Spec"]["TaskTemplate"], *(task["Spec"] for task in fake_swarm.tasks_of("wide"))):
+        template |= limit
+    shell.on_terminal(lambda: False)
+    shell("--write drain n1", expect=1)
+    assert "wide" not in shell.questions[-1]  # n4 has room for one task
+    shell("--write drain n1 n2", expect=1)
+    assert f"no other node can take 1 task of wide: {reason}" in shell.questions[-1]
+
+
+@pytest.mark.parametrize(
     ("line", "constraint", "stops", "leaves"),
     [
         ("node update --label-rm db n1", "node.labels.db==1", True, True),
