@@ -88,7 +88,8 @@ class _Responses(Struct):
         """Return the cut links during slow motion, because a leader then notices them late or never."""
         if self.host is None or not any(fault.kind == "pace" for fault in self.host.faults):
             return ()
-        return cut_pairs(self.host.links, {}, now=0.0)  # the host reports only the faults that are in force
+        managers = (node.id for node in self.manifest.managers)
+        return cut_pairs(self.host.links, {}, managers, now=0.0)  # the host reports only the faults that are in force
 
 
 async def _ask_all_nodes(cluster: Connections) -> _Responses:
@@ -156,6 +157,7 @@ def _build_status(responses: _Responses, objects: Records | None, assessment: Qu
     stored = {record.id: record for record in records if isinstance(record, Node)}
     tasks = [record for record in records if isinstance(record, Task)]
     services = [record for record in records if isinstance(record, Service)]
+    names = {node.id: node.name for node in manifest.nodes}
     down = down_nodes(stored.values())
     halted = {id for id, power in powers.items() if power.power is not Power.RUNNING}
     paused = {id for id, power in powers.items() if power.power is Power.PAUSED}
@@ -185,7 +187,7 @@ def _build_status(responses: _Responses, objects: Records | None, assessment: Qu
         ports=tuple(_describe_port_problem(port) for port in host.published if port.trouble)
         if host is not None
         else (),
-        cuts=sorted_pairs(cut_pairs(host.links if host else {}, {node.id: node.name for node in manifest.nodes}, 0.0)),
+        cuts=sorted_pairs(cut_pairs(host.links if host else {}, names, (node.name for node in manifest.managers), 0.0)),
     )
 
 

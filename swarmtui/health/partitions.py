@@ -15,12 +15,21 @@ Cuts = Collection[frozenset[str]]
 
 
 def cut_pairs(
-    links: Mapping[str, tuple[LinkFault, ...]], names: Mapping[str, str], now: float
+    links: Mapping[str, tuple[LinkFault, ...]], names: Mapping[str, str], managers: Iterable[str], now: float
 ) -> frozenset[frozenset[str]]:
-    """Return the pairs of node names whose link is cut. `links` and `names` are keyed by node ID."""
-    cuts = ((id, fault) for id, faults in links.items() for fault in faults if fault.cut_out or fault.cut_in)
-    pairs = ((id, fault.peer_id) for id, fault in cuts if fault.until is None or fault.until > now)
-    return frozenset(frozenset(names.get(id, id) for id in pair) for pair in pairs)
+    """Return the pairs of node names whose link is cut. `links` and `names` are keyed by node ID.
+
+    A link that loses every message counts as cut between two of the named `managers`. Only Raft's messages are lost
+    for good, so a worker stays in touch.
+    """
+    in_raft, cuts = set(managers), set()
+    for id, faults in links.items():
+        for fault in faults:
+            pair = frozenset(names.get(end, end) for end in (id, fault.peer_id))
+            is_cut = fault.cut_out or fault.cut_in or (fault.loss == 1 and pair <= in_raft)
+            if is_cut and (fault.until is None or fault.until > now):
+                cuts.add(pair)
+    return frozenset(cuts)
 
 
 def complete_sides(groups: Iterable[Iterable[str]], nodes: Iterable[str]) -> tuple[tuple[str, ...], ...]:

@@ -276,7 +276,7 @@ class FakeCluster:
             tuple(service_status(service, tasks, down) for service in self.store.all(Service)),
             task_counts(tasks, down),
             tuple(self.faults),
-            cuts=sorted_pairs(cut_pairs(self.host.links, {row.id: row.name for row in rows}, 0.0)),
+            cuts=sorted_pairs(cut_pairs(self.host.links, {row.id: row.name for row in rows}, (), 0.0)),
         )
 
     async def records(

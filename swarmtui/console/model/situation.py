@@ -259,7 +259,8 @@ class Situation:
 
     @cached_property
     def cut_pairs(self) -> frozenset[frozenset[str]]:
-        return partitions.cut_pairs(self.links, self.names, self.now)
+        managers = (name for name, node in self.nodes.items() if node.is_manager)
+        return partitions.cut_pairs(self.links, self.names, managers, self.now)
 
     @cached_property
     def cut_off_nodes(self) -> frozenset[str]:
