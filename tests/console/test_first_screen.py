@@ -399,3 +399,18 @@ def test_panes_fill_the_screen_without_overlap(data, layout: Layout, width: int,
     assert {NODES, active} <= regions.keys()
     assert sum(region.area for region in regions.values()) == width * height
     assert not any(one is not other and one.overlaps(other) for one in regions.values() for other in regions.values())
+
+
+def test_refusals_share_a_row_only_if_the_voter_and_the_reason_are_the_same() -> None:
+    refusals = [
+        ("n1", "living-leader", {"age_ms": 5}),
+        ("n3", "living-leader", {"age_ms": 6}),
+        ("n3", "voted", {"vote": "n4"}),
+        ("n3", "voted", {"vote": "n5"}),
+        ("n1", "living-leader", {"age_ms": 7}),
+    ]
+    data = [{"what": "vote refused", "by": by, "rule": rule, "operands": more} for by, rule, more in refusals]
+    events = [Event(at, "n2", at, "election", f"refused {at}", data=one) for at, one in enumerate(data)]
+    rows, repeats = merge_repeats(events, 10)
+    assert rows == events[1:]
+    assert [repeats[id(row)] for row in rows] == [1, 1, 1, 2]

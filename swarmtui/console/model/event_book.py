@@ -89,5 +89,7 @@ def _merge_key(event: Event) -> tuple[object, ...]:
     if _is_task_step(event):
         return (event.object,)
     if event.kind == "election" and "what" in event.data:  # ignore the text, which contains varying durations
-        return event.node, event.data["what"], event.data.get("to"), event.term
+        named = [event.data.get(key) for key in ("what", "to", "by", "rule")]
+        operands = [str(value) for key, value in event.data.get("operands", {}).items() if not key.endswith("_ms")]
+        return event.node, event.term, *named, *operands
     return event.node, event.text
