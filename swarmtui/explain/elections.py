@@ -18,6 +18,7 @@ from swarmtui.util.durations import format_duration
 REASON_TEXTS: Mapping[str, str] = {
     "genesis": "it is the first manager of a new cluster",
     "timer": "its {timer} timer ran out",
+    "timer/asked": "the timeout command expired its timer",
     "only-voter": "it is the only voter",
     "dial-refused": "it found the leader's port closed",
     "transfer-asked": "{by} transferred leadership to it",
@@ -49,6 +50,8 @@ def describe_reason(event: Event, requester: str = "") -> str:
         operands = dict(event.data["operands"])
         if name == "log-behind" and operands["my_term"] != operands["its_term"]:
             name += "/term"
+        elif name == "timer" and not operands:
+            name += "/asked"
         elif name == "living-leader" and "leader" not in operands:
             name += "/itself"
         elif name == "old-term" and event.data.get("what") == "pre-vote refused":
@@ -93,7 +96,7 @@ def describe_win(events: Sequence[Event], term: int) -> str:
     if win is None:
         return ""
     cause = describe_reason(win)
-    if win.data.get("rule") == "timer" and _timed_out_first(win, events):
+    if win.data.get("rule") == "timer" and win.data.get("operands") and _timed_out_first(win, events):
         cause += " first"
     voters = [name for name, vote in votes_in_term(events, term).items() if vote == win.node != name]
     return f"{win.node} won: {cause}" + (f"; {join_names(voters)} voted for it" if voters else "")

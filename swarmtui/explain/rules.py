@@ -188,7 +188,7 @@ _REASONS = {
     MEMBERS: "made-voter voter-no-more removed no-voter in-flight members catch-up barred",
     READS: "no-leader leader-silent leader-changed leader-gone leadership-lost",
     REPAIR: "conflict",
-    SNAPSHOT: "installing damaged-snapshot",
+    SNAPSHOT: "snapshot installing damaged-snapshot",
     LIMITS: "overload too-many-reads flood",
     DROPPED: "malformed another-cluster another-addressee impossible-match damaged-piece",
 }

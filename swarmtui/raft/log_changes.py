@@ -8,6 +8,7 @@ from swarmtui.raft import own_membership
 from swarmtui.raft.effects import Narrate
 from swarmtui.raft.entries import Entry
 from swarmtui.raft.messages import SnapshotMark
+from swarmtui.raft.reasons import Why
 from swarmtui.raft.state import RaftState
 
 TRUNCATED_REPORTED_MAX = 10  # maximum number of truncated entries included in the event
@@ -36,9 +37,10 @@ def commit_to(core: RaftState, index: int) -> None:
 
 def restart_at(core: RaftState, mark: SnapshotMark, kept: Sequence[Entry]) -> None:
     """Reset the log, the configuration and lastApplied to an installed snapshot."""
+    before = core.members.current
     core.log.restart_at(mark.index, mark.term, kept)
     core.members.restart_at(mark.configuration, mark.index, kept)
     core.snapshot = mark
     core.applied = core.handed = mark.index
-    own_membership.on_changed(core)
+    own_membership.on_changed(core, Why("snapshot"), is_news=core.members.current != before)
     core.reads.serve(core.applied)

@@ -35,11 +35,15 @@ def why_no_campaign(core: RaftState, *, asked_by_leader: bool) -> Why | None:
     return Why("disk-hangs", patience_ms=round(core.disk_patience_s * 1000)) if core.disk_is_stuck() else None
 
 
-def on_changed(core: RaftState) -> None:
-    """Handle a change of configuration caused by an append, a truncation or a snapshot."""
+def on_changed(core: RaftState, why: Why | None = None, *, is_news: bool = True) -> None:
+    """Handle a change of configuration caused by an append, a truncation or a snapshot.
+
+    A snapshot moves the configuration to its own index, which is no news if the members are the same.
+    """
     members = core.members
     core.role.on_members_changed()
-    core.narrate("members", configuration=str(members.current), since=members.index)
+    if is_news:
+        core.narrate("members", why, configuration=str(members.current), since=members.index)
     core.emit(MembersChanged(members.index, members.current, members.index <= core.log.commit))
     enforce_removals(core)
     _announce_role(core)

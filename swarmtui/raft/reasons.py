@@ -17,6 +17,7 @@ REASONS: Mapping[str, str] = {
     # entering a role
     "genesis": "first manager of a new cluster",
     "timer": "timer ran out ({timer_ms} ms)",
+    "timer/asked": "timer expired by the timeout command",
     "only-voter": "the only voter",
     "dial-refused": "connection to leader refused, {left_ms} ms left on the timer",
     "transfer-asked": "leadership transfer",
@@ -32,6 +33,8 @@ REASONS: Mapping[str, str] = {
     "voter-no-more/leader": "removed from the voters",
     "removed": "removed from the cluster by the configuration at index {index}",
     "removed/told": "{by} reports that this node was removed at index {index}",
+    # the members change without an entry
+    "snapshot": "from a snapshot",
     # an election cannot start
     "no-voter": "{node} is not a voter",
     "installing": "the snapshot up to {index} is being installed",

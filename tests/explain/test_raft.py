@@ -174,3 +174,8 @@ def test_repeated_pre_votes_collapse_into_one_row():
     *_, (_, before), (_, last) = explain_node("n5", facts([*election(), *asked])).rows
     assert "n5 won" in before
     assert last.endswith("(20 times in a row)")
+
+
+def test_a_win_after_the_timeout_command_names_the_command():
+    win = became("n5", Role.LEADER, Why("timer/asked"))
+    assert describe_win([win], 7) == "n5 won: the timeout command expired its timer"

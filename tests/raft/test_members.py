@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import pytest
+
 from swarmtui.raft import log_changes
 from swarmtui.raft.changes import AddLearner
 from swarmtui.raft.configuration import Configuration, Member, encode_configuration
-from swarmtui.raft.effects import Accepted, Role
+from swarmtui.raft.effects import Accepted, Narrate, Role
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.inputs import Proposed, Received, Tick
 from swarmtui.raft.members import Members
-from swarmtui.raft.messages import TimeoutNow, VoteRequest
+from swarmtui.raft.messages import SnapshotMark, TimeoutNow, VoteRequest
 
 NEW = Member("n4", "n4", "127.0.0.1:7104")
 
@@ -120,3 +122,13 @@ def test_a_lost_leader_hint_starts_no_pre_vote_on_a_learner(cluster):
     cluster.feed("n4", LeaderLost(cluster.leader, 2))
     assert cluster.cores["n4"].early_pre_vote is None
     cluster.feed("n4", Tick())
+
+
+@pytest.mark.parametrize(
+    ("voters", "told"), [(None, []), (members(1, 2), ["members changed to voters n1 n2 at index 57: from a snapshot"])]
+)
+def test_a_snapshot_is_reported_as_a_change_of_members_only_if_they_differ(led_by_n1, voters, told):
+    core = led_by_n1(3).cores["n2"]
+    configuration = Configuration(voters) if voters else core.members.current
+    log_changes.restart_at(core, SnapshotMark(57, core.term, configuration, 10, ""), ())
+    assert [str(effect) for effect in core.drain() if isinstance(effect, Narrate)] == told
