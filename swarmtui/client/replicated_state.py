@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Coroutine
+from collections.abc import AsyncIterator, Coroutine
 from contextlib import suppress
 from typing import Any
+
+import trio
 
 from swarmtui.client.errors import NoLeader, NoQuorum, NotReached, Refused, Unknown
 from swarmtui.client.following import Backoff, follow_records
@@ -17,12 +19,14 @@ from swarmtui.client.targets import Names
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Result, Transaction
 from swarmtui.objects.records import KeyValue, Node, Service, Task
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Consistency, GetKey, ListRecords, Outcome, Records, RecordsChanged, WatchRecords
 from swarmtui.wire.rules import NOT_A_MANAGER
 
 PROPOSE_TIMEOUT_S = 10.0
 FIRST_CONNECTION_S = 8.0  # how long a read waits for a pending connection after its first attempt failed
+QUORUM_CHECK_S = 2.0  # how often a read that waits in slow motion checks that there is still a quorum
 
 
 def _is_fresh(records: Records) -> bool:
@@ -59,8 +63,14 @@ class ReplicatedState:
     async def read(self, call: ListRecords | GetKey) -> Records:
         """Return the first fresh response from any manager, otherwise the most recent stale one."""
 
-        def ask_managers() -> Awaitable[list[Records]]:
-            return HedgedRequest(self.connections, lambda name: self.read_one(name, call), _is_fresh).get_responses()
+        async def ask_managers() -> list[Records]:
+            request = HedgedRequest(self.connections, lambda name: self.read_one(name, call), _is_fresh)
+            async with open_unwrapping_nursery() as nursery:
+                if call.consistency is Consistency.LINEARIZABLE:
+                    nursery.start_soon(self._raise_once_quorum_is_lost)
+                responses = await request.get_responses()
+                nursery.cancel_scope.cancel()
+            return responses
 
         # The first attempt may reveal that the cluster is in slow motion. If so, retry with a longer timeout.
         pace = self.connections.clock.factor
@@ -74,7 +84,7 @@ class ReplicatedState:
             return max(shown, key=lambda records: records.index)
         quorum = (await self.status()).quorum
         if quorum.reachable < quorum.needed:
-            if not found:
+            if not found and not quorum.reachable:
                 raise self.connections.unreachable_error(quorum.voters)
             raise NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
         if not found:
@@ -87,6 +97,15 @@ class ReplicatedState:
         of_keys = isinstance(call, GetKey) or call.tables == (KeyValue.TABLE,)
         instead = "read with --stale" if of_keys else "read without --consistent"
         raise NoLeader(f"no leader yet ({found[0].refused}); try again, or {instead}")
+
+    async def _raise_once_quorum_is_lost(self) -> None:
+        """In slow motion a manager takes minutes to refuse a read, and while the timers are stopped it never does."""
+        while True:
+            await trio.sleep(QUORUM_CHECK_S)
+            if self.connections.clock.factor > 1:
+                quorum = (await self.status()).quorum
+                if quorum.known and quorum.reachable < quorum.needed:
+                    raise NoQuorum(quorum.reachable, quorum.needed, quorum.voters)
 
     async def read_one(self, name: str, call: ListRecords | GetKey) -> Records | None:
         """Read from one manager. Return None if it does not respond."""

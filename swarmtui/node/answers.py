@@ -241,6 +241,7 @@ class Answers:
             consistency is node_calls.Consistency.VIEW
         ):  # in slow motion, wait only a normal-speed election timeout plus two round trips
             limit_s = self.election_timeout_s / NODE_CLOCK.factor + 4 * NODE_CLOCK.transit_s
+            return await manager.consensus.reads.confirm(limit_s, NODE_CLOCK.links)  # that clock never stops
         return await manager.consensus.reads.confirm(limit_s)
 
     async def _list_records(self, call: node_calls.ListRecords) -> node_calls.Records:

@@ -2,6 +2,7 @@
 
 import itertools
 
+import attrs
 import pytest
 import trio
 import trio.testing
@@ -281,4 +282,26 @@ async def test_reads_raise_no_host_if_the_cluster_is_not_running(world):
         with pytest.raises(NoHost, match="swarmtui up"):
             await cluster.records("node")
         with pytest.raises(NoHost):
+            await cluster.read(GetKey("a"))
+
+
+async def test_a_read_that_times_out_still_counts_the_managers_that_run(world, monkeypatch):
+    monkeypatch.setattr("swarmtui.client.routing.connections.CALL_TIMEOUT_S", 0.05)
+    await world.start(leader="")
+    for node in world.nodes.values():
+        node.heard, node.ignores = ("n1", "n2"), (GetKey,)
+    async with connected(world) as cluster:
+        with pytest.raises(NoQuorum, match="no quorum: 2 of 5"):
+            await cluster.read(GetKey("a"))
+
+
+async def test_a_read_in_slow_motion_does_not_wait_for_a_quorum_that_is_lost(world, monkeypatch):
+    monkeypatch.setattr("swarmtui.client.replicated_state.QUORUM_CHECK_S", 0.01)
+    await world.start(leader="")
+    for node in world.nodes.values():
+        node.heard, node.ignores = ("n1", "n2"), (GetKey,)
+        monkeypatch.setattr(node, "report", lambda report=node.report: attrs.evolve(report(), pace=100.0))
+    async with connected(world) as cluster:
+        await cluster.report("n1", 10)  # tells the client the pace
+        with trio.fail_after(20), pytest.raises(NoQuorum, match="no quorum: 2 of 5"):
             await cluster.read(GetKey("a"))

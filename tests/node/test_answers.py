@@ -6,17 +6,21 @@ from types import SimpleNamespace
 from typing import Any, cast
 
 import pytest
+import trio
 
 from swarmtui.node.answers import Answers
 from swarmtui.objects.codec import encode
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Put, Transaction
+from swarmtui.objects.slow_motion import Stretch
 from swarmtui.objects.states import NodeRole
 from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.attestation import Attestation
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import Role
+from swarmtui.stretched_clock import NodeClock
 from swarmtui.wire.key_calls import QUORUM_NODES_MAX, Attest, GetKeys, KeyRows
+from swarmtui.wire.node_calls import Consistency, GetKey
 from swarmtui.wire.rpc import CallRejected
 from tests.node.conftest import UNWIRED, fresh_member
 
@@ -79,3 +83,17 @@ def test_a_leader_counts_reachable_voters_by_raft_and_a_follower_by_its_connecti
     asked = answers(SimpleNamespace(consensus=SimpleNamespace(status=lambda: status)))
     asked.peers = cast(Any, SimpleNamespace(peers_heard_within=lambda seconds: ["b.1", "c"]))
     assert asked.reachable() == reachable
+
+
+async def test_with_stopped_timers_a_view_is_answered_as_stale_and_a_linearizable_read_stays_pending(
+    follower, autojump_clock, monkeypatch
+):
+    clock = NodeClock()
+    clock.stretch(Stretch(100, 100, is_stopped=True), 0.5)
+    for module in ("answers", "replication.reads"):
+        monkeypatch.setattr(f"swarmtui.node.{module}.NODE_CLOCK", clock)
+    ask = answers(SimpleNamespace(consensus=follower))
+    with trio.fail_after(2):
+        assert (await ask(GetKey("color", Consistency.VIEW), None)).stale
+    with pytest.raises(trio.TooSlowError), trio.fail_after(600):
+        await ask(GetKey("color", Consistency.LINEARIZABLE), None)

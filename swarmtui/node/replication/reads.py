@@ -13,7 +13,7 @@ import trio
 from swarmtui.node.wakeup import Promise
 from swarmtui.raft.effects import ReadReady, ReadRefused
 from swarmtui.raft.inputs import ReadAsked
-from swarmtui.stretched_clock import NODE_CLOCK
+from swarmtui.stretched_clock import NODE_CLOCK, StretchedClock
 
 RETRY_S = 0.02  # between attempts while there is no leader
 
@@ -31,10 +31,13 @@ class Reads:
         self._open_batch: list[ReadCallback] | None = None
         self._ticket = 0
 
-    async def confirm(self, timeout_s: float) -> str:
-        """Wait until the local state may serve a linearizable read. Return "", or the reason after the timeout."""
+    async def confirm(self, timeout_s: float, clock: StretchedClock | None = None) -> str:
+        """Wait until the local state may serve a linearizable read. Return "", or the reason after the timeout.
+
+        The timeout runs on `clock`, by default the node's.
+        """
         reason = "timed out waiting for a leader"
-        with NODE_CLOCK.move_on_after(max(0.0, timeout_s)):
+        with (clock or NODE_CLOCK).move_on_after(max(0.0, timeout_s)):
             while True:
                 promise: Promise[str] = Promise()
                 self.begin(promise.set)
