@@ -185,3 +185,11 @@ def test_a_follower_that_lags_serves_nothing(led_by_n1):
     cluster.feed("n1", Proposed(7, core.term, (b"a",)))
     assert not is_read_linearizable(cluster.cores["n3"].applied, attestations_from(cluster, "n1", "n3"))
     assert is_read_linearizable(core.applied, attestations_from(cluster, "n1", "n3"))
+
+
+def test_a_leader_that_is_cut_off_serves_a_read_only_if_the_client_reaches_a_majority(led_by_n1):
+    cluster = led_by_n1(3)
+    cluster.isolate("n1")
+    applied = cluster.cores["n1"].applied
+    assert not is_read_linearizable(applied, attestations_from(cluster, "n1"))
+    assert is_read_linearizable(applied, attestations_from(cluster, "n1", "n2"))
