@@ -9,7 +9,10 @@ import pytest
 
 from swarmtui.console.actions.risk import predict
 from swarmtui.console.keys.commands import Invocation, NotApplicable, Target, describe_partition_side, invocation_for
+from swarmtui.console.model.observations import HostSeen
 from swarmtui.console.panes.badge import health_badge
+from swarmtui.console.panes.status_line import StatusLine
+from swarmtui.console.view import View
 from swarmtui.host.faults import FaultKind, FaultTable
 from tests.console.driver import lines_after
 from tests.console.scenes import project_header
@@ -93,3 +96,37 @@ def test_the_partition_dialog_agrees_with_the_confirmation(observed, earlier) ->
         promises = any("writes continue" in describe_partition_side(one, picture) for one in (side, rest))
         effect = predict(Invocation(("partition", *side)), observed.model, picture).effect
         assert promises == (not effect.loses_quorum) == any(len(usable & set(one)) >= 3 for one in (side, rest))
+
+
+def header(observed, width: int) -> str:
+    view = View(observed.picture(), observed.model.log, (), observed.model.output, observed.now)
+    return "".join(text for text, _ in StatusLine().draw(view, width, 1)[0])
+
+
+def spoil_links(observed, node: str, **settings) -> None:
+    """Report a link fault between `node` and each other manager, which no node has noticed yet."""
+    cluster, table = observed.cluster, FaultTable(tuple(observed.cluster.nodes))
+    for peer in (one.name for one in cluster.managers if one.name != node):
+        table = table.add_delay_and_loss(node, peer, cluster.now, **settings)
+    links = table.link_faults_by_node({name: one.id for name, one in cluster.nodes.items()})
+    cluster.emit(HostSeen(attrs.evolve(observed.model.host, faults=table.reports(), links=links)))
+
+
+@pytest.mark.parametrize(
+    ("settings", "writes"),
+    [({"loss": 1.0}, "stopped"), ({"loss": 1.0, "one_way": True}, "stopped"), ({"loss": 0.5}, "work")],
+)
+def test_a_leader_whose_links_lose_every_message_takes_no_writes(observed, settings, writes) -> None:
+    spoil_links(observed, "n1", **settings)
+    assert f"writes {writes}" in header(observed, 300)
+
+
+def test_a_worker_is_not_cut_off_by_loss_because_its_calls_are_sent_again(observed) -> None:
+    spoil_links(observed, "n7", loss=1.0)
+    assert not observed.picture().node("n7").cut_off
+
+
+@pytest.mark.parametrize("width", [80, 110, 140])
+def test_several_faults_leave_room_for_the_leader_and_writes_in_the_header(observed, width) -> None:
+    spoil_links(observed, "n1", delay_ms=1000)
+    assert "n1 leads term 7 · writes work" in header(observed, width)

@@ -354,3 +354,11 @@ def test_colon_closes_an_output_page_and_starts_the_next_command(ui) -> None:
         assert cluster.ran[-1] == ("service", "rm", "X")  # the X did not open the partition dialog
 
     ui(scene)
+
+
+def test_the_read_only_bar_lists_each_key_once(ui) -> None:
+    async def scene(app, cluster, pilot):
+        bar = "".join(text for text, _ in app.main_screen.key_bar._lines[0])
+        assert bar.count("e explain") == 1
+
+    ui(scene, watch=True)

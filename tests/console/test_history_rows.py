@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import attrs
 import pytest
 
@@ -223,3 +225,11 @@ def test_with_every_node_killed_the_lack_of_a_quorum_is_known(observed) -> None:
     observed.cluster.step(1)
     assert str(observed.picture().headline) == "NO QUORUM"
     assert "killed → no quorum" in story(observed)
+
+
+def test_link_faults_are_listed_once_each_and_the_newest_first(observed) -> None:
+    table = FaultTable(tuple(observed.cluster.nodes))
+    for peer in ("n2", "n3", "n4"):
+        before, table = table, table.add_delay_and_loss("n1", peer, observed.now, delay_ms=50)
+        change_faults(observed, before, table)
+    assert re.findall(r"link n1 (n\d)", story(observed)) == ["n4", "n3", "n2"]

@@ -134,6 +134,8 @@ class KeyBar(LineWidget):
         is_named = False
         keys_by_kind = TARGET_KEYS if view.picture.can.injects_faults else SWARM_TARGET_KEYS
         for key in (*keys_by_kind[target.kind], *ANY_TARGET_KEYS):
+            if key is EXPLAIN and self.shows_raft:
+                continue  # it stands at the right edge
             shown, word = self._key_hint(
                 key, key_label(key.id, key.bar, target, view) if key.changes else key.bar, view
             )

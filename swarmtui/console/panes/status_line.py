@@ -36,10 +36,11 @@ class StatusLine(LineWidget):
         trouble = None if self.shows_raft else trouble_badge(view, width)
         pen.write(*trouble or health_badge(picture, any_node_responds=view.answers))
         clauses = _cluster_clauses(picture) if self.shows_raft else _service_clauses(picture)
-        return [header_row(pen.line(), _with_faults(clauses, picture), corner, width)]
+        clauses = _with_faults(clauses, picture, pen.room - line_width(corner))
+        return [header_row(pen.line(), clauses, corner, width)]
 
 
-def _with_faults(clauses: list[Clause], picture: Picture) -> list[Clause]:
+def _with_faults(clauses: list[Clause], picture: Picture, room: int) -> list[Clause]:
     """Add the list of faults. It comes first if the badge is about them, and otherwise after the cluster's state."""
     faults = [fault for fault in picture.faults if fault.kind != "pace"]  # the corner shows slow motion
     if not faults or picture.connection is not Connection.LIVE:
@@ -49,7 +50,12 @@ def _with_faults(clauses: list[Clause], picture: Picture) -> list[Clause]:
         return clauses  # the badge says it all
     newest_and_rest = [f"{texts[0]}, +{len(texts) - 1} more"] if len(texts) > 1 else []
     listed = _clause(", ".join(texts), *newest_and_rest, f"{len(texts)} fault{'s' * (len(texts) > 1)}", ink="warn")
-    return [listed, *clauses] if headline.cause in (Cause.FAULT, Cause.PAUSED_TASK) else [*clauses, listed]
+    if headline.cause not in (Cause.FAULT, Cause.PAUSED_TASK):
+        return [*clauses, listed]
+    if len(texts) > 1:  # leave room for the first two statements: who leads, and whether writes work
+        room -= len("  ") + sum(len(" · ") + line_width(clause[0]) for clause in clauses[:2])
+        listed = [form for form in listed if line_width(form) <= room] or listed[-1:]
+    return [listed, *clauses]
 
 
 def trouble_badge(view: View, width: int) -> Span | None:

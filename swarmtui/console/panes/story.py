@@ -43,9 +43,10 @@ class Story(FramedPane):
         if height < FRAMED_ROWS_MIN:
             return self.rows(view, width, height, is_notice=True)
         room = height - FRAME_CELLS - bool(self.hint)
-        rows = self.rows(view, width - FRAME_CELLS, room)
         earlier = [banner for banner in reversed(view.picture.earlier) if self._is_shown(banner, view)]
         earlier = [banner for banner in earlier if not _has_fault_row(banner, view.picture)]
+        fitting = earlier[: max(0, room - len(self.rows(view, width - FRAME_CELLS, room)))]
+        rows = self.rows(view, width - FRAME_CELLS, room, told=[id for banner in fitting for id in banner.faults])
         rows += [()] * (bool(rows and earlier) and len(rows) + 1 < room)
         for position, banner in enumerate(earlier[: max(0, room - len(rows))], 1):
             own = max(1, room - len(rows) - len(earlier) + position)
@@ -54,7 +55,10 @@ class Story(FramedPane):
             rows += [()] * (len(rows) < room and (bool(rows) or room > 1)) + [self.hint]
         return self.draw_framed(rows or [((" nothing yet", "quiet"),)], (width, height), "What happened")
 
-    def rows(self, view: View, width: int, room: int, *, is_notice: bool = False) -> list[Line]:
+    def rows(
+        self, view: View, width: int, room: int, *, is_notice: bool = False, told: Sequence[int] = ()
+    ) -> list[Line]:
+        """Draw the present state. `told` has the IDs of the faults that have a row below it."""
         picture = view.picture
         # If faults have stopped every node, the host still tells their story.
         is_told_by_host = picture.host_answers and picture.can_heal and picture.quorum.health.stops_writes
@@ -64,7 +68,7 @@ class Story(FramedPane):
         banner = picture.banner if picture.banner is not None and self._is_shown(picture.banner, view) else None
         if is_notice and banner is not None and _is_overtaken(banner, picture):
             banner = None
-        faults = _active_faults(picture, banner)
+        faults = _active_faults(picture, banner, told)
         if banner is not None and _has_fault_row(banner, picture):
             banner = None
         is_news = banner is None or any(fault.since > banner.since for fault in faults)
@@ -136,9 +140,9 @@ def _is_overtaken(banner: Banner, picture: Picture) -> bool:
     return any(task.name == banner.task or (task.exit_code and task.state is TaskState.FAILED) for task in later)
 
 
-def _active_faults(picture: Picture, banner: Banner | None) -> list[ActiveFault]:
+def _active_faults(picture: Picture, banner: Banner | None, told_below: Sequence[int]) -> list[ActiveFault]:
     """Return the active faults that the cards and the banner do not fully describe."""
-    told = () if banner is None else banner.faults
+    told = () if banner is None else (*banner.faults, *told_below)
     return [
         fault
         for fault in picture.faults
