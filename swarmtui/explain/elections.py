@@ -50,7 +50,7 @@ def describe_reason(event: Event, requester: str = "") -> str:
         operands = dict(event.data["operands"])
         if name == "log-behind" and operands["my_term"] != operands["its_term"]:
             name += "/term"
-        elif name == "timer" and not operands:
+        elif name == "timer" and "forced" in operands:
             name += "/asked"
         elif name == "living-leader" and "leader" not in operands:
             name += "/itself"
@@ -96,7 +96,7 @@ def describe_win(events: Sequence[Event], term: int) -> str:
     if win is None:
         return ""
     cause = describe_reason(win)
-    if win.data.get("rule") == "timer" and win.data.get("operands") and _timed_out_first(win, events):
+    if win.data.get("rule") == "timer" and "forced" not in win.data["operands"] and _timed_out_first(win, events):
         cause += " first"
     voters = [name for name, vote in votes_in_term(events, term).items() if vote == win.node != name]
     return f"{win.node} won: {cause}" + (f"; {join_names(voters)} voted for it" if voters else "")

@@ -170,7 +170,8 @@ class RaftCore(RaftState):
 
     def _expire_election_timer(self, event: TimeoutAsked) -> None:
         if not isinstance(self.role, Leader):
-            self.begin_election(Why("timer/asked"))
+            timer_ms = round((self.now - self.role.timer.started_at) * 1000)
+            self.begin_election(Why("timer/asked", timer_ms=timer_ms, forced=True))
 
     def _on_chunk_read(self, event: ChunkRead) -> None:
         if isinstance(self.role, Leader):

@@ -177,5 +177,5 @@ def test_repeated_pre_votes_collapse_into_one_row():
 
 
 def test_a_win_after_the_timeout_command_names_the_command():
-    win = became("n5", Role.LEADER, Why("timer/asked"))
+    win = became("n5", Role.LEADER, Why("timer/asked", timer_ms=0, forced=True))
     assert describe_win([win], 7) == "n5 won: the timeout command expired its timer"

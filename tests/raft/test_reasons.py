@@ -23,7 +23,6 @@ from swarmtui.raft.reasons import REASONS, Why
 PACKAGE = Path(swarmtui.raft.__file__).parent
 LINE_MAX = 200
 PLAIN = {"genesis", "only-voter", "malformed/nothing", "malformed/configuration", "transfer/nobody", "no-leader"} | {
-    "timer/asked",
     "snapshot",
     "leader-changed",
     "leader-gone",
