@@ -238,16 +238,12 @@ def _with_files(
 ) -> LoadedProject:
     place, selection = context.place, project.selection
     assert selection is not None
-    choice = Choice(
-        env_files=place.project.env_files,
+    choice = attrs.evolve(
+        project_choice(context, selection),
         profiles=options.profile,
         services=options.names,
         alone=options.no_deps,
-        project_name=place.project.name,
         awaited=options.exit_code_from,
-        entered=entered_project(context, selection.files[0].parent),
-        piped=selection.piped,
-        outer_dot_envs=outer_dot_envs(context, selection.files[0]),
     )
     file = read_project_files(
         selection.files, choice, place.start, place.environment, name, options.managers, options.workers, cluster
@@ -255,6 +251,17 @@ def _with_files(
     is_resumed = place.selector is not None and not selection.is_named
     introduction = "" if is_resumed else f"using {describe_files(selection.files, place.start)}"
     return attrs.evolve(project, file=file, paths=selection.files, introduction=introduction)
+
+
+def project_choice(context: Context, selection: Selection) -> Choice:
+    """Return the variables, name and directory with which `up` reads the selected files."""
+    return Choice(
+        env_files=context.place.project.env_files,
+        project_name=context.place.project.name,
+        entered=entered_project(context, selection.files[0].parent),
+        piped=selection.piped,
+        outer_dot_envs=outer_dot_envs(context, selection.files[0]),
+    )
 
 
 def describe_files(paths: Sequence[Path], start: Path) -> str:

@@ -19,6 +19,7 @@ from swarmtui.commands.deploy.data_rules import find_changed_volume_names, recor
 from swarmtui.commands.deploy.network_check import find_network_problem, with_cluster_networks
 from swarmtui.commands.deploy.orphan_writers import prevent_second_writers
 from swarmtui.commands.deploy.port_choice import refuse_port_conflicts
+from swarmtui.commands.deploy.project import project_choice
 from swarmtui.commands.deploy.service_changes import find_orphans
 from swarmtui.commands.deploy.stack_removal import remove_services
 from swarmtui.commands.deploy.temporary_rules import refuse_project_files, refuse_shared_names
@@ -32,6 +33,7 @@ from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE
 from swarmtui.commands.selection.links import entered_path, entered_project
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.scopes import Scope
+from swarmtui.commands.selection.surroundings import Surroundings
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.commands.waiting.stop_start import report_stopped_services
 from swarmtui.datadir.layout import DIRECTORY_NAME
@@ -91,7 +93,8 @@ async def _read_stack_file(context: Context, arguments: Arguments, stack: str) -
     place, cluster = context.place, context.cluster
     if not stack:
         refuse_project_files(cluster.manifest)
-    paths, choice = _select_files(context, arguments)
+    own = None if stack else _select_own_files(context, arguments)
+    paths, choice = own or _select_files(context, arguments)
     directory = paths[0].parent
     choice = attrs.evolve(choice, is_stack=bool(stack))
     project = (cluster.directory / cluster.manifest.base_directory).resolve()
@@ -159,7 +162,7 @@ def show_docker_stack_file(context: Context, arguments: Arguments) -> None:
 
 
 def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool = False) -> Translated:
-    paths, choice = _select_files(context, arguments, context.place.project.paths)
+    paths, choice = _select_files(context, arguments)
     directory = paths[0].parent
     texts = read_project_texts(paths, choice, context.place.start, context.place.environment)
     typed = _directory_as_typed(context, arguments)
@@ -235,18 +238,34 @@ def _implicit_override_notes(paths: Sequence[Path], requested_files: Sequence[st
             yield f"{path.name} is merged although it was not asked for; to leave it out, use: -c {base.name}"
 
 
-def _select_files(
-    context: Context, arguments: Arguments, default: tuple[str, ...] = ()
-) -> tuple[tuple[Path, ...], Choice]:
-    """Return the files given with -c. Without -c, use `default`, or else the files of the nearest project."""
-    names = arguments.get_texts("compose_file") or default
+def _select_own_files(context: Context, arguments: Arguments) -> tuple[tuple[Path, ...], Choice] | None:
+    """Return what `up` would read for this cluster, or None if -c or the working directory means other files."""
+    options, directory = context.place.project, context.cluster.directory
+    if arguments.get_texts("compose_file"):
+        return None
+    if not options.paths and not Surroundings(context, options.env_files).is_in_project_of(directory):
+        return None
+    selection = select(context, Scope.PROJECT)
+    if not selection.files:
+        return None
+    return selection.files, attrs.evolve(project_choice(context, selection), profiles=_profiles(context, arguments))
+
+
+def _select_files(context: Context, arguments: Arguments) -> tuple[tuple[Path, ...], Choice]:
+    """Return the files given with -c, or else with -f, or else the default files of the nearest project."""
+    options = context.place.project
+    names = arguments.get_texts("compose_file") or options.paths
     if names and not any(names):
         raise CommandFailed("-c requires a file name")
     files = tuple(_link_target(name, context.place.start) for name in names if name)
-    selection = select(context, Scope.FILES, ProjectOptions(files=files))
+    selection = select(context, Scope.FILES, ProjectOptions(files=files, env_files=options.env_files))
     if not selection.files:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -c")
-    return selection.files, Choice(profiles=arguments.get_texts("profile"), piped=selection.piped)
+    return selection.files, Choice(options.env_files, _profiles(context, arguments), piped=selection.piped)
+
+
+def _profiles(context: Context, arguments: Arguments) -> tuple[str, ...]:
+    return (*context.place.project.profiles, *arguments.get_texts("profile"))
 
 
 def _link_target(name: str, start: Path) -> str:

@@ -115,6 +115,12 @@ class Surroundings:
 
         return None if is_included(found.paths[0], own.trusted_paths(cluster.parent), piped, self._env_files) else found
 
+    def is_in_project_of(self, cluster: Path) -> bool:
+        """Whether the working directory belongs to this cluster's project, and not to a nested or another one."""
+        if self.working_directory().is_relative_to(cluster.parent):
+            return self.nested_project(cluster) is None
+        return self._project_from_here(cluster.parent) is not None
+
     def file_below(self, cluster: Path) -> Path | None:
         """Return the nearest project file between the working directory and this cluster, if there is one."""
         if self._context.place.start == DELETED_DIRECTORY or cluster.parent not in self.working_directory().parents:
