@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 import attrs
@@ -88,9 +88,9 @@ class Values(Generic[V]):
         generations, _ = await self._read_generations(name)
         return bool(generations) and _has_same_content(generations[-1], self._new_record(name, data, labels or {}))
 
-    async def roll_out(self, name: str) -> Sequence[Service]:
-        """Start a rolling update of the services that use an older value, and return them."""
-        return await self._store_and_roll_out((await self.inspect(name)).name, None)
+    async def roll_out(self, name: str, *, skip: Collection[str] = ()) -> Sequence[Service]:
+        """Start a rolling update of the services that use an older value, except those in `skip`, and return them."""
+        return await self._store_and_roll_out((await self.inspect(name)).name, None, skip)
 
     async def remove(self, name: str) -> None:
         """Remove a secret or config and its older values. Raises Refused while a service uses it."""
@@ -98,7 +98,7 @@ class Values(Generic[V]):
         while generations := (await self._read_generations(name))[0]:
             await self._try_write(*(Remove(self._kind, one.id) for one in generations[:OPERATIONS_MAX]))
 
-    async def _store_and_roll_out(self, name: str, record: V | None) -> Sequence[Service]:
+    async def _store_and_roll_out(self, name: str, record: V | None, skip: Collection[str] = ()) -> Sequence[Service]:
         """Store `record`, if given, and update the services until all use the newest value. Return those services.
 
         The record is written in the same transaction as the first services. With two concurrent updates, both clients
@@ -113,9 +113,8 @@ class Values(Generic[V]):
             if record is not None and not _has_same_content(last, record):
                 last = _next_generation(generations, record)
                 operations.append(Create(last))
-            moved = [new for one in services if (new := _with_value(one, last)) is not one][
-                :SERVICES_PER_TRANSACTION_MAX
-            ]
+            chosen = (one for one in services if one.name not in skip)
+            moved = [new for one in chosen if (new := _with_value(one, last)) is not one][:SERVICES_PER_TRANSACTION_MAX]
             operations += [Update(service, version=service.version) for service in moved]
             if not operations:
                 await self._remove_unused(generations[:-1], services)

@@ -18,9 +18,14 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.views import fetch
 from swarmtui.datadir.markers.shell_variables import record_withheld_names
-from swarmtui.objects.file_labels import FILE_LABEL
+from swarmtui.datadir.markers.value_files import ValueFile, record_value_files
+from swarmtui.objects.compose_containers import is_compose_container
+from swarmtui.objects.file_labels import FILE_LABEL, is_from, outside_file_of
+from swarmtui.objects.jobs import has_finished
+from swarmtui.objects.project_paths import relative_if_inside
 from swarmtui.objects.secret_references import (
     BYTES_MAX,
+    KINDS,
     SECRET,
     TaskFile,
     newest_by_name,
@@ -35,7 +40,7 @@ from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:
     from swarmtui.client.secrets import Values
-    from swarmtui.objects.records import Config, Secret, Service
+    from swarmtui.objects.records import Config, Secret, Service, Task
 
 
 class BoundServices(Struct):
@@ -112,10 +117,44 @@ async def store_values(
                 if (kind, reference.name) in lacking:
                     raise CommandFailed(f"not applied: {kind} {reference.name} is unavailable")
             stored.services[key] = bind(spec)
+    for spec in stored.services.values():
+        remember_files(context.cluster.directory, spec, own)
     yield stored
+    if not changed:
+        return
+    tables = await fetch(context, "service", "task", consistent=True)
+    skipped = _services_to_leave(list(services.values()), tables.services, tables.tasks)
     for source in changed:
-        for service in await value_store(context, source.kind).roll_out(source.name):
+        for service in await value_store(context, source.kind).roll_out(source.name, skip=skipped):
             context.out.show(Line(f"updated {service.name}"))
+
+
+def _services_to_leave(applied: Sequence[ServiceSpec], services: Iterable[Service], tasks: Sequence[Task]) -> set[str]:
+    """Return the services that keep their values until a command selects them.
+
+    These are the file's other services, and the finished ones of any file, which an update would run again.
+    """
+    stack, outside_file = stack_of(applied[0].labels), outside_file_of(applied)
+    return {
+        one.name
+        for one in services
+        if is_from(one, stack, outside_file) or (FILE_LABEL in one.spec.labels and has_finished(one, tasks))
+    } - {spec.name for spec in applied}
+
+
+def remember_files(directory: Path, spec: ServiceSpec, sources: Iterable[ValueSource]) -> None:
+    """Record the files that a Compose container's values came from. Its references must be bound."""
+    if not is_compose_container(spec.task_template):
+        return
+    project = directory.parent
+    files = {
+        (one.kind, one.name): ValueFile(relative_if_inside(one.file, project), one.labels)
+        for one in sources
+        if one.file
+    }
+    by_id = {one.id: files.get((kind, one.name)) for kind, one in service_references(spec)}
+    with suppress(OSError):  # `up` reports a directory that is not writable
+        record_value_files(directory, spec.name, by_id)
 
 
 async def has_changed_values(context: Context, services: Iterable[ServiceSpec], sources: Sequence[ValueSource]) -> bool:
@@ -127,6 +166,18 @@ async def has_changed_values(context: Context, services: Iterable[ServiceSpec], 
             if not await value_store(context, source.kind).is_staged(source.name, value, labels=source.labels):
                 return True
     return False
+
+
+async def has_older_values(context: Context, services: Iterable[Service]) -> bool:
+    """Whether one of the services has yet to get a value that was stored while only others were selected."""
+    newest = {one.id for one in newest_by_name((await fetch(context, *KINDS)).values).values()}
+    return any(
+        all(
+            any(one.id not in newest for _, one in service_references(spec))
+            for spec in (service.spec, service.file_spec)
+        )
+        for service in services
+    )
 
 
 async def stage_source(context: Context, source: ValueSource) -> Secret | Config | None:

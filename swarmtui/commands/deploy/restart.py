@@ -42,7 +42,7 @@ async def spec_for_restart(context: Context, service: Service) -> ServiceSpec:
         return service.spec
     from swarmtui.commands.deploy.current_files import upload_changed_files  # loads the project's parsers
 
-    return await upload_changed_files(context, service.spec)
+    return await upload_changed_files(context, service)
 
 
 class Restarts:

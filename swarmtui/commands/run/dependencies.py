@@ -16,7 +16,7 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.deploy.apply_secrets import has_changed_values
+from swarmtui.commands.deploy.apply_secrets import has_changed_values, has_older_values
 from swarmtui.commands.deploy.port_choice import plan_ports
 from swarmtui.commands.deploy.project import LoadedProject
 from swarmtui.commands.deploy.service_changes import is_written_from_file
@@ -149,7 +149,8 @@ class _Dependencies:
             chosen, _ = await plan_ports(context, wanted)
             if not all(is_written_from_file(chosen[one.name], one.spec) for one in services):
                 return True
-            return await has_changed_values(context, wanted.values(), file.sources)
+            is_behind = bool(file.sources) and await has_older_values(context, services)
+            return is_behind or await has_changed_values(context, wanted.values(), file.sources)
 
     async def start(self) -> None:
         names = tuple(one.service for one in self._direct)

@@ -12,6 +12,7 @@ for_run          for-run               run                    run               
 exited           exited                a foreground up        host, agents, ps, logs  at down, or the next start
 shell_variables  shell.json            up                     agents, run             at the next up
                  withheld/NAME         up, stack deploy       agents, run, up         once no file has the secret
+value_files      value-files/SERVICE   up, a restart          a restart or start      never
 synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops
 recreate         recreate/SERVICE      agents, --force        agents                  at the next forced update
                  renewed-volumes/…     agents, after up -V    agents                  at the next up -V

@@ -1,0 +1,48 @@
+"""Records the files that a container's secrets and configs were read from, so that a restart reads the same ones.
+
+The project cannot tell: a path may depend on the variables and files of the command that applied it. Each service has
+`value-files/SERVICE.json`, keyed by the value's ID, so that a rollback also returns to the previous file.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+
+import attrs
+
+from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.storage.files import replace_file
+
+DIRECTORY_NAME = "value-files"
+
+
+@attrs.frozen
+class ValueFile:
+    path: str  # absolute, or relative to the directory that holds `.swarmtui/`
+    labels: Mapping[str, str] = {}  # those that the value was stored with
+
+
+@attrs.frozen
+class _ValueFiles:
+    by_id: Mapping[str, ValueFile] = {}
+
+
+def read_value_files(directory: Path, service: str) -> Mapping[str, ValueFile]:
+    try:
+        return decode_json(_path(directory, service).read_bytes(), _ValueFiles).by_id
+    except (OSError, MalformedObject):
+        return {}
+
+
+def record_value_files(directory: Path, service: str, files: Mapping[str, ValueFile | None]) -> None:
+    """Add to the service's record. None stands for a value that does not come from a file. Raises OSError."""
+    before, path = read_value_files(directory, service), _path(directory, service)
+    after = {key: file for key, file in {**before, **files}.items() if file is not None}
+    if after != before:
+        path.parent.mkdir(exist_ok=True)
+        replace_file(path, encode_json(_ValueFiles(after)).encode())
+
+
+def _path(directory: Path, service: str) -> Path:
+    return directory / DIRECTORY_NAME / f"{service}.json"
