@@ -6,7 +6,7 @@ in what they wait for afterwards.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Literal, get_args
 
 import attrs
@@ -16,11 +16,12 @@ from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_ta
 from swarmtui.health.convergence import compute_convergence, paused_update_advice
 from swarmtui.health.obstacles import Obstacle, Records, find_obstacle
 from swarmtui.objects.dependencies import starting_order
+from swarmtui.objects.jobs import has_finished
 from swarmtui.objects.matching import is_paused_halfway
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.run_state import RunState
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import Phase, phase_of
-from swarmtui.project.selection import select_services
 from swarmtui.wire.host_calls import PowerAction
 
 
@@ -83,8 +84,13 @@ class KeptDown(Refused):
         )
 
 
-def plan_power(names: Names, target: ServiceTarget | TaskTarget, action: PowerAction, now: float) -> Step:
-    """Return the step that carries out the action. `now` is in seconds since the epoch. Raises Refused."""
+def plan_power(
+    names: Names, target: ServiceTarget | TaskTarget, action: PowerAction, now: float, skipped: Collection[str] = ()
+) -> Step:
+    """Return the step that carries out the action. `now` is in seconds since the epoch. Raises Refused.
+
+    The services in `skipped` are not started, even if the target depends on them.
+    """
     if action not in get_args(PowerAction):
         raise Refused("invalid", f"unknown action {action!r}: expected one of {', '.join(get_args(PowerAction))}")
     if isinstance(target, TaskTarget):
@@ -93,10 +99,10 @@ def plan_power(names: Names, target: ServiceTarget | TaskTarget, action: PowerAc
     if action == "stop":
         return Stop(service)
     if action == "start":
-        return plan_start(names, service)
+        return plan_start(names, service, skipped)
     if action == "restart":
         if service.stopped:
-            return Start(service, _stopped_dependencies(names, service), is_restart=True)
+            return Start(service, _stopped_dependencies(names, service, skipped), is_restart=True)
         refuse_unsafe_restart(names, service, now)
         return Restart(service)
     tasks = tuple(live_tasks(names, target))
@@ -139,14 +145,26 @@ def _plan_for_task(names: Names, target: TaskTarget, action: PowerAction, now: f
     return Signal(() if has_ended else (task,), action)
 
 
-def plan_start(names: Names, service: Service) -> Start | Revive:
+def plan_start(names: Names, service: Service, skipped: Collection[str] = ()) -> Start | Revive:
     is_down = service.stopped or not current_tasks(names, service)
-    return Start(service, _stopped_dependencies(names, service)) if is_down else Revive(service)
+    return Start(service, _stopped_dependencies(names, service, skipped)) if is_down else Revive(service)
 
 
-def _stopped_dependencies(names: Names, service: Service) -> tuple[Service, ...]:
-    dependencies = [one.service for one in service.awaited]
-    needed = select_services({one.name: one.spec for one in names.services}, dependencies)
+def _stopped_dependencies(names: Names, service: Service, skipped: Collection[str]) -> tuple[Service, ...]:
+    """Return the dependencies to start first.
+
+    An optional one that has finished or that `up` left out is not among them: its profile may be inactive.
+    """
+    by_name = {one.name: one for one in names.services if one.name not in skipped}
+    needed: set[str] = set()
+    reached = list(service.awaited)
+    for dependency in reached:  # The list grows during the loop.
+        other = by_name.get(dependency.service)
+        if other is None or other.name in needed:
+            continue
+        if dependency.required or not (other.run_state is RunState.LEFT_OUT or has_finished(other, names.tasks)):
+            needed.add(other.name)
+            reached += other.spec.depends_on
     stopped = (one for one in names.services if one.name in needed and one.stopped)
     return tuple(one for group in starting_order(stopped, names.services) for one in group)
 

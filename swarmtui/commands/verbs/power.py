@@ -7,7 +7,7 @@ state and is not a fault.
 from __future__ import annotations
 
 import secrets
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import suppress
 from functools import partial
 
@@ -79,6 +79,7 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
     are_all_known = words and all(word in known for word in words)
     view = await _try_fetch_view(context) if are_all_known else await _fetch_full_view(context)
     restarts = Restarts(context)
+    skipped = services_to_skip(context, view) if not words and view is not None and action in _START_ACTIONS else ()
 
     order = secrets.token_hex(4) if len(words) > 1 else ""
 
@@ -98,7 +99,7 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
             # A scheduled job runs early only if it is named.
             own = "start" if action == "restart" and not words else action
             await stop_with_timeout(
-                context, timeout_s, partial(_apply_to_service_or_task, context, view, target, own), target.id
+                context, timeout_s, partial(_apply_to_service_or_task, context, view, target, own, skipped), target.id
             )
         context.out.show(Line(target.name))
 
@@ -107,7 +108,6 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
         ordered = in_dependency_order(words, action, view) if view is not None and has_order else words
         await for_each(context, ordered, apply_to_target, before_raising=restarts.wait)
     else:
-        skipped = services_to_skip(context, view) if view is not None and action in _START_ACTIONS else ()
         await for_all_services(context, action, apply_to_target, skipped=skipped, before_raising=restarts.wait)
 
 
@@ -142,15 +142,19 @@ def _reject_duration_option(arguments: Arguments, target: Target) -> None:
 
 
 async def _apply_to_service_or_task(
-    context: Context, view: View | None, target: TaskTarget | ServiceTarget, action: PowerAction
+    context: Context,
+    view: View | None,
+    target: TaskTarget | ServiceTarget,
+    action: PowerAction,
+    skipped: Collection[str],
 ) -> None:
     """Carry out the action as `cluster.host.power` does, and then wait for its effect."""
     if view is None:  # cannot happen: without a view, every target is a node
         raise CommandFailed(f"no such node: {target.name}")
     with as_command_errors():
-        step = plan_power(view, target, action, context.wall())
+        step = plan_power(view, target, action, context.wall(), skipped)
         if isinstance(step, Start) and step.first:  # this command may have started them already
-            step = plan_power(await _fetch_full_view(context), target, action, context.wall())
+            step = plan_power(await _fetch_full_view(context), target, action, context.wall(), skipped)
         for dependency in step.first if isinstance(step, Start) else ():
             context.out.show(Note(f"starting {dependency.name}, which {target.name} depends on"))
         spec = await spec_for_restart(context, step.service) if isinstance(step, Start) else None

@@ -20,6 +20,19 @@ services:
 """
 
 
+def finish_one_shots(cluster, monkeypatch) -> None:
+    write = cluster.write
+    tasks = {one.service_name: one for one in cluster.store.all(Task)}
+    for task in (tasks["migrate"], tasks["seed"]):
+        write(Advance(task.id, attrs.evolve(task.status, state=TaskState.COMPLETE), TaskState.SHUTDOWN))
+
+    def write_and_keep_history(*operations):
+        stopped = (name for name in ("migrate", "seed") if cluster.store.by_name(Service, name).stopped)
+        return None if operations in [(Remove("task", tasks[name].id),) for name in stopped] else write(*operations)
+
+    monkeypatch.setattr(cluster, "write", write_and_keep_history)
+
+
 @pytest.mark.parametrize(
     ("lines", "expected"),
     [
@@ -36,23 +49,27 @@ async def test_a_finished_service_runs_again_only_if_it_is_selected(
 ):
     (tmp_path / "compose.yaml").write_text(FILE)
     await run_command("up -d --profile tools")
-    cluster, write = empty.cluster, empty.cluster.write
-    tasks = {one.service_name: one for one in cluster.store.all(Task)}
-    for task in (tasks["migrate"], tasks["seed"]):
-        write(Advance(task.id, attrs.evolve(task.status, state=TaskState.COMPLETE), TaskState.SHUTDOWN))
-
-    def write_and_keep_history(*operations):
-        stopped = (name for name in ("migrate", "seed") if cluster.store.by_name(Service, name).stopped)
-        return None if operations in [(Remove("task", tasks[name].id),) for name in stopped] else write(*operations)
-
-    monkeypatch.setattr(cluster, "write", write_and_keep_history)
+    finish_one_shots(empty.cluster, monkeypatch)
     for line in lines:
         if line == "break the file":
             (tmp_path / "compose.yaml").write_text("services: [")
         else:
             await run_command(line)
-    restarted = (one.name for one in cluster.store.all(Service) if one.spec.task_template.force_update)
+    restarted = (one.name for one in empty.cluster.store.all(Service) if one.spec.task_template.force_update)
     assert sorted(restarted) == expected.split()
+
+
+@pytest.mark.parametrize(("needed", "line"), [("seed", "start"), ("viewer", "start"), ("seed", "start web")])
+async def test_an_optional_dependency_does_not_run_a_finished_service_again(
+    run_command, empty, tmp_path, monkeypatch, autojump_clock, needed, line
+):
+    web = f"  web: {{command: web, depends_on: {{{needed}: {{condition: service_started, required: false}}}}}}"
+    (tmp_path / "compose.yaml").write_text(FILE + web)
+    await run_command("up -d --profile tools")
+    finish_one_shots(empty.cluster, monkeypatch)
+    await run_command("stop")
+    await run_command(line)
+    assert [empty.cluster.service(name).stopped for name in ("seed", "viewer", "web")] == [True, True, False]
 
 
 @pytest.mark.parametrize(
