@@ -26,6 +26,7 @@ _WAIT = 'printf "\\nenter returns to the console "; read -r _'
 _PROGRESS = re.compile(
     r"(cluster )?\S+: (\d+ of \d+ |(starting|ready|waiting|pulling|updating|running|healthy|completed|no tasks)( \(|$))"
 )
+_ERROR = re.compile(r"^swarmtui: (.*(?:\n  .*)*)", re.MULTILINE)  # as `Terminal.fail` prints it
 _OPEN = "import sys, webbrowser; sys.exit(not webbrowser.open(sys.argv[1]))"
 
 
@@ -83,7 +84,7 @@ async def run_in_background(argv: Sequence[str]) -> Answer:
                 texts.append(file.read().decode(errors="replace").splitlines())
     except (OSError, ValueError) as error:
         return Answer(1, error=f"cannot start the program: {error}")
-    failures = [line.removeprefix("swarmtui: ") for line in texts[1] if line.startswith("swarmtui: ")]
+    failures = [one.replace("\n  ", "\n") for one in _ERROR.findall("\n".join(texts[1]))]
     notes = [line for line in texts[1] if not _PROGRESS.match(line)]
     return Answer(code, tuple(texts[0]), "\n".join(failures or notes))
 
