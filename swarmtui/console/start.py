@@ -110,7 +110,7 @@ def _run(
         manifest, LazyBackend(make_backend), directory=directory, watch=watch, on_first_frame=finish_startup_gc
     )
     if rest_of_up is not None:
-        app.developer_keys.up_arguments = rest_of_up.selection_arguments
+        app.dispatcher.up_arguments = rest_of_up.selection_arguments
     app.share = share
     run_on_terminal(app)
     code = app.return_code or finish()

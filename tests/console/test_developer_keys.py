@@ -12,6 +12,7 @@ from swarmtui.commands.framework.output import ProgressLine, ProjectProgress
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.console.actions import programs
 from swarmtui.console.actions.dispatch import merge_one_word_lines
+from swarmtui.console.actions.up_arguments import with_up_arguments
 from swarmtui.console.drawing.ink import needs_ascii
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.keys.user_keys import parse_custom_keys
@@ -22,6 +23,7 @@ from swarmtui.health.slot_progress import SlotMark
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.grammar import parse
 from swarmtui.interpreter.progress import PlainProgress
+from swarmtui.interpreter.terminal import Terminal
 from swarmtui.objects.image_label import image_label
 from swarmtui.objects.specs import ContainerSpec, Runtime, TaskSpec
 from swarmtui.objects.states import TaskState
@@ -91,6 +93,14 @@ def test_the_result_of_up_keeps_its_notes_and_drops_its_progress_lines():
     notes = "web: update paused\nassigned PORT: web 5000"
     answer = asyncio.run(programs.run_in_background(["sh", "-c", 'echo "$0" >&2', stream.getvalue() + notes]))
     assert answer.error == notes
+
+
+def test_the_result_of_up_has_every_line_of_its_errors():
+    stream = io.StringIO()
+    stream.write("a note\n  of a build\n")
+    Terminal(io.StringIO(), stream).fail("services.x: wrong\nservices.y: wrong too")
+    answer = asyncio.run(programs.run_in_background(["sh", "-c", 'printf %s "$0" >&2', stream.getvalue()]))
+    assert answer.error == "services.x: wrong\nservices.y: wrong too"
 
 
 @pytest.mark.slow
@@ -179,6 +189,23 @@ def test_redeploying_uses_the_project_arguments_of_the_first_up():
     first = parse(["up", "--env-file", "test.env", "--profile", "debug", "--reset", "web", "web"])
     options = UpOptions.from_arguments(first.arguments)
     assert options.selection_arguments == ("--env-file=test.env", "--profile=debug", "web")
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("up", "up --env-file=test.env --profile=debug --no-deps web"),
+        ("up --build", "up --env-file=test.env --profile=debug --no-deps web --build"),
+        ("up db", "up --env-file=test.env --profile=debug db"),
+        ("up --env-file a.env -f a.yaml", "up --profile=debug --env-file a.env -f a.yaml"),
+        ("run db migrate --profile x", "run --env-file=test.env --profile=debug db migrate --profile x"),
+        ("up --help", "up --help"),
+        ("up --wrong", "up --wrong"),
+    ],
+)
+def test_a_typed_command_gets_the_project_arguments_that_it_lacks(line, expected):
+    first = ("--env-file=test.env", "--profile=debug", "--no-deps", "web")
+    assert with_up_arguments(tuple(line.split()), first) == tuple(expected.split())
 
 
 def test_no_key_or_alias_is_bound_twice():

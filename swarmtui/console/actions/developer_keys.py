@@ -53,7 +53,6 @@ class DeveloperKeys:
         self._prompt = prompt
         self._run_typed = run_typed
         self._show_output = show_output
-        self.up_arguments: tuple[str, ...] = ()  # the project arguments of the `up` that opened the console
         self.handlers: dict[str, Callable[[], None]] = {
             "deploy": self.deploy,
             "rollback": self.rollback,
@@ -84,7 +83,7 @@ class DeveloperKeys:
     # ----------------------------------------------------------------------------------------------------- changes
 
     def deploy(self) -> None:
-        self._dispatcher.submit(Invocation(("up", *self.up_arguments)))
+        self._dispatcher.submit(Invocation(("up",)))
 
     def rollback(self) -> None:
         if service := self._selected_service():

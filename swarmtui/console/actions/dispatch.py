@@ -46,9 +46,14 @@ _DONE = {
 class CommandDispatcher:
     def __init__(self, context: KeyContext) -> None:
         self._context, self._app, self._state = context, context.app, context.state
+        self.up_arguments: tuple[str, ...] = ()  # the project arguments of the `up` that opened the console
 
     def submit(self, invocation: Invocation, *, typed: bool = False) -> None:
         """Run the command in a background worker: confirm it if necessary, echo it, run it and show the result."""
+        if self.up_arguments and invocation.words[0] in ("up", "run"):
+            from swarmtui.console.actions.up_arguments import with_up_arguments  # keeps start-up fast
+
+            invocation = Invocation(with_up_arguments(invocation.words, self.up_arguments), invocation.shown)
         if invocation.words[0] == "up" and "--watch" in invocation.words:
             self._app.notify("up --watch keeps running: run it in another terminal")
         elif invocation not in self._state.pending_commands:  # a second key press while the command runs is ignored
