@@ -73,6 +73,13 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
     began = context.wall()
     exits = ExitWatcher(began, options)
 
+    async def run_until_down() -> None:
+        try:
+            await start_and_show_output()
+        except* ExpectedError:
+            if not stopping.is_set():  # connections fail during the shutdown, even while this is being cancelled
+                raise
+
     async def start_and_show_output() -> None:
         await _run_until_stopping(stopping, start, quiet)
         if stopping.is_set():
@@ -110,7 +117,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
     outlives_terminal = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN  # as under nohup
     with trio.open_signal_receiver(signal.SIGHUP) as hangups:  # kept open during shutdown: SIGHUP may arrive twice
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(start_and_show_output)
+            nursery.start_soon(run_until_down)
             with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as interruptions:
                 async with trio.open_nursery() as signals:
                     signals.start_soon(watch_signals, interruptions)

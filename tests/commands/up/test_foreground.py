@@ -8,6 +8,7 @@ import attrs
 import pytest
 import trio
 
+from swarmtui.client.errors import NoHost
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Failure, Line, Note
 from swarmtui.objects.operations import Advance, Remove
@@ -211,3 +212,21 @@ async def test_the_output_of_an_earlier_run_is_not_shown(run_command, project, m
     with trio.move_on_after(5):
         await run_command("up --foreground")
     assert {text.split()[-1] for text in shown_texts(run_command) if " | " in text} == {"new"}
+
+
+async def test_a_connection_that_fails_as_the_cluster_ends_does_not_change_the_exit_code(
+    run_command, project, autojump_clock, monkeypatch
+):
+    """The error then arrives in one exception group with the cancellation."""
+
+    async def show_logs(*_: object) -> None:
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(trio.sleep_forever)
+            try:
+                await trio.sleep_forever()
+            finally:
+                raise NoHost("the cluster is not running")
+
+    monkeypatch.setattr("swarmtui.commands.up.foreground.show_logs", show_logs)
+    project.after_connect = exits_with("tests", 7)
+    assert await run_for_exit_code(run_command, "up --exit-code-from tests") == 7
