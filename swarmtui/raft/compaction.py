@@ -1,6 +1,7 @@
 """Compacts the log after a snapshot (section 7).
 
 A few recent entries are kept for slow followers, plus those that reachable followers still need, up to a size limit.
+On a full disk none are kept, and a slow follower gets the snapshot instead.
 """
 
 from __future__ import annotations
@@ -12,12 +13,12 @@ from swarmtui.raft.messages import SnapshotMark
 from swarmtui.raft.state import RaftState
 
 
-def on_snapshot_taken(core: RaftState, mark: SnapshotMark) -> None:
+def on_snapshot_taken(core: RaftState, mark: SnapshotMark, is_disk_full: bool) -> None:
     require(mark.index <= core.applied, "a snapshot holds what is applied", mark=mark.index, applied=core.applied)
     if core.snapshot is not None and mark.index <= core.snapshot.index:
         return
     core.snapshot = mark
-    keep_after = _last_discardable_index(core, mark.index)
+    keep_after = mark.index if is_disk_full else _last_discardable_index(core, mark.index)
     forgotten = core.log.compact(keep_after)
     if forgotten:
         core.members.compact(keep_after)

@@ -254,7 +254,7 @@ _INPUTS: dict[type, Callable[[RaftCore, Any], None]] = {
     MembersAsked: RaftCore._on_membership_request,
     CampaignAsked: RaftCore._on_campaign_asked,
     TimeoutAsked: RaftCore._expire_election_timer,
-    SnapshotTaken: lambda core, event: on_snapshot_taken(core, event.mark),
+    SnapshotTaken: lambda core, event: on_snapshot_taken(core, event.mark, event.is_disk_full),
     ChunkRead: RaftCore._on_chunk_read,
     ChunkWritten: incoming.on_written,
     SnapshotInstalled: incoming.on_installed,

@@ -114,6 +114,7 @@ class SnapshotTaken(Struct):
     """The snapshot `mark` is durable, so the log can be compacted."""
 
     mark: SnapshotMark
+    is_disk_full: bool = False
 
 
 class ChunkRead(Struct):

@@ -220,6 +220,15 @@ def test_compaction_keeps_recent_and_needed_entries_within_the_limit(make_cluste
     assert bool(compact.forgotten) == bool(dropped)
 
 
+def test_compaction_keeps_no_entries_on_a_full_disk(make_cluster):
+    cluster = make_cluster(3, options=RaftOptions(keep_entries=500))
+    core = cluster.cores[cluster.elect()]
+    write(cluster, 20)
+    mark = SnapshotMark(core.applied, core.term, core.configuration_at(core.applied), 10, "")
+    cluster.feed(core.node_id, SnapshotTaken(mark, is_disk_full=True))
+    assert core.log.base == mark.index > 20
+
+
 def test_every_snapshot_lets_the_disk_discard_what_is_older(make_cluster):
     """Older snapshots must be deleted even if no entry is dropped."""
     cluster = make_cluster(3, options=RaftOptions(keep_entries=500))

@@ -125,7 +125,7 @@ class Compaction:
         finally:
             self.release(frozen)
         self._last_index, self._last_bytes = mark.index, mark.size_bytes
-        self._consensus.feed(SnapshotTaken(mark))
+        self._consensus.feed(SnapshotTaken(mark, is_disk_full=bool(self._consensus.proposals.new_data_refusal)))
         self._events.emit(
             "raft",
             f"snapshot at {mark.index}, {mark.size_bytes} bytes",
