@@ -45,7 +45,8 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 TTL_MIN_S = 6.0  # the minimum default TTL; a killed holder keeps the lock this long
 GRACE_S = 2.0  # the time that the `async with` body gets to exit before the lease expires
-RENEWALS = 5  # how often the lease is renewed within one TTL
+RENEWALS = 5  # at least how often the lease is renewed within one TTL
+RENEWAL_INTERVAL_MAX_S = 2.0
 ELECTIONS = 2  # a lease must outlast this many elections, of up to two election timeouts each
 RETRY_S = 0.1  # the delay between retries while there is no leader or no quorum
 POLL_INTERVAL_S = 2.0  # for each key ahead of it; a waiter also polls, as the manager that it watches may be cut off
@@ -62,6 +63,11 @@ def default_ttl_s(election_timeout_s: float, grace_s: float = GRACE_S) -> float:
     """Return a default TTL that outlasts the renewal interval, two elections and the grace period."""
     wanted_s = (ELECTIONS * 2 * election_timeout_s + grace_s) / (1 - 1 / RENEWALS)
     return min(max(TTL_MIN_S, wanted_s), LEASE_TTL_MAX_S)
+
+
+def renewal_interval_s(ttl_s: float) -> float:
+    """Return the time between renewals. Even a long lease is renewed often, to notice that a recovery has lost it."""
+    return min(ttl_s / RENEWALS, RENEWAL_INTERVAL_MAX_S)
 
 
 class LockHeld(Refused):
@@ -252,7 +258,7 @@ class _Contender:
         """Renew the lease until cancelled, or until it is lost."""
         await self._lease_created.wait()
         while not self._lease_ended:
-            await trio.sleep(self._lease.ttl_s / RENEWALS)
+            await trio.sleep(renewal_interval_s(self._lease.ttl_s))
             self._renewing = True
             await self._renew()
             self._renewing = False

@@ -10,7 +10,7 @@ import trio.testing
 
 from swarmtui.client import Cluster, LockHeld, LockLost, Refused, TryAgain, Unknown
 from swarmtui.client.locks import GRACE_S as DEFAULT_GRACE_S
-from swarmtui.client.locks import RENEWALS, default_ttl_s
+from swarmtui.client.locks import RENEWALS, default_ttl_s, renewal_interval_s
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import LEASE_TTL_MAX_S, Remove, Transaction, Update
 from swarmtui.objects.records import KeyValue, Lease
@@ -358,3 +358,7 @@ async def test_the_key_of_a_held_lock_cannot_be_changed(world, cluster):
     await kv.delete(key)
     with pytest.raises(Refused, match="no such key"):
         await kv.delete(key)
+
+
+def test_a_long_lease_is_renewed_often_enough_to_notice_that_it_is_gone() -> None:
+    assert [renewal_interval_s(ttl_s) for ttl_s in (5.0, 10.0, 300.0)] == [1.0, 2.0, 2.0]

@@ -103,6 +103,7 @@ def describe_recovery(plan: RecoveryPlan, cluster: str, contents: str) -> list[s
         f"{one.name} will become the only manager of {cluster}:",
         f"  kept: its log up to index {one.last_index}, term {one.term}{tail}{f': {contents}' if contents else ''}",
         f"  may be lost: any writes that a majority without {one.name} acknowledged after index {one.last_index}",
+        "  locks: one acquired after that index is free again, so first end the commands that hold locks",
     ]
     if one.condition is Condition.OLDER:
         lines.append(f"  certainly lost: what {one.name} lost when its directory was restored from a copy")
