@@ -18,6 +18,7 @@ from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
 from swarmtui.interpreter.streams import (
     open_missing_streams,
     redirect_to_null,
+    reopen_input,
     reopen_outputs,
     tolerate_encoding_errors,
 )
@@ -27,6 +28,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     open_missing_streams()
     if (sys.stdout, sys.stderr) == (sys.__stdout__, sys.__stderr__):  # unless a caller in Python has replaced them
         reopen_outputs(sys.stdout.encoding, sys.stdout.errors or "strict")
+    if sys.__stdin__ is not None and sys.stdin is sys.__stdin__:
+        reopen_input(sys.stdin.encoding, sys.stdin.errors or "strict")
     try:
         parsed = parse(sys.argv[1:] if argv is None else argv)
     except UsageProblem as error:

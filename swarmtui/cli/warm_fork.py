@@ -29,7 +29,7 @@ from swarmtui.host.forking.forks import close_files
 from swarmtui.interpreter.completion import print_completions
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.grammar import UsageProblem, parse
-from swarmtui.interpreter.streams import reopen_outputs
+from swarmtui.interpreter.streams import reopen_input, reopen_outputs
 from swarmtui.platforms.linux_calls import get_process_limit, peer_credentials
 
 REQUEST_TIMEOUT_S = 1.0
@@ -186,6 +186,5 @@ def _adopt_limits(connection: socket.socket) -> None:
 
 def _open_streams(encoding: str, errors: str) -> None:
     """Reopen the standard streams in the way that an ordinary process does at startup."""
-    stdin = open(0, encoding=encoding, errors=errors, newline="\n", closefd=False)  # noqa: SIM115  (as long as the process)
-    sys.stdin = sys.__stdin__ = stdin  # type: ignore[misc]
+    reopen_input(encoding, errors)
     reopen_outputs(encoding, errors)

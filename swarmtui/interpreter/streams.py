@@ -22,6 +22,39 @@ def open_missing_streams() -> None:
     sys.stderr = sys.stderr or open(2, "w", encoding="utf-8", closefd=False)  # noqa: SIM115
 
 
+def open_input(descriptor: int, encoding: str, errors: str) -> io.TextIOWrapper:
+    """Open an input stream on which a read is short only at the end of the input."""
+    return io.TextIOWrapper(io.BufferedReader(_WaitingInput(descriptor)), encoding, errors, newline="\n")
+
+
+class _WaitingInput(io.RawIOBase):
+    """Waits for a slow writer, even if another program makes the stream non-blocking."""
+
+    def __init__(self, descriptor: int) -> None:
+        self._descriptor = descriptor
+        self.name = descriptor
+
+    def fileno(self) -> int:
+        return self._descriptor
+
+    def isatty(self) -> bool:
+        return os.isatty(self._descriptor)
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any, /) -> int:
+        while True:
+            try:
+                return os.readv(self._descriptor, [buffer])
+            except BlockingIOError:
+                select.select([self], [], [])
+
+
+def reopen_input(encoding: str, errors: str) -> None:
+    sys.stdin = sys.__stdin__ = open_input(0, encoding, errors)  # type: ignore[misc]
+
+
 def reopen_outputs(encoding: str, errors: str) -> None:
     """Reopen standard output and error so that a write either completes or raises.
 

@@ -7,10 +7,13 @@ import resource
 import select
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
+from swarmtui.interpreter import streams
 from tests.waiting import wait_for
 
 UNBUFFERED = {**os.environ, "PYTHONUNBUFFERED": "1", "PYTHONDONTWRITEBYTECODE": "1"}
@@ -40,3 +43,12 @@ def test_a_slow_reader_of_a_non_blocking_pipe_gets_everything(unbuffered: str) -
         os.close(write)
         assert len(pipe.read()) == SIZE + 1
     assert run.returncode == 0
+
+
+def test_non_blocking_input_is_read_to_its_end(monkeypatch) -> None:
+    read, write = os.pipe()
+    os.set_blocking(read, False)
+    steps = [partial(os.write, write, b"first"), partial(os.write, write, b" second"), partial(os.close, write)]
+    monkeypatch.setattr(streams, "select", SimpleNamespace(select=lambda *_: steps.pop(0)()))  # a step at each wait
+    assert streams.open_input(read, "utf-8", "strict").buffer.read(100) == b"first second"
+    os.close(read)

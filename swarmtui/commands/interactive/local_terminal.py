@@ -19,13 +19,16 @@ STANDARD_INPUT, STANDARD_OUTPUT = 0, 1
 
 async def read_input() -> bytes:
     """Return the next bytes of standard input, or b"" at its end."""
-    # A file or /dev/null is always ready. epoll refuses to wait for it with EPERM, and kqueue with EINVAL.
-    with contextlib.suppress(OSError):
-        await trio.lowlevel.wait_readable(STANDARD_INPUT)
-    try:
-        return os.read(STANDARD_INPUT, READ_BYTES)
-    except OSError:  # the terminal was closed
-        return b""
+    while True:
+        # A file or /dev/null is always ready. epoll refuses to wait for it with EPERM, and kqueue with EINVAL.
+        with contextlib.suppress(OSError):
+            await trio.lowlevel.wait_readable(STANDARD_INPUT)
+        try:
+            return os.read(STANDARD_INPUT, READ_BYTES)
+        except BlockingIOError:  # another reader of a non-blocking stream was faster
+            continue
+        except OSError:  # the terminal was closed
+            return b""
 
 
 def write_all(descriptor: int, data: bytes) -> None:
