@@ -11,6 +11,7 @@ elsewhere it gets its own group. Signals sent to this process are forwarded to i
 from __future__ import annotations
 
 import contextlib
+import errno
 import os
 import shutil
 import signal
@@ -130,11 +131,19 @@ class _Program:
         return code if code >= 0 else SIGNALED - code
 
 
+def _find_program(name: str, search_path: str, directory: str) -> str:
+    """Return the file to start, even if it is not executable, so that starting it gives the reason."""
+    if "/" in name:
+        if not os.path.exists(path := os.path.join(directory, name)):
+            raise FailedWith(f"{name}: {os.strerror(errno.ENOENT)}", NOT_FOUND)
+        return path
+    if found := shutil.which(name, path=search_path) or shutil.which(name, os.F_OK, search_path):
+        return found
+    raise FailedWith(f"{name}: no such program in PATH", NOT_FOUND)
+
+
 def _start_program(argv: Sequence[str], environment: Mapping[str, str], own_group: bool, directory: str) -> _Program:
-    name = os.path.join(directory, argv[0]) if "/" in argv[0] else argv[0]
-    path = shutil.which(name, path=environment.get("PATH", os.defpath))
-    if path is None:
-        raise FailedWith(f"{argv[0]}: no such program in PATH", NOT_FOUND)
+    path = _find_program(argv[0], environment.get("PATH", os.defpath), directory)
     ours, theirs = socket.socketpair()
     with theirs:
         theirs.set_inheritable(True)

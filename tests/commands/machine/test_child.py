@@ -47,11 +47,20 @@ async def test_the_exit_code_is_passed_on():
     assert await shell('test "$NAME" = value', NAME="value") == 0
 
 
-@pytest.mark.parametrize(("name", "code"), [("no-such-program", 127), ("/etc/passwd", 127)])
+@pytest.mark.parametrize(("name", "code"), [("no-such-program", 127), ("/no/such/program", 127)])
 async def test_a_missing_program_fails_with_127(name: str, code: int):
     with pytest.raises(FailedWith, match=name) as caught:
         await run_program([name], ENVIRONMENT, 1.0)
     assert caught.value.exit_code == code
+
+
+@pytest.mark.parametrize("name", ["./script", "script", "./folder"])
+async def test_a_file_that_is_not_executable_fails_with_126(tmp_path: Path, name: str):
+    (tmp_path / "script").touch()
+    (tmp_path / "folder").mkdir()
+    with pytest.raises(FailedWith, match=f"^{name}: Permission denied$") as caught:
+        await run_program([name], {"PATH": str(tmp_path)}, 1.0, directory=str(tmp_path))
+    assert caught.value.exit_code == 126
 
 
 async def test_a_cancelled_program_gets_sigterm_first(tmp_path: Path):
