@@ -111,10 +111,13 @@ class Machine(Protocol):
         grace_s: float,
         left_s: Callable[[], float] | None = None,
         directory: str = "",
+        *,
+        fails_on_signal: bool = False,
     ) -> int:
         """Run a program and return its exit code. On cancellation, terminate it first.
 
-        `left_s` is polled for the time that the program may still run.
+        `left_s` is polled for the time that the program may still run. With `fails_on_signal`, a program that
+        was interrupted has failed, even if it exits with 0.
         """
         ...
 

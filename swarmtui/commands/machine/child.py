@@ -43,6 +43,8 @@ async def run_program(
     grace_s: float,
     time_left_s: Callable[[], float] | None = None,
     directory: str = "",
+    *,
+    fails_on_signal: bool = False,
 ) -> int:
     """Run the program and return its exit code, or 128 + n after signal n. Raises FailedWith if it cannot be started.
 
@@ -50,6 +52,9 @@ async def run_program(
 
     `time_left_s` is polled for the remaining run time. The supervisor enforces that deadline even if this
     process is suspended or hangs. An empty `directory` means the current one.
+
+    With `fails_on_signal`, exit code 0 after a forwarded signal n counts as 128 + n. The docker command needs this,
+    because it exits with 0 when it is interrupted.
     """
     own_group = not has_controlling_terminal()
     handled = [number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN]
@@ -68,7 +73,8 @@ async def run_program(
                 if program.was_killed:
                     terminal.restore()
                 nursery.cancel_scope.cancel()
-    return program.exit_code(argv[0])
+    code = program.exit_code(argv[0])
+    return SIGNALED + program.forwarded_signal if fails_on_signal and program.forwarded_signal and not code else code
 
 
 async def wait_for_pid(pid: int) -> None:
@@ -88,6 +94,7 @@ class _Program:
     _control: trio.socket.SocketType
     _result: bytes = b""
     _has_exited: bool = False
+    forwarded_signal: int = 0  # the last one, or 0
 
     @property
     def was_killed(self) -> bool:
@@ -164,6 +171,7 @@ def _start_program(argv: Sequence[str], environment: Mapping[str, str], own_grou
 
 async def _forward_signals(signals: AsyncIterator[int], program: _Program) -> None:
     async for number in signals:
+        program.forwarded_signal = number
         program.send("signal", number)
 
 

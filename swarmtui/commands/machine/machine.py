@@ -231,10 +231,12 @@ class ThisMachine:
         grace_s: float,
         left_s: Callable[[], float] | None = None,
         directory: str = "",
+        *,
+        fails_on_signal: bool = False,
     ) -> int:
         from swarmtui.commands.machine.child import run_program
 
-        return await run_program(argv, environment, grace_s, left_s, directory)
+        return await run_program(argv, environment, grace_s, left_s, directory, fails_on_signal=fails_on_signal)
 
     async def wait_for_pid(self, pid: int) -> None:
         from swarmtui.commands.machine.child import wait_for_pid

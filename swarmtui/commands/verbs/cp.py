@@ -53,7 +53,7 @@ async def copy_files(context: Context, arguments: Arguments, directory: Path) ->
             if not found.container and await trio.Path(path).resolve() in copied:
                 continue
             command = _copy_command(context, arguments, found, ends)
-            if await context.machine.run_program(command, context.place.environment, GRACE_S):
+            if await context.machine.run_program(command, context.place.environment, GRACE_S, fails_on_signal=True):
                 raise SomeFailed(1)
             copied.add(await trio.Path(path).resolve())
 

@@ -32,7 +32,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     if found.container:
         options, shell = exec_variables(env_overrides(arguments, context), context.place.environment)
         argv = _docker_exec_command(context, found, arguments, options)
-        code = await context.machine.run_program(argv, shell, grace_s)
+        code = await context.machine.run_program(argv, shell, grace_s, fails_on_signal=True)
         if code:
             raise FailedWith("", code)
         return
