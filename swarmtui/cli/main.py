@@ -51,7 +51,7 @@ def run_parsed(parsed: Parsed, when_done: Callable[[], None] | None = None) -> i
         redirect_to_null(sys.stdout)
         return DONE  # the reader closed the pipe early, as `| head` does
     except OSError as error:  # writing the output failed; `run_command` reports other errors
-        from swarmtui.interpreter.terminal import OutputLost
+        from swarmtui.commands.framework.errors import OutputLost
 
         redirect_to_null(sys.stdout)
         if code == DONE:  # Otherwise the command has reported it, and the same output has now failed again.

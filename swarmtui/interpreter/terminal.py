@@ -17,7 +17,7 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import DUMB_TERMINALS
-from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.errors import OutputLost
 from swarmtui.commands.framework.output import (
     Document,
     Failure,
@@ -42,14 +42,6 @@ _FRESH_SCREEN = "\x1b[H\x1b[J"
 _RESET = "\x1b[0m"
 # ANSI colours, without red, which would suggest an error.
 _SHADES = ("36", "33", "32", "35", "34", "96", "93", "92", "95", "94")
-
-
-class OutputLost(CommandFailed):
-    """Writing to standard output failed, for example on a full disk. The command itself may have succeeded."""
-
-    @classmethod
-    def of(cls, error: OSError) -> OutputLost:
-        return cls(f"cannot write output: {error.strerror}")
 
 
 @attrs.define

@@ -24,6 +24,14 @@ class TryLater(CommandFailed):
     is_temporary = True
 
 
+class OutputLost(CommandFailed):
+    """Writing to standard output failed, for example on a full disk. The command itself may have succeeded."""
+
+    @classmethod
+    def of(cls, error: OSError) -> OutputLost:
+        return cls(f"cannot write output: {error.strerror}")
+
+
 class FailedWith(CommandFailed):
     """A failure with an explicit exit code, such as that of a program."""
 

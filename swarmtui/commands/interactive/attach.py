@@ -13,6 +13,7 @@ import attrs
 import trio
 
 from swarmtui.agent.launcher.frames import BadFrame, FrameReader, pack
+from swarmtui.commands.framework.errors import OutputLost
 from swarmtui.commands.interactive.local_terminal import (
     STANDARD_INPUT,
     STANDARD_OUTPUT,
@@ -22,6 +23,7 @@ from swarmtui.commands.interactive.local_terminal import (
     watch_terminal_size,
     write_all,
 )
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 SIGNALED = 128  # exit code after a signal: this plus the signal number
 
@@ -105,14 +107,14 @@ async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes |
     is_detached, has_missed_output = True, False
     sys.stdout.flush()
     with mode:
-        async with trio.open_nursery() as nursery:
+        async with open_unwrapping_nursery() as nursery:
             if is_terminal:
                 nursery.start_soon(_send_size_changes, task)
             if keys is not None:
                 nursery.start_soon(_forward_input, task, DetachFilter(keys) if is_typed else None, nursery.cancel_scope)
             async for frame in task.frames():
                 if isinstance(shown := frame.get("shown"), str):
-                    write_all(STANDARD_OUTPUT, shown.encode("latin-1"))
+                    await _write_output(shown.encode("latin-1"))
                 elif "missed" in frame:
                     has_missed_output = True
                 elif "exit" in frame:
@@ -125,6 +127,15 @@ async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes |
     if has_missed_output:
         raise Incomplete("some output was skipped, because it was not read in time; see: swarmtui logs", code or 1)
     return code
+
+
+async def _write_output(data: bytes) -> None:
+    try:  # in a thread, so that a container's output is still received while a pipe is full
+        await trio.to_thread.run_sync(write_all, STANDARD_OUTPUT, data, abandon_on_cancel=True)
+    except BrokenPipeError:
+        raise  # the reader closed the pipe, as `head` does, which is not a failure
+    except OSError as error:
+        raise OutputLost.of(error) from error
 
 
 async def _receive_frames(stream: trio.SocketStream) -> AsyncIterator[dict[str, Any]]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
@@ -9,7 +10,9 @@ import pytest
 import trio
 
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
+from swarmtui.commands.interactive import attach as attach_module
 from swarmtui.commands.interactive.attach import DetachFilter, Incomplete, relay_terminal
+from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.verbs.attach import parse_keys
 from swarmtui.objects.records import Task
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
@@ -29,7 +32,7 @@ async def web(run_command, cluster, machine, monkeypatch) -> list[tuple[object, 
     run_command.environment = {"TERM": "xterm", "HERE": "yes"}
     started: list[tuple[object, ...]] = []
 
-    async def run_program(argv, environment, grace_s, left_s=None, directory=""):
+    async def run_program(argv, environment, grace_s, left_s=None, directory="", **options):
         started.append((argv, environment, directory))
         return 3 if argv[0] == "fail" else 0
 
@@ -92,6 +95,21 @@ async def test_docker_exec_gets_only_a_name_unless_the_value_would_affect_docker
     assert (argv[-4:], shell) == (("--env", entry, "c1", "ls"), run_command.environment)
 
 
+@pytest.mark.parametrize(("line", "name", "code"), [("exec web ls", "TERM", 143), ("cp web:/a -", "HUP", 1)])
+async def test_an_interrupted_docker_command_fails_although_it_exits_with_0(
+    run_command, cluster, machine, web, tmp_path, line, name, code
+):
+    docker = tmp_path / "docker"
+    docker.write_text(f"#!/bin/sh\ntrap 'exit 0' {name}\nkill -{name} {os.getpid()}\nwhile :; do sleep 0.01; done\n")
+    docker.chmod(0o755)
+    run_command.environment = {"PATH": f"{tmp_path}:{os.defpath}"}
+    cluster.answers[EnterTask] = TaskSurroundings(engine="http://127.0.0.1:2375", container="c1")
+    machine.run_program = ThisMachine().run_program
+    with pytest.raises(FailedWith) as failed:
+        await run_command(line)
+    assert failed.value.exit_code == code
+
+
 async def test_exec_fails_without_a_running_task_or_a_command(run_command, cluster, web):
     cluster.answers[EnterTask] = TaskSurroundings(refused="web.1 does not run")
     with pytest.raises(CommandFailed, match=r"^web\.1 does not run$"):
@@ -152,3 +170,13 @@ async def test_attach_fails_if_the_exit_code_or_output_is_missing(sent, text, co
     with pytest.raises(Incomplete, match=text) as failed:
         await relay_terminal(SimpleNamespace(frames=frames), is_terminal=False, keys=None)
     assert failed.value.exit_code == code
+
+
+async def test_attach_reports_output_that_it_cannot_write(monkeypatch):
+    async def frames():
+        yield {"shown": "text"}
+
+    with open(os.devnull) as read_only:  # noqa: ASYNC230
+        monkeypatch.setattr(attach_module, "STANDARD_OUTPUT", read_only.fileno())
+        with pytest.raises(CommandFailed, match=r"^cannot write output: Bad file descriptor$"):
+            await relay_terminal(SimpleNamespace(frames=frames), is_terminal=False, keys=None)
