@@ -3,5 +3,6 @@
 one_off, one_off_container  prepare the process or container of `run`
 attach                      relays between the terminal and a running task
 containers                  calls the container engine directly
+unread_output               keeps a slow reader of `attach` from blocking a container
 local_terminal              this process's standard streams and terminal modes
 """

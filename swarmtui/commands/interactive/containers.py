@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import time
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -16,11 +16,13 @@ import trio
 
 from swarmtui.agent.processes.usage import Usage
 from swarmtui.commands.interactive.attach import NotReached, relay_terminal
+from swarmtui.commands.interactive.unread_output import UnreadOutput
 from swarmtui.engine.address import unreachable_text
 from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import BRIDGE_NAME, stack_file_path
 from swarmtui.engine.labels import network_labels
 from swarmtui.engine.leftovers import node_engines
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 USAGE_TIMEOUT_S = 5.0
 
@@ -54,6 +56,8 @@ class _ContainerEndpoint:
     _engine: Engine
     _id: str
     _attachment: Attachment
+    _exit_code: Callable[[], Awaitable[int]]
+    _unread: UnreadOutput = attrs.field(factory=UnreadOutput)
 
     async def send(self, **frame: Any) -> None:
         with contextlib.suppress(EngineAway, EngineRefused):  # the container has exited, which `frames` reports
@@ -62,11 +66,14 @@ class _ContainerEndpoint:
             elif "size" in frame:
                 await self._engine.resize(self._id, *frame["size"])
 
-    async def frames(self) -> AsyncIterator[dict[str, Any]]:
+    async def receive_output(self) -> None:
         with contextlib.suppress(EngineAway):  # the request for the exit code reports the error
-            async for _, data in self._attachment:
-                yield {"shown": data.decode("latin-1")}
-        yield {"exit": 1}
+            await self._unread.fill(self._attachment)
+
+    async def frames(self) -> AsyncIterator[dict[str, Any]]:
+        async for frame in self._unread.frames():
+            yield frame
+        yield {"exit": await self._exit_code()}
 
 
 async def attach(address: str, id: str, *, is_terminal: bool, keys: bytes | None) -> int:
@@ -75,9 +82,13 @@ async def attach(address: str, id: str, *, is_terminal: bool, keys: bytes | None
         connect_to_engine(address) as engine,
         engine.begin_wait(id) as exit_code,
         contextlib.aclosing(await engine.attach(id, is_terminal=is_terminal)) as attachment,
+        open_unwrapping_nursery() as nursery,
     ):
-        has_ended = await relay_terminal(_ContainerEndpoint(engine, id, attachment), is_terminal=is_terminal, keys=keys)
-        return await exit_code() if has_ended else 0
+        endpoint = _ContainerEndpoint(engine, id, attachment, exit_code)
+        nursery.start_soon(endpoint.receive_output)
+        code = await relay_terminal(endpoint, is_terminal=is_terminal, keys=keys)
+        nursery.cancel_scope.cancel()
+    return code
 
 
 # --------------------------------------------------------------------------------------------------------------- usage

@@ -12,7 +12,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.interactive import containers
-from swarmtui.commands.interactive.attach import NotReached
+from swarmtui.commands.interactive.attach import Incomplete, NotReached
 from swarmtui.commands.interactive.one_off import CannotRun, Project
 from swarmtui.commands.interactive.one_off_container import Request, create_one_off_container
 from swarmtui.commands.machine.foreground_container import run_in_foreground
@@ -45,6 +45,8 @@ async def attach_container(task: TaskSurroundings, *, is_terminal: bool, detach_
         return await containers.attach(task.engine, task.container, is_terminal=is_terminal, keys=detach_keys)
     except NotReached as error:
         raise CommandFailed(str(error)) from None
+    except Incomplete as error:
+        raise FailedWith(str(error), error.exit_code) from None
 
 
 async def container_usage(cluster: Cluster, tasks: Sequence[Task], node_names: Mapping[str, str]) -> dict[str, Usage]:

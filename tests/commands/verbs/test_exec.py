@@ -12,6 +12,7 @@ import trio
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.interactive import attach as attach_module
 from swarmtui.commands.interactive.attach import DetachFilter, Incomplete, relay_terminal
+from swarmtui.commands.interactive.unread_output import UnreadOutput
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.verbs.attach import parse_keys
 from swarmtui.objects.records import Task
@@ -180,3 +181,18 @@ async def test_attach_reports_output_that_it_cannot_write(monkeypatch):
         monkeypatch.setattr(attach_module, "STANDARD_OUTPUT", read_only.fileno())
         with pytest.raises(CommandFailed, match=r"^cannot write output: Bad file descriptor$"):
             await relay_terminal(SimpleNamespace(frames=frames), is_terminal=False, keys=None)
+
+
+@pytest.mark.parametrize(("pause_s", "shown", "is_missed"), [(0.9, 40, False), (60, 17, True)])
+async def test_a_container_waits_for_a_slow_reader_but_not_for_a_stalled_one(autojump_clock, pause_s, shown, is_missed):
+    async def output():
+        for _ in range(40):
+            yield 1, bytes(64 * 1024)
+
+    unread, kinds = UnreadOutput(), []
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(unread.fill, output())
+        async for frame in unread.frames():
+            kinds += frame
+            await trio.sleep(pause_s)
+    assert (kinds.count("shown"), "missed" in kinds) == (shown, is_missed)
