@@ -358,6 +358,11 @@ class Engine:
         lines = written.decode("utf-8", "replace").strip().splitlines()
         return lines[-1].strip() if lines else ""
 
+    async def attach_exec(self, id: str) -> Attachment:
+        """Start an exec instance and connect to its streams. Closing the result ends the instance's input."""
+        headers, body = {"Connection": "Upgrade", "Upgrade": "tcp"}, {"Detach": False, "Tty": False}
+        return Attachment(await self._send("POST", f"/exec/{id}/start", None, body, headers=headers), False)
+
     async def exec_exit_code(self, id: str) -> int | None:
         """Return an exec instance's exit code, or None while it runs."""
         result = await self._request("GET", f"/exec/{id}/json")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import signal
 import subprocess
 from urllib.request import urlopen
 
@@ -194,6 +195,18 @@ def test_attach_sends_input_to_a_container_and_returns_its_exit_code(project: Re
         assert attach.communicate("this\n")[0].endswith(said)
     assert attach.returncode == 5
     wait_for("its log", lambda: said in project.run("logs", "asks").stdout)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
+def test_a_containers_command_ends_with_its_lock(project: RealCluster, number: int) -> None:
+    compose(project, {"db": box()})
+    project.run("up", "-d")
+    script = "trap '' TERM; echo begun; sleep 77"
+    with start_command(project, "lock", "a", "--", *project.command, "exec", "db", "sh", "-c", script) as holder:
+        assert holder.stdout.readline() == "begun\n"
+        holder.send_signal(number)
+    assert "sleep 77" not in project.run("lock", "a", "--", *project.command, "top", "db").stdout
 
 
 @pytest.mark.slow

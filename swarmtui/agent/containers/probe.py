@@ -22,16 +22,21 @@ SHELL = "/bin/sh"
 MARK_VARIABLE = "SWARMTUI_HEALTH_CHECK"
 HUNG_CHECKS_MAX = 16  # keeps a container without a shell from filling up with checks
 
-# Kills the processes whose environment has one of the arguments. It uses only builtins; `read` skips the NUL bytes.
-_KILL_SCRIPT = """
-for process in /proc/[0-9]*; do
-    variables= line=
-    while IFS= read -r line; do variables=$variables$line; done < "$process/environ"
-    for mark; do
-        case $variables$line in *"$mark"*) kill -9 "${process#/proc/}" ;; esac
+# Defines `signal_marked SIGNAL MARK...`, which signals the processes whose environment has one of the marks.
+# It uses only builtins; `read` skips the NUL bytes.
+SIGNAL_MARKED = """
+signal_marked() {
+    signal=$1; shift
+    for process in /proc/[0-9]*; do
+        variables= line=
+        while IFS= read -r line; do variables=$variables$line; done < "$process/environ"
+        for mark; do
+            case $variables$line in *"$mark"*) kill "-$signal" "${process#/proc/}" ;; esac
+        done
     done
-done
+}
 """
+_KILL_SCRIPT = SIGNAL_MARKED + 'signal_marked 9 "$@"'
 
 
 def make_container_probe(

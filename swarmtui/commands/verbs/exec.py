@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
+from swarmtui.commands.framework.output import Note
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine, exec_variables
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_options, wants_terminal
 from swarmtui.commands.query.running_task import TARGET, locate_task, replica_name
+from swarmtui.commands.verbs.lock import LOCK_VARIABLE
 from swarmtui.commands.verbs.run import VARIABLES, env_overrides
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -30,10 +33,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     task, node, found = await locate_task(context, replica_name(arguments.value(TARGET), arguments), attach=False)
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     if found.container:
-        options, shell = exec_variables(env_overrides(arguments, context), context.place.environment)
-        argv = _docker_exec_command(context, found, arguments, options)
-        code = await context.machine.run_program(argv, shell, grace_s, fails_on_signal=True)
-        if code:
+        if code := await _exec_in_container(context, found, arguments, grace_s):
             raise FailedWith("", code)
         return
     check_process_options(arguments, task.service_name)
@@ -60,6 +60,28 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
         raise FailedWith(f"{task.name_on(node)} exited, so the command was stopped", KILLED)
     if exit_code:
         raise FailedWith("", exit_code)
+
+
+async def _exec_in_container(context: Context, found: TaskSurroundings, arguments: Arguments, grace_s: float) -> int:
+    async def run(mark: Mapping[str, str]) -> int:
+        options, shell = exec_variables({**env_overrides(arguments, context), **mark}, context.place.environment)
+        argv = _docker_exec_command(context, found, arguments, options)
+        return await context.machine.run_program(argv, shell, grace_s, fails_on_signal=True)
+
+    if LOCK_VARIABLE not in context.place.environment or arguments.get_flag("detach"):
+        return await run({})  # As with Compose, the command outlives an interrupted `exec`.
+    from swarmtui.commands.interactive.attach import NotReached
+    from swarmtui.commands.interactive.exec_guard import guard_command  # loads an HTTP client
+
+    try:
+        async with guard_command(found.engine, found.container, arguments.get_text("user")) as guard:
+            if not guard.variables:
+                context.out.show(Note("cannot run /bin/sh in the container, so the command may outlive the lock"))
+            code = await run(guard.variables)
+            guard.has_command_ended = code == 0  # Any other code may be the docker command's own.
+    except NotReached as error:
+        raise CommandFailed(str(error)) from None
+    return code
 
 
 def _docker_exec_command(

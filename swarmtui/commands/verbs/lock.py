@@ -7,6 +7,7 @@ from swarmtui.commands.framework.command import Arguments, Command, Context, Par
 from swarmtui.commands.framework.errors import FailedWith, WrongUsage
 from swarmtui.objects.quantities import parse_duration_s
 
+LOCK_VARIABLE = "SWARMTUI_LOCK"
 TTL_MIN_S = 5.0  # the shortest lease: longer than the lock's grace period, with time left to renew it
 KILL_AFTER_S = 1.5  # from SIGTERM to SIGKILL; must be less than the lock's grace period (`client.locks`)
 MARGIN_S = 0.2  # the command is killed this long before the lease expires, even if this process hangs
@@ -37,7 +38,7 @@ async def run_lock(context: Context, arguments: Arguments) -> None:
             f"--ttl must be at least {TTL_MIN_S:g}s, because the command is stopped 2s before the lock expires"
         )
     async with context.cluster.kv.lock(name, timeout_s=timeout_s, ttl_s=ttl_s) as fence:
-        environment = {**context.place.environment, "SWARMTUI_LOCK": name, "SWARMTUI_LOCK_VERSION": str(fence.version)}
+        environment = {**context.place.environment, LOCK_VARIABLE: name, "SWARMTUI_LOCK_VERSION": str(fence.version)}
         code = await context.machine.run_program(
             arguments.get_texts("command"), environment, KILL_AFTER_S, lambda: fence.left_s() - MARGIN_S
         )

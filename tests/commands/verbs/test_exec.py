@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import subprocess
 from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
@@ -11,6 +12,7 @@ import trio
 
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.interactive import attach as attach_module
+from swarmtui.commands.interactive import exec_guard
 from swarmtui.commands.interactive.attach import DetachFilter, Incomplete, relay_terminal
 from swarmtui.commands.interactive.unread_output import UnreadOutput
 from swarmtui.commands.machine.machine import ThisMachine
@@ -196,3 +198,14 @@ async def test_a_container_waits_for_a_slow_reader_but_not_for_a_stalled_one(aut
             kinds += frame
             await trio.sleep(pause_s)
     assert (kinds.count("shown"), "missed" in kinds) == (shown, is_missed)
+
+
+@pytest.mark.parametrize(("word", "code"), [(b"leave\n", 0), (b"stop\n", -15), (b"", -9)])
+def test_the_guard_of_a_locked_exec_ends_the_command_unless_told_to_leave_it(tmp_path, word: bytes, code: int):
+    # Its own list of processes, and no `sleep` in its PATH, keep the guard quick.
+    script = exec_guard.SCRIPT.replace("/proc/", f"{tmp_path}/")
+    with subprocess.Popen(["/bin/cat"], stdin=subprocess.PIPE) as command:
+        (tmp_path / str(command.pid)).mkdir()
+        (tmp_path / str(command.pid) / "environ").write_bytes(b"A=1\0MARK=1\0")
+        subprocess.run(["/bin/sh", "-c", script, "sh", "MARK=1"], input=word, env={"PATH": str(tmp_path)})
+    assert command.returncode == code
