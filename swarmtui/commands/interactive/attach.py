@@ -13,7 +13,6 @@ import attrs
 import trio
 
 from swarmtui.agent.launcher.frames import BadFrame, FrameReader, pack
-from swarmtui.commands.framework.errors import OutputLost
 from swarmtui.commands.interactive.local_terminal import (
     STANDARD_INPUT,
     STANDARD_OUTPUT,
@@ -97,7 +96,8 @@ async def attach_terminal(path: str, *, is_terminal: bool, keys: bytes | None) -
 async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes | None) -> int:
     """Relay until the task exits and return its exit code as a shell would, or return 0 when `keys` are typed.
 
-    If `keys` is None, standard input is not read. Raises Incomplete if output was missed or no exit code arrives.
+    If `keys` is None, standard input is not read. Raises Incomplete if output was missed or no exit code arrives,
+    and OSError if output cannot be written.
     """
     is_typed = keys is not None and os.isatty(STANDARD_INPUT)
     mode: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
@@ -114,7 +114,9 @@ async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes |
                 nursery.start_soon(_forward_input, task, DetachFilter(keys) if is_typed else None, nursery.cancel_scope)
             async for frame in task.frames():
                 if isinstance(shown := frame.get("shown"), str):
-                    await _write_output(shown.encode("latin-1"))
+                    # In a thread, so that a container's output is still received while a pipe is full.
+                    data = shown.encode("latin-1")
+                    await trio.to_thread.run_sync(write_all, STANDARD_OUTPUT, data, abandon_on_cancel=True)
                 elif "missed" in frame:
                     has_missed_output = True
                 elif "exit" in frame:
@@ -127,15 +129,6 @@ async def relay_terminal(task: TaskEndpoint, *, is_terminal: bool, keys: bytes |
     if has_missed_output:
         raise Incomplete("some output was skipped, because it was not read in time; see: swarmtui logs", code or 1)
     return code
-
-
-async def _write_output(data: bytes) -> None:
-    try:  # in a thread, so that a container's output is still received while a pipe is full
-        await trio.to_thread.run_sync(write_all, STANDARD_OUTPUT, data, abandon_on_cancel=True)
-    except BrokenPipeError:
-        raise  # the reader closed the pipe, as `head` does, which is not a failure
-    except OSError as error:
-        raise OutputLost.of(error) from error
 
 
 async def _receive_frames(stream: trio.SocketStream) -> AsyncIterator[dict[str, Any]]:

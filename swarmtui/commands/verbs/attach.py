@@ -6,7 +6,7 @@ import contextlib
 
 from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.command import Arguments, Command, Context, Risk, flag, option
-from swarmtui.commands.framework.errors import FailedWith
+from swarmtui.commands.framework.errors import FailedWith, OutputLost
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.running_task import TARGET, locate_task
 from swarmtui.objects.records import Task
@@ -60,12 +60,17 @@ async def run_attach(context: Context, arguments: Arguments) -> None:
         leave = describe_keys(keys) if keys is not None and reads else "Ctrl-C"
         await _show_last_lines(context, task, with_prompt=bool(found.container))  # a launcher repeats the prompt itself
         context.out.show(Note(f"attached to {task.name_on(node)}; {leave} detaches and leaves it running"))
-    if found.container:
-        from swarmtui.commands.machine.container_commands import attach_container
+    try:
+        if found.container:
+            from swarmtui.commands.machine.container_commands import attach_container
 
-        code = await attach_container(found, is_terminal=spec.tty, detach_keys=keys if reads else None)
-    else:
-        code = await context.machine.attach(found.socket, is_terminal=found.is_terminal, keys=keys)
+            code = await attach_container(found, is_terminal=spec.tty, detach_keys=keys if reads else None)
+        else:
+            code = await context.machine.attach(found.socket, is_terminal=found.is_terminal, keys=keys)
+    except BrokenPipeError:
+        raise  # the reader closed the pipe, as `head` does, which is not a failure
+    except OSError as error:
+        raise OutputLost.of(error) from error
     if code:
         raise FailedWith("", code)
 

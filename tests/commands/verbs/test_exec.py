@@ -175,14 +175,15 @@ async def test_attach_fails_if_the_exit_code_or_output_is_missing(sent, text, co
     assert failed.value.exit_code == code
 
 
-async def test_attach_reports_output_that_it_cannot_write(monkeypatch):
+async def test_attach_reports_output_that_it_cannot_write(run_command, machine, web, monkeypatch):
     async def frames():
         yield {"shown": "text"}
 
+    machine.attach = lambda *_, **__: relay_terminal(SimpleNamespace(frames=frames), is_terminal=False, keys=None)
     with open(os.devnull) as read_only:  # noqa: ASYNC230
         monkeypatch.setattr(attach_module, "STANDARD_OUTPUT", read_only.fileno())
         with pytest.raises(CommandFailed, match=r"^cannot write output: Bad file descriptor$"):
-            await relay_terminal(SimpleNamespace(frames=frames), is_terminal=False, keys=None)
+            await run_command("attach web")
 
 
 @pytest.mark.parametrize(("pause_s", "shown", "is_missed"), [(0.9, 40, False), (60, 17, True)])
