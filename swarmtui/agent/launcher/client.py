@@ -273,7 +273,8 @@ class LauncherLink:
     ) -> Child:
         """Start a task's program. Raises LauncherRefused and LauncherLost.
 
-        `stdin_kind` is described in `streams`, and `owner` is the UID that should own the streams.
+        `stdin_kind` is described in `streams`, and `owner` is the UID that should own the streams. `output` is
+        the directory for the program's output, or "" to store none.
         """
         child = Child()
         try:

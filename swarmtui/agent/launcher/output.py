@@ -47,7 +47,7 @@ _ENDINGS = (
 
 
 class Recorder:
-    """Copies one task's output from its pipes to a rotated file."""
+    """Copies one task's output from its pipes to a rotated file. If `directory` is "", nothing is stored."""
 
     def __init__(
         self,
@@ -62,13 +62,14 @@ class Recorder:
         self.on_output: Callable[[bytes], None] | None = None  # called with all data that is read
         self.failure = ""  # why the last write failed, if it did
         self._unstored = b""
-        self._path = os.path.join(directory, OUTPUT_NAME)
+        self._path = directory and os.path.join(directory, OUTPUT_NAME)
         self._file_bytes_max = file_bytes_max
         self._partial = dict.fromkeys(streams.values(), b"")
         self._flushed = dict.fromkeys(streams.values(), 0)  # bytes of `_partial` that are already stored
         self.flush_at: dict[str, float] = {}  # when `flush` is due, keyed by stream name
         self._error_lines: list[str] = []
         self._is_inside_line = False  # whether the last piece of stderr was partial
+        self._read_bytes = 0
         self._file = -1
         self._size = 0
         self._torn = False  # whether the file ends with an incomplete line because the disk was full
@@ -107,6 +108,7 @@ class Recorder:
         if not data:
             self._close(descriptor)
             return False
+        self._read_bytes += len(data)
         if self.on_output is not None:
             self.on_output(data)
         *whole, rest = (self._partial[name] + data).split(b"\n")
@@ -132,8 +134,8 @@ class Recorder:
         """Drain the pipes without waiting for processes that still hold them, then close the pipes and the file."""
         for descriptor in list(self.streams):
             for _ in range(1024 * 1024 // READ_BYTES):  # A pipe holds at most 1 MiB.
-                before = self._size, self._partial[self.streams[descriptor]]
-                if not self.read(descriptor) or before == (self._size, self._partial[self.streams[descriptor]]):
+                before = self._read_bytes
+                if not self.read(descriptor) or before == self._read_bytes:
                     break
             if descriptor in self.streams:
                 self._close(descriptor)
@@ -171,6 +173,8 @@ class Recorder:
             [f"{head}{quote(text)}{raw}{PARTIAL if partial else ''}}}\n" for text, raw, partial in texts]
         ).encode()
         self._allowance -= len(data)
+        if not self._path:
+            return
         try:
             self._open_or_rotate(len(data))
             self._append(data)

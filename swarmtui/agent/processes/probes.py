@@ -25,7 +25,6 @@ from swarmtui.util.threads import run_in_thread
 
 KILL_LIMIT_S = 5.0
 OUTPUT_LINES = 10_000  # how many past lines an `output` health check searches at first
-DIRECTORY = "health"  # in the task's output directory; holds the output of the health check's command
 
 Probe = Callable[[], Awaitable[str]]
 TakeUnstored = Callable[[], Awaitable[tuple[list[str], str]]]
@@ -74,7 +73,7 @@ def make_probe(task_id: str, program: Program, ports: ProcessPorts, directory: P
     """Return the function that runs the program's health check. `directory` holds the task's output."""
     match program.test:
         case (Kind.COMMAND, *argv):
-            probe = _CommandProbe(task_id, argv, program, directory / DIRECTORY, launcher)
+            probe = _CommandProbe(task_id, argv, program, launcher)
             return partial(ports.run_unless_port_is_taken, probe.run)
     return make_builtin_probe(program.test, ports.connect, directory, partial(launcher.take_unstored_output, task_id))
 
@@ -132,20 +131,18 @@ class _OutputProbe:
 class _CommandProbe:
     """A health check that runs a command with the task's environment and working directory."""
 
-    def __init__(
-        self, task_id: str, argv: list[str], program: Program, directory: Path, launcher: LauncherLink
-    ) -> None:
+    def __init__(self, task_id: str, argv: list[str], program: Program, launcher: LauncherLink) -> None:
         self._name = f"{task_id}.health"
-        self._argv, self._program, self._directory = argv, program, directory
+        self._argv, self._program = argv, program
         # Give the command its own SWARMTUI_TASK. Otherwise the launcher would kill the task when the command exits.
         self._env = {**program.env, MARK: f"{program.env[MARK]}.health"}
         self._launcher = launcher
 
     async def run(self) -> str:
         try:
-            self._directory.mkdir(mode=0o700, exist_ok=True)
+            # The output is not stored, so that a full disk or a deleted directory cannot fail the check.
             child = await self._launcher.spawn(
-                self._name, self._argv, self._env, self._program.cwd, str(self._directory), owner=self._program.uid
+                self._name, self._argv, self._env, self._program.cwd, output="", owner=self._program.uid
             )
         except (LauncherRefused, LauncherLost, OSError) as error:
             return f"{self._argv[0]}: {error}"

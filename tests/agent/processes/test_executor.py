@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import shutil
 import signal
 import stat
 from collections.abc import AsyncIterator
@@ -19,9 +20,10 @@ from swarmtui.agent.launcher.client import LauncherLink, start_launcher
 from swarmtui.agent.processes.executor import ProcessExecutor
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected
+from swarmtui.objects.health import Kind
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
+from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig, TaskSpec
 from swarmtui.objects.states import TaskState
 from tests.agent.fakes import NODE, EventLog, FakeConnector, FakeSession, make_task
 from tests.agent.helpers import Sleepers, running_launcher
@@ -103,6 +105,22 @@ async def test_stop_sends_the_stop_signal_and_kills_after_the_grace_period(tmp_p
 def _output(root: Path, task: str = "t1") -> str:
     path = root / f".swarmtui/nodes/n1/tasks/{task}/output.jsonl"
     return path.read_text() if path.exists() else ""
+
+
+async def test_a_health_check_command_does_not_need_the_output_directory(tmp_path: Path) -> None:
+    check = HealthConfig((Kind.COMMAND, "sh", "-c", "echo not ready >&2; test -e ready"))
+    container = ContainerSpec(args=("sleep", "600"), healthcheck=check)
+    lost = []
+    async with running_launcher() as link:
+        link.on_output_lost = lambda task_id, reason: lost.append(task_id)
+        runner = ProcessExecutor(task_environment(tmp_path), link)
+        workload = await runner.prepare(make_task("t1", spec=TaskSpec(container_spec=container)), {})
+        await workload.start()
+        shutil.rmtree(tmp_path / ".swarmtui/nodes/n1/tasks")
+        assert await workload.probe() == "not ready"
+        (tmp_path / "ready").touch()
+        assert await workload.probe() == ""
+    assert lost == []
 
 
 async def test_a_paused_task_can_be_stopped(tmp_path: Path) -> None:
