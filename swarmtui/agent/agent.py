@@ -181,7 +181,10 @@ class Agent:
         runner = self._runners.get(task_id)
         if runner is not None and runner.status.state >= TaskState.STARTING and directory.is_output_deleted:
             return _yield_once(OutputLines(task_id, (), "its output was deleted; restart the task to get new output"))
-        failure = "" if self._launcher is None else self._launcher.output_failure(task_id)
+
+        def failure() -> str:
+            return "" if self._launcher is None else self._launcher.output_failure(task_id)
+
         return read_output(task_id, directory.output, tail, follow, lambda: task_id in self._runners, since, failure)
 
     # ---- running ----
@@ -363,6 +366,8 @@ class Agent:
     async def _delete_task(self, task_id: str) -> None:
         self._dropped.discard(task_id)
         self._reports.forget(task_id)
+        if self._launcher is not None:
+            self._launcher.forget_output_failure(task_id)
         await self._executor.remove(task_id)
 
     # ---- reports ----

@@ -79,7 +79,6 @@ class Child:
 
     def __init__(self) -> None:
         self.pid = 0
-        self.output_failure = ""  # why some of its output could not be stored
         self._ended = trio.Event()
         self._exit: ProcessExit | None = None
 
@@ -147,6 +146,7 @@ class LauncherLink:
         self._numbers = itertools.count(1)
         self._pending: dict[int, _PendingRequest] = {}
         self._children: dict[str, Child] = {}
+        self._output_failures: dict[str, str] = {}  # why output could not be stored, keyed by task ID
         self._send_lock = trio.Lock()
         self._ready = trio.Event()
         self.on_output_lost: Callable[[str, str], None] = lambda task_id, reason: None
@@ -215,8 +215,7 @@ class LauncherLink:
 
     def _handle_frame(self, frame: Frame) -> None:
         if "lost" in frame:
-            if child := self._children.get(frame["lost"]):
-                child.output_failure = str(frame["reason"])
+            self._output_failures[str(frame["lost"])] = str(frame["reason"])
             self.on_output_lost(str(frame["lost"]), str(frame["reason"]))
             return
         task = frame.get("exit")
@@ -321,8 +320,11 @@ class LauncherLink:
         return child
 
     def output_failure(self, task_id: str) -> str:
-        """Return why some output of a running task could not be stored, or ""."""
-        return child.output_failure if (child := self._children.get(task_id)) else ""
+        """Return why some output of a task could not be stored, or "". This outlasts the task's exit."""
+        return self._output_failures.get(task_id, "")
+
+    def forget_output_failure(self, task_id: str) -> None:
+        self._output_failures.pop(task_id, None)
 
     async def take_unstored_output(self, task_id: str) -> tuple[list[str], str]:
         """Return the new lines of JSON that could not be written to the task's output file, and `output_failure`."""

@@ -100,19 +100,23 @@ class Launcher:
             running = self._pipes[descriptor]
             if not running.recorder.read(descriptor):
                 self._forget_pipe(descriptor)
-            if running.recorder.failure and not running.output_lost:
-                running.output_lost = True  # Report only once: writes to a nearly full disk fail intermittently.
-                with contextlib.suppress(OSError):
-                    self._send({"lost": running.task, "reason": running.recorder.failure})
+            self._report_lost_output(running)
             if isinstance(running, Recording) and not running.recorder.streams:
-                self._send_exit(running.task, running.recorder, 0, 0)
+                self._send_exit(running, 0, 0)
         for descriptor, running in self._pipes.items():
             # Skip a throttled pipe: the rest of the line may be waiting in it.
             if running.recorder.flush_at and descriptor in self._polled:
                 running.recorder.flush(now)
+                self._report_lost_output(running)
         self._attachments.serve(ready)
         self._tasks.run_checks()
         return True
+
+    def _report_lost_output(self, running: RunningTask | Recording) -> None:
+        if running.recorder.failure and not running.output_lost:
+            running.output_lost = True  # Report only once: writes to a nearly full disk fail intermittently.
+            with contextlib.suppress(OSError):
+                self._send({"lost": running.task, "reason": running.recorder.failure})
 
     def _poll_timeout_ms(self, now: float, throttled: bool) -> float | None:
         """Return the time until the next check or flush is due, or None if there is none."""
@@ -286,18 +290,22 @@ class Launcher:
     def _on_task_exit(self, running: RunningTask, survivor_count: int) -> None:
         for descriptor in list(running.recorder.streams):
             self._forget_pipe(descriptor)
-        self._send_exit(
-            running.task, running.recorder, running.status, survivor_count, running.reason, running.exceeded_limit
-        )
+        self._send_exit(running, running.status, survivor_count, running.reason, running.exceeded_limit)
         self._attachments.send_exit(running)
 
     def _send_exit(
-        self, task: str, recorder: Recorder, status: int | None, survivor_count: int, reason: str = "", limit: str = ""
+        self,
+        running: RunningTask | Recording,
+        status: int | None,
+        survivor_count: int,
+        reason: str = "",
+        limit: str = "",
     ) -> None:
-        recorder.finish()
-        how = {"status": status, "last": recorder.last_error_line, "left": survivor_count}
+        running.recorder.finish()
+        self._report_lost_output(running)
+        how = {"status": status, "last": running.recorder.last_error_line, "left": survivor_count}
         with contextlib.suppress(OSError):  # The node has just died, which the next iteration detects.
-            self._send({"exit": task, **how, "reason": reason, "limit": limit})
+            self._send({"exit": running.task, **how, "reason": reason, "limit": limit})
 
 
 def _require_field(frame: Frame, key: str, kind: type[T]) -> T:

@@ -37,12 +37,12 @@ async def read_output(
     follow: bool,
     is_running: Callable[[], bool],
     since: float = 0.0,
-    failure: str = "",
+    failure: Callable[[], str] = lambda: "",
 ) -> AsyncIterator[OutputLines]:
     """Yield the task's last `tail` lines in chunks, omitting those older than `since`.
 
     With `follow`, continue until the task has exited and everything is read. At least one chunk is always yielded.
-    `failure` is why some output could not be stored.
+    `failure` returns why some output could not be stored, which is reported once.
     """
     reader = OutputReader(directory / OUTPUT_NAME)
     try:
@@ -57,10 +57,14 @@ async def read_output(
         if not sent_caught_up:
             missing = "" if was_running or reader.exists else "the task has no output, or its output was deleted"
             yield OutputLines(task_id, (), missing, caught_up=True)
-        if failure:
-            yield OutputLines(task_id, (), f"some output could not be stored: {failure}", is_loss=True)
-        while follow:
+        sent_failure = False
+        while True:
             was_running = is_running()  # Check before reading, so that the task's last lines are not missed.
+            if not sent_failure and (reason := failure()):
+                sent_failure = True
+                yield OutputLines(task_id, (), f"some output could not be stored: {reason}", is_loss=True)
+            if not follow:
+                return
             lines, missing = await run_in_thread(reader.read_chunk)
             if lines or missing:
                 yield OutputLines(task_id, tuple(lines), missing)

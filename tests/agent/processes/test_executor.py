@@ -226,6 +226,22 @@ async def test_lost_output_is_reported_once(tmp_path: Path) -> None:
         assert (last.missing, last.is_loss) == ("some output could not be stored: Is a directory", True)
 
 
+@pytest.mark.parametrize("text", ["line\\n", "no newline"])
+async def test_lost_output_is_reported_to_a_follower_and_after_the_exit(tmp_path: Path, text: str) -> None:
+    note = ["some output could not be stored: Is a directory"]
+    os.mkfifo(tmp_path / "go")
+    async with node(tmp_path) as (agent, _, session):
+        (tmp_path / ".swarmtui/nodes/n1/tasks/t1/output.jsonl/in the way").mkdir(parents=True)
+        await session.assign(shell(f"read word < go; printf '{text}'"))
+        await session.until_state("t1", TaskState.RUNNING)
+        follower = agent.output("t1", follow=True)
+        with trio.fail_after(10):
+            assert (await anext(follower)).caught_up
+            await trio.Path(tmp_path / "go").write_text("go\n")
+            assert [answer.missing async for answer in follower if answer.is_loss] == note
+        assert [answer.missing async for answer in agent.output("t1") if answer.is_loss] == note
+
+
 @linux_only("the setsid command")
 async def test_a_killed_launcher_fails_the_tasks_and_the_next_ones_start(tmp_path: Path, sleepers: Sleepers) -> None:
     async with node(tmp_path) as (_, link, session):
