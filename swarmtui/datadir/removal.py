@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 from collections.abc import Collection
 from pathlib import Path
@@ -18,18 +19,20 @@ def remove_cluster_directory(directory: Path, record: ClusterRecord | None, volu
     if not (has_manifest(directory) or is_remainder(directory)):
         return
     spared = {directory / name for name in (REMAINDER_NAME, ".gitignore")} if record is not None else set()
-    if record is not None:
-        write_remainder(directory, record)
     if volumes:
         spared |= {directory / VOLUMES_DIRECTORY, directory / kept_volumes.DIRECTORY_NAME}
         for volume in (directory / VOLUMES_DIRECTORY).iterdir():
             if volume.name not in volumes:
                 _remove(volume)
+    # The data goes before the record is written, because it may have filled the disk.
+    for path in (directory / VOLUMES_DIRECTORY, Layout(directory).nodes):
+        if path not in spared and os.path.lexists(path):
+            _remove(path)
+    if record is not None:
+        write_remainder(directory, record)
     # The files that identify the cluster go last, so that an interrupted command can be repeated.
     last = (Layout(directory).manifest, directory / REMAINDER_NAME)
-    for path in sorted(
-        set(directory.iterdir()) - spared, key=lambda path: (path.name != VOLUMES_DIRECTORY, path in last)
-    ):
+    for path in sorted(set(directory.iterdir()) - spared, key=lambda path: path in last):
         _remove(path)
     if record is None:
         directory.rmdir()
