@@ -85,11 +85,12 @@ class BackupWriter:
             exists, is_file = path.exists(), path.is_file()
         if exists and not is_file:  # the final rename must not replace a special file, such as a device
             raise BackupRefused(path, "is not a regular file; choose another name")
-        if exists and not replace:
+        if os.path.lexists(path) and not replace:
             raise BackupExists(path)
         self._path = path
         self._read_header = head
-        self._temporary = path.with_name(f".{path.name}.{os.getpid()}.new")
+        self._target = Path(os.path.realpath(path))  # the final rename must not replace a symbolic link
+        self._temporary = self._target.with_name(f".{self._target.name}.{os.getpid()}.new")
         self._sha = hashlib.sha256()
         self._size = 0
         with _wrap_write_errors(path):
@@ -115,8 +116,8 @@ class BackupWriter:
             self._file.write(self._sha.digest())
             self._file.flush()
             os.fsync(self._file.fileno())
-            os.replace(self._temporary, self._path)
-            REAL.sync_directory(self._path.parent)
+            os.replace(self._temporary, self._target)
+            REAL.sync_directory(self._target.parent)
         return Saved(self._read_header, self._size + _DIGEST_BYTES)
 
     def close(self) -> None:

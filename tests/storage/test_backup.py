@@ -109,6 +109,17 @@ def test_an_existing_file_is_replaced_only_on_request(path: Path) -> None:
     assert check_backup(path).index == 500
 
 
+@pytest.mark.parametrize("target", ["dev.swarm", "missing"])
+def test_a_backup_is_written_through_a_symbolic_link(path: Path, target: str) -> None:
+    link = path.with_name("latest")
+    link.symlink_to(target)
+    with pytest.raises(BackupExists):
+        save(link)
+    save(link, replace=True, head=attrs.evolve(HEAD, index=500))
+    assert link.is_symlink()
+    assert check_backup(path.with_name(target)).index == 500
+
+
 @pytest.mark.parametrize("replace", [False, True])
 def test_only_a_regular_file_is_ever_replaced(tmp_path: Path, replace: bool) -> None:
     """Otherwise a backup to /dev/null, made as root, would replace the device with a file."""
