@@ -2,6 +2,9 @@
 
 A watcher covers a fixed set of directories. When that set changes, a new watcher starts before the old one is read for
 the last time, so no change is missed.
+
+Linux drops events when its queue is full, and watchfiles does not report that. So after a flood of events, or a pause
+in which this process may have been suspended, the files are compared with their last known state.
 """
 
 from __future__ import annotations
@@ -10,12 +13,14 @@ import os
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing
 from pathlib import Path
+from time import monotonic
 
 from watchfiles import Change, awatch
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.images import build_context
 from swarmtui.commands.watch import gitignore
+from swarmtui.commands.watch.file_states import FileStates
 from swarmtui.commands.watch.watched_directories import DirectoryFilter, WatchedDirectories, resolve_roots
 from swarmtui.platforms.file_events import watches_whole_trees
 from swarmtui.util.exception_groups import primary_error
@@ -25,6 +30,8 @@ QUIET_MS = 300  # a batch ends after this long without a change
 BATCH_MS_MAX = 5000  # a batch ends after this long even if changes continue
 POLL_INTERVAL_MS = 250  # poll interval for a missing path or a retargeted link
 START_RETRIES_MAX = 100  # a directory can vanish between the scan and the start of the watcher
+STALL_S = 1.0  # if reads are this far apart, the process may have been suspended
+FLOOD_EVENTS_MIN = 1000  # a batch this large may have overflowed the system's queue, which holds 16,384 events
 _IGNORE_FILES = (gitignore.IGNORE_FILE, build_context.IGNORE_FILE)
 
 
@@ -62,6 +69,9 @@ class _Watcher:
         self.needs_scan = True  # directories may have been created since the scan
         self.lost_directory = False  # Linux stops watching a deleted directory, even if it is recreated
         self._directories = directories = watched.directories
+        self._states: FileStates | None = None
+        self._read_at = monotonic()
+        self._unreported: set[Path] = set()  # changed files whose events are lost, or will be in the next batch
         recursive = watches_whole_trees()
         self._events = awatch(
             *(one for one in directories if not recursive or directories.isdisjoint(one.parents)),
@@ -76,16 +86,43 @@ class _Watcher:
 
     async def read(self) -> set[Path]:
         """Return the next batch, which is empty if nothing changed for POLL_INTERVAL_MS."""
-        changed = {
-            name for change, path in await anext(self._events) for name in self._handle_event(change, Path(path))
-        }
+        events = {(change, self._real_path(Path(path))) for change, path in await anext(self._events)}
+        paths = {path for _, path in events}
+        lost = {name for path in self._unreported - paths for name in self._handle_lost_event(path)}
+        self._unreported = await self._find_unreported(paths)
+        changed = lost | {name for change, path in events for name in self._handle_event(change, path)}
         self.needs_scan |= resolve_roots(self.watched.roots) != self.watched.roots
         return changed
 
+    async def read_last(self) -> set[Path]:
+        """Return the last batch, with the changes that `read` would leave for the next one."""
+        return await self.read() | {name for path in self._unreported for name in self._handle_lost_event(path)}
+
+    async def _find_unreported(self, reported: set[Path]) -> set[Path]:
+        """Return the other changed paths, if events may have been lost since the last read."""
+        found: set[Path] = set()
+        if self._states is None:
+            self._states = await run_in_thread(FileStates, self._directories)
+        else:
+            if reported:
+                await run_in_thread(self._states.refresh, reported)
+            if len(reported) >= FLOOD_EVENTS_MIN or monotonic() - self._read_at >= STALL_S:
+                found = await run_in_thread(self._states.take_changed)
+        self._read_at = monotonic()
+        return found
+
+    def _real_path(self, path: Path) -> Path:
+        if path.parent not in self._directories:  # a recursive watcher may report a path through a link
+            return Path(os.path.realpath(path.parent), path.name)
+        return path
+
+    def _handle_lost_event(self, path: Path) -> set[Path]:
+        names = self._handle_event(Change.added if os.path.lexists(path) else Change.deleted, path)
+        self.lost_directory |= bool(names)  # its directory may have been recreated, unnoticed too
+        return names
+
     def _handle_event(self, change: Change, path: Path) -> set[Path]:
         """Return the watched paths that the event affects, and record whether a new scan is needed."""
-        if path.parent not in self._directories:  # a recursive watcher may report a path through a link
-            path = Path(os.path.realpath(path.parent), path.name)
         deleted = change is Change.deleted
         self.lost_directory |= deleted and path in self._directories
         if not (names := self.watched.watched_paths(path)):
@@ -120,7 +157,7 @@ async def _change_batches(scan: Callable[[], Awaitable[WatchedDirectories]]) -> 
                 if watcher.lost_directory or (needs_scan and await scan() != watcher.watched):
                     async with aclosing(watcher) as old:
                         watcher, first = await _start_watcher(scan)
-                        changed |= first | await old.read() | watcher.watched.changed_since(old.watched)
+                        changed |= first | await old.read_last() | watcher.watched.changed_since(old.watched)
                     changed |= await watcher.read()  # both watchers saw the latest changes; report them once
                 yield changed
                 changed = await watcher.read()

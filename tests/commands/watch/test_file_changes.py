@@ -1,10 +1,11 @@
-"""Watching survives a directory that is deleted and recreated, as builds and Git do."""
+"""Watching survives a directory that is deleted and recreated, as builds and Git do, and lost events."""
 
 import shutil
 from pathlib import Path
 
 import pytest
 import trio
+from watchfiles import Change
 
 from swarmtui.commands.watch import file_changes
 
@@ -37,3 +38,49 @@ async def test_a_recreated_directory_is_watched_again(tmp_path: Path, monkeypatc
             for _ in range(3):
                 await write_until_seen()
         nursery.cancel_scope.cancel()
+
+
+@pytest.mark.parametrize("cause", ["suspension", "flood"])
+async def test_changes_whose_events_were_lost_are_reported_once(tmp_path: Path, monkeypatch, cause):
+    clock, batches, done = [0.0], [], trio.Event()
+    monkeypatch.setattr(file_changes, "monotonic", lambda: clock[0])
+    monkeypatch.setattr(file_changes, "FLOOD_EVENTS_MIN", 2)
+    for name in ("edited", "deleted", "reported", "late", "untouched", "old/file"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).touch()
+
+    def edit(name: str) -> set[tuple[Change, str]]:
+        (tmp_path / name).write_text("new")
+        return {(Change.modified, str(tmp_path / name))}
+
+    def script():
+        yield set()
+        yield edit("reported")
+        edit("edited")
+        (tmp_path / "deleted").unlink()
+        (tmp_path / "old").rename(tmp_path / "new")
+        late = edit("late")
+        clock[0] += 60 * (cause == "suspension")
+        yield edit("a.o") | edit("b.o") if cause == "flood" else set()
+        yield late
+        for _ in range(8):
+            clock[0] += 60
+            yield set()
+        done.set()
+
+    async def events(*paths, **options):
+        for batch in steps:
+            yield batch
+        await trio.sleep_forever()
+
+    async def on_changes(changed: list[Path]) -> None:
+        batches.append([path.name for path in changed if path.suffix != ".o"])
+
+    steps = script()
+    monkeypatch.setattr(file_changes, "awatch", events)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(file_changes.follow_changes, [tmp_path], on_changes)
+        with trio.fail_after(20):
+            await done.wait()
+        nursery.cancel_scope.cancel()
+    assert list(filter(None, batches)) == [["reported"], ["deleted", "edited", "late", "new", "old", "file"]]

@@ -1,0 +1,48 @@
+"""Finds changed files without events, by comparing their size and time with what was last seen. All methods block."""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Collection, Iterable
+from contextlib import suppress
+from pathlib import Path
+
+_State = tuple[int, ...]
+
+
+class FileStates:
+    """The last seen state of each entry of some directories."""
+
+    def __init__(self, directories: Collection[Path]) -> None:
+        self._directories = directories
+        self._states = self._read_all()
+
+    def refresh(self, paths: Iterable[Path]) -> None:
+        """Record the current state of paths whose change is already known."""
+        for path in paths:
+            if path.parent in self._directories:
+                self._states[str(path)] = _read_state(str(path))
+                if not self._states[str(path)]:
+                    del self._states[str(path)]
+
+    def take_changed(self) -> set[Path]:
+        """Return the paths that were created, changed or deleted since they were last seen."""
+        before, self._states = self._states, self._read_all()
+        return {Path(path) for path, _ in before.items() ^ self._states.items()}
+
+    def _read_all(self) -> dict[str, _State]:
+        paths: list[str] = []
+        for directory in self._directories:
+            with suppress(OSError), os.scandir(directory) as entries:
+                paths += (entry.path for entry in entries)
+        return {path: state for path in paths if (state := _read_state(path))}
+
+
+def _read_state(path: str) -> _State:
+    """Return () for a missing path. A directory's time is left out, because even an ignored file changes it."""
+    try:
+        found = os.lstat(path)
+    except OSError:
+        return ()
+    return (found.st_ino,) if stat.S_ISDIR(found.st_mode) else (found.st_ino, found.st_size, found.st_mtime_ns)
