@@ -149,7 +149,9 @@ async def _with_kept_mounts(
 ) -> ClusterFile:
     renewed = (deployment.options.names or file.services) if deployment.options.renew_anon_volumes else ()
     others = [one for one in stored if one.name not in renewed]
-    return await with_dropped_mounts(context, file, others, was_running=deployment.was_running)
+    # As in Compose, `run` keeps none: tests whose files drop a volume must not work on its data.
+    may_keep = deployment.was_running and not deployment.options.for_run
+    return await with_dropped_mounts(context, file, others, may_keep=may_keep)
 
 
 async def _write_services(context: Context, deployment: Deployment, file: ClusterFile) -> int:

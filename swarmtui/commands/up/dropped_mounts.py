@@ -22,7 +22,7 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 async def with_dropped_mounts(
-    context: Context, file: ClusterFile, stored: Iterable[Service], *, was_running: bool
+    context: Context, file: ClusterFile, stored: Iterable[Service], *, may_keep: bool
 ) -> ClusterFile:
     """Return the file with the mounts that these services keep, and report them. `down` ends that, as in Compose."""
     services = dict(file.services)
@@ -33,7 +33,7 @@ async def with_dropped_mounts(
         before, now = (spec.task_template.container_spec for spec in (service.file_spec, services[name]))
         for mount in await _replaced_by_anonymous_volumes(context, before, now):
             place = f"{mount.source} at {mount.target}"
-            if was_running and service.run_state is not RunState.LEFT_OUT:
+            if may_keep and service.run_state is not RunState.LEFT_OUT:
                 services[name] = _with_mount(services[name], mount)
                 text = f"{name} keeps {place} until `down`, as in Compose, although these files do not mount it"
             else:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import attrs
 import pytest
 
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.options.up import UpOptions
 
 
 @pytest.fixture
@@ -51,3 +53,12 @@ async def test_a_dropped_mount_stays_until_down(up, run_command):
     sources, notes = await up("")
     assert sources == []
     assert "db now has an anonymous volume at /data" in notes
+
+
+async def test_run_does_not_give_its_dependencies_a_dropped_mount(up, monkeypatch):
+    await up("volumes: ['a:/data']")
+    parse = UpOptions.from_arguments
+    monkeypatch.setattr(UpOptions, "from_arguments", lambda arguments: attrs.evolve(parse(arguments), for_run=True))
+    sources, notes = await up("", "db")
+    assert sources == []
+    assert "db now has an anonymous volume at /data; its earlier data is in a" in notes
