@@ -11,6 +11,7 @@ from swarmtui.commands.deploy.port_moves import refuse_port_of_orphan, release_p
 from swarmtui.commands.deploy.service_changes import (
     Change,
     Changes,
+    Recreation,
     describe_service_differences,
     ended_service_tasks,
     group_by_shared_ports,
@@ -19,6 +20,7 @@ from swarmtui.commands.deploy.service_changes import (
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.query.views import Tables, fetch
+from swarmtui.datadir.markers.recreate import record_container_token
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.operations import Transaction
 from swarmtui.objects.records import Service
@@ -46,6 +48,7 @@ async def apply_file(
     *,
     rerun: bool = True,
     renewal: Renewal = NO_RENEWAL,
+    recreations: Mapping[str, Recreation] = {},
     no_deps: bool = False,
 ) -> int:
     """Apply the file's secrets, configs and services, and return how many were rejected.
@@ -57,7 +60,15 @@ async def apply_file(
             context.out.show(Failure(text))
         others = (*file.others, *file.services)
         refused = await apply_services(
-            context, stored.services, others, reset, stack, rerun=rerun, renewal=renewal, no_deps=no_deps
+            context,
+            stored.services,
+            others,
+            reset,
+            stack,
+            rerun=rerun,
+            renewal=renewal,
+            recreations=recreations,
+            no_deps=no_deps,
         )
         return len(stored.refused) + refused
 
@@ -71,6 +82,7 @@ async def apply_services(
     *,
     rerun: bool = True,
     renewal: Renewal = NO_RENEWAL,
+    recreations: Mapping[str, Recreation] = {},
     no_deps: bool = False,
 ) -> int:
     """Write the changed services, report each one, and return how many were rejected.
@@ -97,11 +109,14 @@ async def apply_services(
             reset=reset,
             stack=stack,
             renewal=renewal,
+            recreations=recreations,
             no_deps=no_deps,
         )
         if changes == refused_for:
             break  # the cluster has not changed, so a retry would be rejected too
-        refused = await _write_changes(context, changes.write)
+        errors = await _write_changes(context, changes.write)
+        refused = [f"{name}: {error}" for name, error in errors.items()]
+        recreations = {name: one for name, one in recreations.items() if name in errors}  # each happens only once
         if not refused:
             break
         refused_for = changes
@@ -128,8 +143,8 @@ def _describe_orphan(service: Service, tables: Tables) -> str:
     return "has ended" if tasks and all(task.status.state.is_terminal for task in tasks) else "keeps running"
 
 
-async def _write_changes(context: Context, changes: Sequence[Change]) -> list[str]:
-    """Write the changes and return the errors.
+async def _write_changes(context: Context, changes: Sequence[Change]) -> dict[str, str]:
+    """Write the changes and return the errors by service name.
 
     If any service publishes a port, try a single transaction first, so that tasks start with all addresses known. The
     fallback is one transaction per group, so that a rejected service does not block the rest.
@@ -138,23 +153,29 @@ async def _write_changes(context: Context, changes: Sequence[Change]) -> list[st
     if len(groups) > 1 and any(change.ports for change in changes):
         refused = await _write_transaction(context, [change for group in groups for change in group])
         if not refused:
-            return []
-    return [text for group in groups for text in await _write_transaction(context, group)]
+            return {}
+    return {name: text for group in groups for name, text in (await _write_transaction(context, group)).items()}
 
 
-async def _write_transaction(context: Context, group: Sequence[Change]) -> list[str]:
+async def _write_transaction(context: Context, group: Sequence[Change]) -> dict[str, str]:
     """Write the changes in one transaction. If it is rejected, return an error message for each service."""
     try:
         await context.cluster.transact(Transaction(tuple(change.operation for change in group)))
     except ExpectedError as error:
         if not error.is_refusal:
             raise
-        return [f"{change.wanted.name}: {error}" for change in group]
+        return {change.wanted.name: str(error) for change in group}
     for change in group:
-        if change.keeps_spec and not change.reviving:
-            continue
-        context.out.show(Line(str(change)))
-        if change.reverted_keys:
-            keys = ", ".join(change.reverted_keys)
-            context.out.show(Note(f"{change.wanted.name}: the file overrides manual changes to: {keys}"))
-    return []
+        name = change.wanted.name
+        if change.reviving or not change.keeps_spec:
+            context.out.show(Line(str(change)))
+            if change.reverted_keys:
+                keys = ", ".join(change.reverted_keys)
+                context.out.show(Note(f"{name}: the file overrides manual changes to: {keys}"))
+        if change.recreation is not None:
+            if name in change.renewal.names and change.wanted.task_template.is_container:
+                # A cluster that still runs 0.7.0 or older ignores the token in the record.
+                record_container_token(context.cluster.directory, name, change.renewal.token)
+            if change.recreation.report:
+                context.out.show(Line(change.recreation.report))
+    return {}

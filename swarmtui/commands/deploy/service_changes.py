@@ -30,10 +30,22 @@ from swarmtui.objects.spec_merging import differing_keys, merge_specs
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec, fields_for_digest, with_forced_update
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import apply_resume, with_spec
+from swarmtui.objects.updates import apply_recreate, apply_resume, with_newer_image, with_spec
 
 COUNT_LABEL = "swarmtui.file.replicas"  # holds the file's replica count if a service has no `file_spec`
 DIGEST_LENGTH = 12
+
+
+class Recreation(Struct, frozen=True):
+    """A request for new tasks even if the file's entry is unchanged, and the line that reports it, if any."""
+
+    report: str = ""
+    newer_image: str = ""
+
+    def apply(self, service: Service) -> Service:
+        if self.newer_image:
+            return with_newer_image(service, self.newer_image, service.spec)
+        return apply_recreate(service)
 
 
 @attrs.frozen
@@ -43,7 +55,8 @@ class Change:
     `wanted` is the spec to write, `file` the spec in the file, and `before` the stored service, if any. `reverted_keys`
     lists the manual changes that this write undoes. If the write restarts exited tasks without a rolling update,
     `reviving` holds all of the service's tasks. `renewal` applies only if the write replaces or starts every task.
-    `skipped` names the dependencies that the service does not wait for.
+    `skipped` names the dependencies that the service does not wait for. `recreation` is set only if the write would
+    otherwise keep the task template.
     """
 
     wanted: ServiceSpec
@@ -53,6 +66,7 @@ class Change:
     reviving: tuple[Task, ...] = ()
     renewal: Renewal = NO_RENEWAL
     skipped: tuple[str, ...] = ()
+    recreation: Recreation | None = None
 
     @property
     def ports(self) -> set[tuple[int, str]]:
@@ -81,7 +95,14 @@ class Change:
             service = self.renewal.apply(service)
         if _without_file_labels(self.wanted) != attrs.evolve(_without_file_labels(before.spec), mode=self.wanted.mode):
             service = apply_resume(service)
-        return Update(attrs.evolve(service, spec=self.wanted), version=before.version)
+        service = attrs.evolve(service, spec=self.wanted)
+        if self.recreation is not None:
+            if self.wanted.endpoint_spec.ports == before.spec.endpoint_spec.ports:
+                service = self.recreation.apply(service)
+            else:  # new ports replace the tasks already, and a restart would leave that update unmonitored
+                service = attrs.evolve(service, image_id=self.recreation.newer_image or service.image_id)
+            service = self.renewal.apply(service)
+        return Update(service, version=before.version)
 
     @property
     def keeps_spec(self) -> bool:
@@ -143,6 +164,7 @@ def plan_change(
     reset: bool = False,
     ended_tasks: Sequence[Task] | None = None,
     skipped: tuple[str, ...] = (),
+    recreation: Recreation | None = None,
 ) -> Change | None:
     """Return the change that the file requires of an existing service, or None.
 
@@ -160,10 +182,12 @@ def plan_change(
     reviving = tuple(ended_tasks) if ended_tasks and _can_start_without_update(service, ended_tasks) else ()
     is_forced = ended_tasks is not None and not reviving
     wanted = _with_file_digest(file, with_forced_update(spec) if is_forced else spec)
-    starts = bool(reviving) or service.run_state is RunState.LEFT_OUT
+    if wanted.task_template != service.spec.task_template:
+        recreation = None
+    starts = bool(reviving) or recreation is not None or service.run_state is RunState.LEFT_OUT
     if wanted == service.spec and service.file_spec == file and service.skipped_dependencies == skipped and not starts:
         return None
-    return Change(wanted, file, service, reverted_keys, reviving, skipped=skipped)
+    return Change(wanted, file, service, reverted_keys, reviving, skipped=skipped, recreation=recreation)
 
 
 def _can_start_without_update(service: Service, tasks: Sequence[Task]) -> bool:
@@ -203,13 +227,15 @@ def plan_changes(
     reset: Collection[str] = (),
     stack: str = "",
     renewal: Renewal = NO_RENEWAL,
+    recreations: Mapping[str, Recreation] = {},
     no_deps: bool = False,
 ) -> Changes:
     """Compute the writes that make the cluster match the file.
 
     `others` are services in the file that were not selected. Services in `ended` have exited for good and are started
     again, as Compose's `up` does. Services in `reset` lose their manual changes. With `no_deps`, the services wait only
-    for each other.
+    for each other. `recreations` are ordered with the other writes, so that a migration that runs again waits for the
+    new database.
     """
     existing = {service.name: service for service in services}
     create: list[Change] = []
@@ -231,7 +257,14 @@ def plan_changes(
             refused.append(
                 f"{name}: cannot change the mode of a service; remove it first with: swarmtui service rm {name}"
             )
-        elif change := plan_change(service, file, reset=name in reset, ended_tasks=ended.get(name), skipped=skipped):
+        elif change := plan_change(
+            service,
+            file,
+            reset=name in reset,
+            ended_tasks=ended.get(name),
+            skipped=skipped,
+            recreation=recreations.get(name),
+        ):
             if (why := why_limited_to_one_task(change.wanted)) and not why_limited_to_one_task(service.spec):
                 refused.append(f"{name}: the file conflicts with a change made by hand: {why}")
                 continue

@@ -19,13 +19,13 @@ from swarmtui.commands.options.service import scaled_spec
 from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.views import Tables, fetch
-from swarmtui.commands.up.changed_programs import restart_changed_programs
+from swarmtui.commands.up.changed_programs import find_changed_processes
 from swarmtui.commands.up.create import Deployment
 from swarmtui.commands.up.differences import describe_node_differences, describe_setting_differences
 from swarmtui.commands.up.dropped_mounts import with_dropped_mounts
 from swarmtui.commands.up.free_ports import apply_with_free_port
 from swarmtui.commands.up.plan import Apply
-from swarmtui.commands.up.recreate import mark_for_recreation, recreate, renewal_for
+from swarmtui.commands.up.recreate import find_recreations, renewal_for
 from swarmtui.commands.waiting.cluster import HealthWait, final_status_line
 from swarmtui.commands.waiting.startup import StartupWait, fail_if_cluster_stopped
 from swarmtui.commands.waiting.stop_start import (
@@ -123,8 +123,6 @@ async def _apply_steps(
                 wanted = await _with_kept_mounts(context, deployment, file, selected)
                 await prevent_second_writers(context, wanted, "--remove-orphans")
                 rejected += await _write_services(context, deployment, wanted)
-            case Apply.RESTART_CHANGED_PROGRAMS:
-                await restart_changed_programs(context, file.services, deployment.previous_path)
             case Apply.REPORT_STOPPED_SERVICES:
                 await report_stopped_services(context, file.services)
     return rejected
@@ -157,14 +155,21 @@ async def _with_kept_mounts(
 async def _write_services(context: Context, deployment: Deployment, file: ClusterFile) -> int:
     options, project = deployment.options, deployment.project
     renewal = renewal_for(options, file.services, was_running=deployment.was_running)
-    marked = [] if project.is_restore else await mark_for_recreation(context, file.services, renewal)
+    recreations = {} if project.is_restore else await find_recreations(context, file.services, renewal)
+    if deployment.was_running:
+        recreations = await find_changed_processes(context, file.services, deployment.previous_path) | recreations
     if project.is_packaged:
-        refused = await apply_with_free_port(context, file.services, options.reset)
+        refused = await apply_with_free_port(context, file.services, options.reset, recreations)
     else:
         refused = await apply_file(
-            context, file, options.reset, rerun=not project.is_restore, renewal=renewal, no_deps=options.no_deps
+            context,
+            file,
+            options.reset,
+            rerun=not project.is_restore,
+            renewal=renewal,
+            recreations=recreations,
+            no_deps=options.no_deps,
         )
     for name, replicas in options.scale:  # also overrides a count that was set by hand
         await change_spec(context, name, partial(scaled_spec, replicas=replicas))
-    await recreate(context, marked, renewal)
     return refused

@@ -1,4 +1,4 @@
-"""Restarts the processes whose command resolves to another program than when they started."""
+"""Finds the processes whose command resolves to another program than when they started."""
 
 from __future__ import annotations
 
@@ -8,25 +8,25 @@ from collections.abc import Collection
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.programs import find_changed_programs
 from swarmtui.client.targets import has_process
-from swarmtui.commands.deploy.spec_change import change_spec
+from swarmtui.commands.deploy.service_changes import Recreation
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.framework.output import Line
 from swarmtui.commands.query.views import fetch
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.shell_variables import with_saved_shell
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import with_forced_update
 
 
-async def restart_changed_programs(context: Context, names: Collection[str], previous_path: str | None) -> None:
-    """Restart those of the services whose program the saved PATH changes, unless they are already being updated.
+async def find_changed_processes(
+    context: Context, names: Collection[str], previous_path: str | None
+) -> dict[str, Recreation]:
+    """Return those of the services whose program the saved PATH changes, unless they are already being updated.
 
     Each task's own PATH is compared, because an earlier `up` or `run` may have saved this one without restarting it.
     `previous_path` stands in for a task that has not recorded its PATH, as under 0.7.0.
     """
     if previous_path is None:
-        return
+        return {}
     cluster, assumed = context.cluster, {"PATH": previous_path}
     new_path = with_saved_shell(cluster.directory, assumed).get("PATH", os.defpath)
     nodes = {node.id: Layout(cluster.directory).node(node.name) for node in cluster.manifest.nodes}
@@ -36,11 +36,11 @@ async def restart_changed_programs(context: Context, names: Collection[str], pre
         return with_saved_shell(directory, assumed).get("PATH", os.defpath)
 
     tables = await fetch(context, "service", "task", consistent=True)
-    by_service = tables.tasks_by_service()
+    by_service, found = tables.tasks_by_service(), {}
     for service in (one for one in tables.services if one.name in names and not one.is_job):
         running = (task for task in by_service[service.id] if has_process(task) and matches_spec(task, service))
         for old_path in {path_of(task) for task in running if task.node_id in nodes} - {new_path}:
             if program := find_changed_programs({service.name: service.spec}, old_path, new_path).get(service.name):
-                await change_spec(context, service.name, with_forced_update)
-                context.out.show(Line(f"restarted {service.name}: its command now resolves to {program}"))
+                found[service.name] = Recreation(f"restarted {service.name}: its command now resolves to {program}")
                 break
+    return found

@@ -11,6 +11,7 @@ import attrs
 import trio
 
 from swarmtui.commands.deploy.apply_file import apply_services
+from swarmtui.commands.deploy.service_changes import Recreation
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.views import fetch
@@ -21,14 +22,16 @@ PORTS_TRIED_MAX = 200
 LISTEN_LIMIT_S = 5.0  # time for the host to try to bind a port
 
 
-async def apply_with_free_port(context: Context, services: Mapping[str, ServiceSpec], reset: Collection[str]) -> int:
+async def apply_with_free_port(
+    context: Context, services: Mapping[str, ServiceSpec], reset: Collection[str], recreations: Mapping[str, Recreation]
+) -> int:
     """Apply services that publish one port, moving to the next free port if needed. Return the number rejected.
 
     A port that an earlier `up` chose is kept as long as it is available.
     """
     spec = next((spec for spec in services.values() if spec.endpoint_spec.ports), None)
     if spec is None:
-        return await apply_services(context, services, reset=reset)
+        return await apply_services(context, services, reset=reset, recreations=recreations)
     config = spec.endpoint_spec.ports[0]
     usual, last = config.published_port, config.published_port + PORTS_TRIED_MAX
     same_name = (service for service in (await fetch(context, "service")).services if service.name == spec.name)
@@ -36,7 +39,8 @@ async def apply_with_free_port(context: Context, services: Mapping[str, ServiceS
     port = before[0] if before else await _next_free_port(context, usual, last)
     async for _ in Poller():
         moved = attrs.evolve(spec, endpoint_spec=EndpointSpec((attrs.evolve(config, published_port=port),)))
-        refused = await apply_services(context, {**services, spec.name: moved}, reset=reset)
+        refused = await apply_services(context, {**services, spec.name: moved}, reset=reset, recreations=recreations)
+        recreations = {}
         if refused or port >= last:
             return refused
         if not await _is_port_taken(context, port):

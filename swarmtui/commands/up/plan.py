@@ -84,8 +84,9 @@ class Apply(enum.Enum):
     REMOVE_ORPHANS = enum.auto()  # deletes those services, for --remove-orphans
     START_IF_ALL_STOPPED = enum.auto()  # this and the next only mark services; WRITE_SERVICES starts them
     START_NAMED_SERVICES = enum.auto()
-    WRITE_SERVICES = enum.auto()  # with --scale, and with new tasks for --force-recreate or a newer image
-    RESTART_CHANGED_PROGRAMS = enum.auto()  # processes whose command this shell's PATH resolves differently
+    WRITE_SERVICES = (
+        enum.auto()
+    )  # with --scale, and new tasks for --force-recreate, a newer image or another PATH
     REPORT_STOPPED_SERVICES = enum.auto()
 
 
@@ -166,7 +167,6 @@ def _apply_steps(facts: UpFacts, options: UpOptions) -> tuple[Apply, ...]:
         Apply.START_IF_ALL_STOPPED: was_running and is_compose and not options.names,  # as after `docker compose stop`
         Apply.START_NAMED_SERVICES: starts_named,
         Apply.WRITE_SERVICES: True,
-        Apply.RESTART_CHANGED_PROGRAMS: was_running,
         Apply.REPORT_STOPPED_SERVICES: not starts_named,
     }
     return tuple(step for step, is_needed in steps.items() if is_needed)

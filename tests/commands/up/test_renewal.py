@@ -81,3 +81,46 @@ async def test_an_older_cluster_finds_the_container_token_in_its_file(cluster, r
     token = cluster.service("db").container_token
     assert (cluster.directory / "recreate/db").read_text() == token
     assert not unsupported_features(Service(id="s", spec=ServiceSpec(name="db"), container_token=token), "0.7.0")
+
+
+@pytest.mark.parametrize(
+    ("option", "dependent"),
+    [("--force-recreate", "left out"), ("-V", "edited"), ("", "new")],
+    ids=["forced", "new volumes", "a newer image"],
+)
+async def test_a_service_is_recreated_before_its_dependent_starts(
+    cluster, run_command, tmp_path, monkeypatch, option, dependent
+):
+    async def newer_images(context, services):
+        return {} if option else {cluster.service("db").id: "sha256:2"}
+
+    def write(command: str) -> None:
+        migrate = f"{{image: app, command: {command}, depends_on: [db]}}"
+        (tmp_path / "compose.yaml").write_text(f"services: {{migrate: {migrate}, db: {{image: postgres}}}}")
+
+    if dependent != "new":
+        write("old" if dependent == "edited" else "new")
+        await run_command("up -d")
+    if dependent == "left out":
+        await change_service(cluster, cluster.service("migrate"), mark_left_out)
+    write("new")
+    monkeypatch.setattr("swarmtui.commands.up.recreate.newer_images", newer_images)
+    cluster.transactions.clear()
+    await run_command(f"up -d {option}")
+    assert [one.record.name for each in cluster.transactions for one in each.operations] == ["db", "migrate"]
+    assert cluster.service("db").spec.task_template.force_update == 1
+
+
+async def test_a_retry_does_not_recreate_a_service_twice(cluster, run_command, tmp_path, monkeypatch):
+    (tmp_path / "compose.yaml").write_text("services: {db: {image: postgres}, web: {image: app}}")
+    await run_command("up -d")
+    transact = cluster.transact
+
+    async def with_another_writer(transaction):
+        monkeypatch.setattr(cluster, "transact", transact)
+        await change_service(cluster, cluster.service("web"), lambda web: attrs.evolve(web, image_id="sha256:1"))
+        return await transact(transaction)
+
+    monkeypatch.setattr(cluster, "transact", with_another_writer)
+    await run_command("up -d --force-recreate")
+    assert [cluster.service(name).spec.task_template.force_update for name in ("db", "web")] == [1, 1]
