@@ -58,9 +58,13 @@ class Restarts:
         self._written: list[Service] = []
         self._restarted: set[str] = set()  # the names of all that were ever in `_written`
         self._postponed: dict[str, Service] = {}  # by name
+        self._ended: set[str] = set()  # the IDs of the services whose tasks had all ended before this command
 
     async def request(self, service: Service, view: View) -> None:
         """Restart a service that is not stopped, now or in `wait`. `view` is from before this command's changes."""
+        self._ended = {task.service_id for task in view.tasks} - {
+            task.service_id for task in view.tasks if not task.status.state.is_terminal
+        }
         with as_command_errors():
             try:
                 refuse_unsafe_restart(view, service, self._context.wall())
@@ -93,7 +97,8 @@ class Restarts:
         written, self._written = self._written, []
         if written:
             await wait_for_changed_services(self._context, written)
-            services = (await fetch(self._context, "service")).services
+            # The leader does not run an ended dependent again, so its last result says nothing about this restart.
+            services = [one for one in (await fetch(self._context, "service")).services if one.id not in self._ended]
             await wait_for_services(self._context, _restarted_dependents(written, services), until_updated=True)
 
     async def _wait_for_rerun_one_shots(self, names: Sequence[str]) -> None:

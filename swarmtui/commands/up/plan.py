@@ -84,9 +84,7 @@ class Apply(enum.Enum):
     REMOVE_ORPHANS = enum.auto()  # deletes those services, for --remove-orphans
     START_IF_ALL_STOPPED = enum.auto()  # this and the next only mark services; WRITE_SERVICES starts them
     START_NAMED_SERVICES = enum.auto()
-    WRITE_SERVICES = (
-        enum.auto()
-    )  # with --scale, and new tasks for --force-recreate, a newer image or another PATH
+    WRITE_SERVICES = enum.auto()  # with --scale, and new tasks for --force-recreate, a newer image or another PATH
     REPORT_STOPPED_SERVICES = enum.auto()
 
 

@@ -310,3 +310,16 @@ async def test_restart_refuses_a_task_that_would_not_be_replaced(run_command, cl
     view = attrs.evolve(view, services=(change(cluster.service("web")),))
     with pytest.raises(Refused, match=f"swarmtui {advice}$"):
         plan_power(view, resolve("web.1", view), "restart", view.now)
+
+
+async def test_restart_does_not_report_the_old_failure_of_a_dependent_that_has_ended(
+    run_command, cluster, autojump_clock
+):
+    await create_web_after_db(run_command, cluster, DependencyCondition.STARTED)
+    web = cluster.service("web")
+    spec = attrs.evolve(web.spec, depends_on=(Dependency("db", restart=True),))
+    cluster.write(Update(attrs.evolve(web, spec=spec), version=web.version))
+    for task in cluster.store.tasks(service_id=web.id):
+        cluster.write(Advance(task.id, attrs.evolve(task.status, state=TaskState.FAILED, pid=0), TaskState.SHUTDOWN))
+    set_state(cluster, UpdateState.PAUSED, f"update paused {FAILED}")
+    assert "web" not in str(await run_command("restart db"))
