@@ -300,6 +300,8 @@ async def _stream_task_output(
     """
     position = ReadPosition(source.since if request.span.since is None else request.span.since)
     tail = OUTPUT_TAIL_MAX if request.needs_client_side_tail else request.tail
+    status = source.task.status
+    ended_earlier = status.state.is_terminal and status.timestamp < position.time  # its error would pass for a new one
     while True:
         call = TaskOutput(source.task.id, follow=request.follow, tail=tail, since=position.time)
         try:
@@ -309,7 +311,7 @@ async def _stream_task_output(
                 lines = position.advance(answer.lines)
                 if lines or answer.is_loss:
                     notes.record_output(source)
-                if answer.missing:
+                if answer.missing and (answer.is_loss or not ended_earlier):
                     await notes.report(source, answer.missing)
                 yield attrs.evolve(answer, lines=tuple(line for line in lines if line.time in request.span))
             return

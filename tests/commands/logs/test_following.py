@@ -25,6 +25,7 @@ from swarmtui.commands.logs.task_output import (
     LOG_OPTIONS,
     show_logs,
 )
+from swarmtui.objects.operations import Advance
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.util.exception_groups import primary_error
@@ -365,3 +366,18 @@ async def test_logs_fails_if_existing_output_cannot_be_read(run_command, streams
         "web.1@n1    | one",
         f"web.2@n2: cannot read output: {error}",
     }
+
+
+@pytest.mark.parametrize(("since", "is_noted"), [(NOW - 1, True), (NOW + 1, False)])
+async def test_missing_output_is_not_noted_for_a_task_that_ended_before_since(
+    followed_items, streams, autojump_clock, cluster, monkeypatch, since, is_noted
+):
+    async def without_output(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
+        yield OutputLines(call.task_id, (), "the task has no output", caught_up=True)
+
+    monkeypatch.setattr(cluster, "stream", without_output)
+    cluster.play = lambda cluster: None
+    for task in list(cluster.store.all(Task)):
+        failed = attrs.evolve(task.status, state=TaskState.FAILED, timestamp=NOW, pid=0)
+        cluster.write(Advance(task.id, failed, TaskState.SHUTDOWN))
+    assert bool(await followed_items(0.1, since=lambda _: since)) == is_noted
