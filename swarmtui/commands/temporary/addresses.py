@@ -16,7 +16,9 @@ from swarmtui.objects.specs import ServiceSpec
 LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]", "0.0.0.0")  # connecting to 0.0.0.0 also reaches this machine
 ENGINE_HOSTS = ("host.docker.internal", "host.containers.internal")
 HOST_SUFFIXES = ("HOST", "HOSTNAME", "HOSTADDR", "SERVER")  # of the variable that goes with one that ends in PORT
-_ADDRESS = re.compile(r"(?<![\w.-])(\[::1\]|[\w.-]+):(\d{1,5})(?!\w|[\w.~%!$*+-]*@)")  # but not `user:password@`
+# `host:port`, also after a short option, as in `-hlocalhost:5432`. It is not `user:password@` or `ipv4:127.0.0.1`.
+_WORD_START = r"(?:(?<![\w.-])|(?<=^-[a-zA-Z])|(?<=[\s=]-[a-zA-Z]))(?!-)"
+_ADDRESS = re.compile(_WORD_START + r"(\[::1\]|[\w.-]+):(\d{1,5})(?!\w|\.\d|[\w.~%!$*+-]*@)")
 _PORT_VARIABLE = re.compile(r"(\w+)PORT=(\d{1,5})")  # such as PGPORT
 # Connection strings of libpq, PDO and .NET, such as `host=localhost port=5432`.
 _HOST_KEYWORD = re.compile(r"(?<![\w.-])(?:host|hostaddr|server) *= *'?([\w.-]+)", re.IGNORECASE)

@@ -95,6 +95,8 @@ services:
     ("written", "changed"),
     [
         ("0.0.0.0:5432,LOCALHOST:5432", "0.0.0.0:100,LOCALHOST:100"),
+        ("ipv4:127.0.0.1:5432,127.0.0.1:5432", "ipv4:127.0.0.1:100,127.0.0.1:100"),
+        ("-hlocalhost:5432 -hdb:5432 my-xdb:5432 --db:5432", "-hlocalhost:100 -hdb:100 my-xdb:5432 --db:5432"),
         ("host=LocalHost port=5432", "host=LocalHost port=100"),
         ("host=localhost port=5432 dbname=shop", "host=localhost port=100 dbname=shop"),
         ("port = 5432 hostaddr = '127.0.0.1'", "port = 100 hostaddr = '127.0.0.1'"),
