@@ -192,11 +192,13 @@ class NodeControl:
 
     async def cut(self, call: host_calls.CutLinks) -> Done:
         """Partition the nodes. Raises InvalidFault."""
+        await self._tasks.proxy.arrivals.wait_routed()
         now = self._now()
         return await self._begin_fault(self._table.partition(call.groups, now, call.for_s))
 
     async def set_link(self, call: host_calls.SetLink) -> Done:
         """Cut one link, or add delay or loss to it. Raises InvalidFault."""
+        await self._tasks.proxy.arrivals.wait_routed()
         now = self._now()
         if call.cut:
             table = self._table.cut(call.source, call.target, now, one_way=call.one_way, for_s=call.for_s)
@@ -218,6 +220,7 @@ class NodeControl:
         # Validate the rule before anything is applied; the resulting table is discarded.
         self._table.add_traffic_fault(call.rule, self._now(), call.for_s)
         await self._tasks.prepare(call.rule)
+        await self._tasks.proxy.arrivals.wait_routed()
         done = await self._begin_fault(self._table.add_traffic_fault(call.rule, self._now(), call.for_s))
         if call.rule.is_momentary:
             self._set_table(self._table.without(done.fault_id), "a reset happens only once")
@@ -291,6 +294,7 @@ class NodeControl:
                 with trio.move_on_after(float("inf") if deadline is None else max(0.0, deadline - now)):
                     await changed.wait()
                     continue
+                await self._tasks.proxy.arrivals.wait_routed()
                 now = self._now()
                 ended = self._set_table(self._table.expire(now), "time is up")
                 nursery.start_soon(self._undo_effects, ended)

@@ -24,9 +24,10 @@ from collections.abc import Callable, Iterator
 import trio
 from msgspec import Struct, field
 
+from swarmtui.datadir.temporary_clusters import TemporaryCluster
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import View
-from swarmtui.host.network.guard import Guard
+from swarmtui.host.network.guard import Guard, Suspects
 from swarmtui.host.network.proxy import Connection, Proxy
 from swarmtui.host.network.relay import BROKEN
 from swarmtui.host.port_targets import Target, is_forwarded, is_usable, killed_tasks, select_targets, started_tasks
@@ -236,18 +237,22 @@ class PublishedPorts:
     async def _accept(self, published: _Published, connections: trio.Nursery) -> None:
         """Accept connections on one port. Open connections outlive the listener, so that requests can finish."""
         async with await self._listen(published) as listener:
-            while True:
-                if not self._has_free_slot(published):
-                    await trio.lowlevel.wait_readable(listener.socket)  # wait for a client
-                    await self._wait_for_capacity(published)
-                try:
-                    client = await listener.accept()
-                except OSError:
-                    await trio.sleep(ACCEPT_RETRY_S)
-                    continue
-                published.connections += 1
-                self._free_slots -= 1
-                connections.start_soon(self._serve_connection, client, published)
+            with self._proxy.arrivals.watch(listener) as queue:
+                suspects = Suspects()
+                while True:
+                    if not self._has_free_slot(published):
+                        queue.stop_waiters()
+                        await trio.lowlevel.wait_readable(listener.socket)  # wait for a client
+                        await self._wait_for_capacity(published)
+                    try:
+                        client = await queue.accept()
+                    except OSError:
+                        await trio.sleep(ACCEPT_RETRY_S)
+                        continue
+                    published.connections += 1
+                    self._free_slots -= 1
+                    clusters = suspects.for_next_caller(self.guard.find_clusters(), queue.count_waiting)
+                    connections.start_soon(self._serve_connection, client, published, clusters)
 
     def _has_free_slot(self, published: _Published) -> bool:
         return published.connections < self._free_slots
@@ -303,15 +308,18 @@ class PublishedPorts:
         await self._forward(connection, published)
         return True
 
-    async def _serve_connection(self, client: trio.SocketStream, published: _Published) -> None:
+    async def _serve_connection(
+        self, client: trio.SocketStream, published: _Published, clusters: list[TemporaryCluster]
+    ) -> None:
         try:
             async with client:
-                if await self.guard.admits(client, published.port):
+                if await self.guard.admits(client, published.port, clusters):
                     with self._proxy.accept(client) as connection:
                         await self._forward(connection, published)
         except BROKEN:
             return  # one side disconnected, and both are now closed
         finally:
+            self._proxy.arrivals.mark_routed(client)
             published.connections -= 1
             self._free_slots += 1
             self._notify_closed()
@@ -346,6 +354,7 @@ class PublishedPorts:
                 return
             if published.service.wants_none or published.scope.cancel_called:
                 return
+            self._proxy.arrivals.mark_routed(connection.relay.client)
             with trio.move_on_at(min(deadline, trio.current_time() + TARGET_RETRY_S) if targets else deadline):
                 await changed.wait()
         self._report_not_listening(published)

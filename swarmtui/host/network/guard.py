@@ -10,7 +10,7 @@ from __future__ import annotations
 import enum
 import math
 import socket
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import aclosing, suppress
 from http import HTTPStatus
 from pathlib import Path
@@ -21,6 +21,7 @@ from msgspec import Struct
 
 from swarmtui.agent.launcher.task_labels import label_belongs_to, read_label
 from swarmtui.agent.launcher.trees import read_mark
+from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.refusals import record_refusal
 from swarmtui.datadir.temporary_clusters import TemporaryCluster, running_temporary_clusters, temporary_root
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
@@ -97,6 +98,26 @@ def _is_marked(process: Process, cluster_id: str) -> bool:
     return has_mark or any(label_belongs_to(label, cluster_id) for label in process.labels)
 
 
+class Suspects:
+    """Tells which temporary clusters may have opened each connection to one listener.
+
+    A connection can wait in the listener's queue for longer than its cluster runs, and still deliver its data.
+    """
+
+    def __init__(self) -> None:
+        self._remaining: dict[TemporaryCluster, float] = {}  # how many more connections may be its; inf while it runs
+
+    def for_next_caller(
+        self, running: Sequence[TemporaryCluster], count_waiting: Callable[[], int]
+    ) -> list[TemporaryCluster]:
+        """Call this for each accepted connection. `count_waiting` returns how many are queued behind it."""
+        remaining = self._remaining | dict.fromkeys(running, math.inf)
+        waiting = count_waiting() if remaining else 0
+        left = {one: count if one in running else min(count - 1, waiting) for one, count in remaining.items()}
+        self._remaining = {one: count for one, count in left.items() if count and waiting}
+        return list(remaining)
+
+
 class Guard:
     """Decides which connections the cluster with this ID accepts. It runs the project in the directory `project`."""
 
@@ -106,11 +127,22 @@ class Guard:
         self._recent: list[int] = []  # the pids of the latest callers, which are searched first
         self._reported_at: dict[tuple[int, str, Match], float] = {}
 
-    async def admits(self, client: trio.SocketStream, port: int, *, is_from_container: bool = False) -> bool:
-        """Whether to forward this new connection. A refusal is reported in an event, and to the test."""
+    def find_clusters(self) -> list[TemporaryCluster]:
+        """Return the running clusters whose tasks must be refused."""
         clusters = running_temporary_clusters(self._root, self._project)
         # A temporary cluster refuses nobody, or tests that run in parallel would affect each other.
-        if not clusters or any(one.id == self._cluster_id for one in clusters):
+        return [] if any(one.id == self._cluster_id for one in clusters) else clusters
+
+    async def admits(
+        self,
+        client: trio.SocketStream,
+        port: int,
+        clusters: Sequence[TemporaryCluster],
+        *,
+        is_from_container: bool = False,
+    ) -> bool:
+        """Whether to forward this new connection. A refusal is reported in an event, and to the test."""
+        if not clusters:
             self._reported_at.clear()
             return True
         origin = await self._find_origin(client, is_from_container)
@@ -173,13 +205,13 @@ def _pid_and_ancestors(pid: int) -> list[int]:
 
 
 async def _list_containers(cluster: TemporaryCluster) -> list[Json] | None:
-    """Return the cluster's running containers, or None if an engine does not list them."""
+    """Return the cluster's running containers, or None if an engine does not list them or the cluster has ended."""
     found: list[Json] = []
     with trio.move_on_after(LIST_TIMEOUT_S), suppress(EngineAway, EngineRefused):
         for address in node_engines(cluster.directory):
             async with aclosing(Engine(address)) as engine:
                 found += await _running_containers(engine, cluster.id)
-        return found
+        return found if running_host(cluster.directory) else None
     return None
 
 

@@ -20,6 +20,7 @@ import attrs
 import trio
 from msgspec.structs import replace
 
+from swarmtui.host.network.arrivals import Arrivals
 from swarmtui.host.network.callers import Caller, Callers, Candidates
 from swarmtui.host.network.relay import UNAFFECTED, Relay
 from swarmtui.host.network.tally import Effect, Tally
@@ -59,6 +60,7 @@ class Proxy:
         self._unidentified: set[Connection] = set()  # waiting for the next caller lookup
         self._lookup = trio.Lock()
         self._tally = Tally()
+        self.arrivals = Arrivals()
         self.changed = trio.Event()  # set when waiting connections should choose a target again
 
     # -------------------------------------------------------------------------------------------------------- faults
@@ -142,6 +144,8 @@ class Proxy:
         if connection.relay.is_refused:
             connection.reset()
         await trio.lowlevel.checkpoint_if_cancelled()
+        if connection.relay.is_cut:
+            self.arrivals.mark_routed(connection.relay.client)
         if not self._rules:
             return tasks
         return [task for task in tasks if _obstacles(self._conditions(connection, task)) == (False, False)]
@@ -149,6 +153,7 @@ class Proxy:
     async def forward(self, connection: Connection, task: Task, backend: trio.SocketStream) -> None:
         """Relay between the caller and `backend`, a connection to `task`, until both sides are done."""
         await self._set_targets(connection, (task,))
+        self.arrivals.mark_routed(connection.relay.client)
         await connection.relay.run(backend)
 
     async def _set_targets(self, connection: Connection, targets: Sequence[Task]) -> None:
@@ -202,7 +207,10 @@ class Proxy:
     def _apply_rules(self, connection: Connection) -> None:
         self._count_held_data(connection)  # before the cut may end
         each = (self._conditions(connection, task) for task in connection.targets)
+        was_held = connection.relay.is_cut and not connection.relay.has_backend
         connection.relay.set_conditions(min(each, key=_obstacles, default=UNAFFECTED))
+        if was_held and not connection.relay.is_cut:
+            self.arrivals.mark_unrouted(connection.relay.client)
         for target in map(self._get_place, connection.targets):
             for id, rule in self._rules_across(connection, target).items():
                 if rule.is_cut:

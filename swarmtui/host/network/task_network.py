@@ -132,11 +132,12 @@ class TaskNetwork:
         self.set_faults(())
 
     async def wait_settled(self) -> None:
-        """Wait until the latest faults are applied and the search for traffic that bypasses them is done."""
+        """Wait until the latest faults are applied to all open connections, and the search for bypasses is done."""
         with trio.move_on_after(SETTLE_TIMEOUT_S):
             if self._unsettled:
                 await self._unsettled[-1].wait()
             await self._containers.wait_settled()
+        await self.proxy.arrivals.wait_routed()
 
     def with_traffic_findings(self, report: FaultReport) -> FaultReport:
         fault = self._faults.get(report.id)
