@@ -353,7 +353,7 @@ MUTATIONS = (
         name="backup-overwritten-unasked",
         rule="a backup replaces a file only on request",
         file="swarmtui/storage/backup.py",
-        old="        if exists and not replace:",
+        old="        if os.path.lexists(path) and not replace:",
         new="        if False:",
         tests=BACKUP,
     ),

@@ -93,14 +93,15 @@ def test_trimming_the_heap_shrinks_the_process() -> None:
 
 
 async def test_a_snapshot_requested_during_another_is_taken_afterwards(nursery: trio.Nursery) -> None:
-    store, taken = store_with("a"), list[int]()
+    store, taken = store_with("a"), list[tuple[int, bool]]()
     consensus: Any = SimpleNamespace(
         store=store,
         core=SimpleNamespace(
             configuration_at=lambda index: None, log=SimpleNamespace(bytes_between=lambda *_: 0, base=0)
         ),
         transactions_applied=0,
-        feed=lambda news: taken.append(news.mark.index),
+        proposals=SimpleNamespace(new_data_refusal=""),
+        feed=lambda news: taken.append((news.mark.index, news.is_disk_full)),
     )
     settings: Any = SimpleNamespace(snapshot_every=1000, snapshot_every_set=False)
 
@@ -108,6 +109,8 @@ async def test_a_snapshot_requested_during_another_is_taken_afterwards(nursery: 
         if index == 1:
             store.skip(2, 1)
             compaction.request_snapshot()
+        else:
+            consensus.proposals.new_data_refusal = "the disk is full"
         return SnapshotMark(index, term, ALONE, 1, "")
 
     files: Any = SimpleNamespace(newest=lambda: None, save=save)
@@ -116,7 +119,7 @@ async def test_a_snapshot_requested_during_another_is_taken_afterwards(nursery: 
     nursery.start_soon(compaction.run)
     compaction.request_snapshot()
     await trio.testing.wait_all_tasks_blocked()
-    assert taken == [1, 2]
+    assert taken == [(1, False), (2, True)]
 
 
 @pytest.mark.parametrize(("own", "due_mib"), [("a", 32.0), ("b", 37.4), ("c", 42.7)])
