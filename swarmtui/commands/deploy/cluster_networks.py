@@ -6,6 +6,7 @@ container engine. So `network create` only saves a definition in the key-value s
 
 from __future__ import annotations
 
+import hashlib
 import ipaddress
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
@@ -17,6 +18,7 @@ from msgspec import Struct
 from swarmtui.client.elections import read_consistent
 from swarmtui.commands.framework.command import Context
 from swarmtui.engine.labels import name_with_id, network_name
+from swarmtui.objects.identifiers import ID_LENGTH
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS, DEFAULT_NETWORK, AddressPool, NetworkSpec
 from swarmtui.objects.records import Service
@@ -25,10 +27,11 @@ from swarmtui.objects.specs import TaskSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
 
 KEY_PREFIX = "swarmtui/networks/"
+SHORT_ID_LENGTH = 12
 
 
 class Network(Struct, frozen=True):
-    """A network, whose name is also its ID. `spec` has the name that `stack` uses for it.
+    """A network. `spec` has the name that `stack` uses for it.
 
     `is_stored` marks one that `network create` made.
     """
@@ -42,7 +45,9 @@ class Network(Struct, frozen=True):
 
     @property
     def id(self) -> str:
-        return self.name
+        """The name, unless docker would cut it short, which could make it another network's ID."""
+        is_short = len(self.name) <= SHORT_ID_LENGTH
+        return self.name if is_short else hashlib.sha256(self.name.encode()).hexdigest()[:ID_LENGTH]
 
     @property
     def driver(self) -> str:

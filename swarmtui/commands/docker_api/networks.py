@@ -15,6 +15,7 @@ import msgspec
 from swarmtui.client.errors import Conflict
 from swarmtui.commands.deploy.cluster_networks import (
     KEY_PREFIX,
+    SHORT_ID_LENGTH,
     Network,
     cluster_networks,
     parse_network,
@@ -36,8 +37,6 @@ from swarmtui.engine.networks import find_network as find_in_engine
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS, DEFAULT_NETWORK, NetworkSpec
 from swarmtui.objects.records import Service
-
-SHORT_ID_LENGTH = 12
 
 FILTERS: Mapping[str, Match[Network]] = {
     "id": lambda network, id: network.id.startswith(id),
@@ -113,7 +112,7 @@ async def create(context: Context, request: Request) -> Response:
     warning = f"swarmtui ignores {', '.join(ignored)}" if ignored else ""
     if "encrypted" in Fields(request.json())["Options"]:  # the docker command drops the warning of this response
         context.out.show(Note(f"network {name} is not encrypted: its traffic never leaves this machine"))
-    return Response({"Id": name, "Warning": warning}, HTTPStatus.CREATED)
+    return Response({"Id": network.id, "Warning": warning}, HTTPStatus.CREATED)
 
 
 async def remove(context: Context, request: Request) -> Response:
@@ -136,6 +135,6 @@ async def _refuse_if_used(context: Context, network: Network) -> None:
 
 
 def find_network(name_or_id: str, networks: Sequence[Network]) -> Network:
-    """Find a network by name or short ID. Other prefixes do not match, so `back` does not find `backend`."""
-    matches = [one for one in networks if name_or_id in (one.name, one.id[:SHORT_ID_LENGTH])]
+    """Find a network by name, ID or short ID. Other prefixes do not match, so `back` does not find `backend`."""
+    matches = [one for one in networks if name_or_id in (one.name, one.id, one.id[:SHORT_ID_LENGTH])]
     return find_object("network", name_or_id, matches)

@@ -11,6 +11,7 @@ from swarmtui.commands.deploy.cluster_networks import Network
 from swarmtui.commands.docker_api import bridges
 from swarmtui.commands.docker_api.messages import ApiError
 from swarmtui.commands.docker_api.network_json import network_json
+from swarmtui.commands.docker_api.networks import find_network
 from swarmtui.engine.api import EngineRefused
 from swarmtui.engine.labels import CLUSTER, network_labels, network_name
 from swarmtui.objects.manifest import Manifest
@@ -91,3 +92,10 @@ async def test_the_bridge_of_another_cluster_stays(fake):
 def test_a_network_has_dockers_driver_scope_and_fields(name, driver, scope):
     shown = network_json(Network(name))
     assert (shown["Driver"], shown["Scope"], shown["Options"], shown["EnableIPv6"]) == (driver, scope, {}, False)
+
+
+def test_a_short_id_finds_its_own_network_among_names_that_begin_alike() -> None:
+    networks = [Network(name) for name in ("shop_backend", "shop_backend_old", "shop_backend_new")]
+    for network in networks:
+        id = network_json(network)["Id"]
+        assert [find_network(word, networks) for word in (id[:12], id, network.name)] == [network] * 3
