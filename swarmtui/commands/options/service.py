@@ -22,6 +22,7 @@ from swarmtui.commands.options.scale import REPLICAS
 from swarmtui.commands.options.secrets import CREATE_FILES, UPDATE_FILES, with_secret_options
 from swarmtui.commands.options.update import POLICIES, with_update_options
 from swarmtui.docker_swarm.image_reference import is_image_reference
+from swarmtui.objects.constraints import parse_constraint
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.notations import check_service_name, check_signal, merge_env, parse_port_number, parse_replicas
@@ -42,11 +43,23 @@ Spec = ServiceSpec
 E = TypeVar("E", bound=enum.StrEnum)
 
 _ANY_PUBLISHED_PORT = re.compile(r"^0:|^[\w.]+:0?:|\bpublished=0\b")
-PUBLISH_RM = option("--publish-rm", "Stop publishing a port", metavar="PORT", repeated=True, reader=parse_port_number)
+PUBLISH_RM = option(
+    "--publish-rm",
+    "Stop publishing this target port, or else this published port",
+    metavar="PORT",
+    repeated=True,
+    reader=parse_port_number,
+)
 
 
 def enum_parser(choices: type[E]) -> Callable[[str], E]:
     return lambda text: as_choice(text, choices)
+
+
+def _read_constraint(text: str) -> str:
+    """Validate a constraint and keep its spelling, because the docker command removes one only by its exact text."""
+    check_constraint(text)
+    return text
 
 
 def parse_label(text: str) -> tuple[str, str]:
@@ -168,7 +181,7 @@ CREATE: tuple[Parameter, ...] = (
     flag("-t --tty", "Give each task a terminal, for `attach`"),
     LABEL,
     CONTAINER_LABEL,
-    option("--constraint", "Placement constraint", metavar="EXPR", repeated=True, reader=check_constraint),
+    option("--constraint", "Placement constraint", metavar="EXPR", repeated=True, reader=_read_constraint),
     option("--placement-pref", "spread=node.labels.NAME", metavar="PREF", repeated=True, reader=parse_preference),
     PUBLISH,
     *COMMON,
@@ -186,8 +199,8 @@ UPDATE: tuple[Parameter, ...] = (
         "--container-label-add", "Add or change a task label", metavar="KEY=VALUE", repeated=True, reader=parse_label
     ),
     option("--container-label-rm", "Remove a task label", metavar="KEY", repeated=True),
-    option("--constraint-add", "Add a constraint", metavar="EXPR", repeated=True, reader=check_constraint),
-    option("--constraint-rm", "Remove a constraint", metavar="EXPR", repeated=True, reader=check_constraint),
+    option("--constraint-add", "Add a constraint", metavar="EXPR", repeated=True, reader=_read_constraint),
+    option("--constraint-rm", "Remove a constraint", metavar="EXPR", repeated=True, reader=_read_constraint),
     option("--placement-pref-add", "Add a preference", metavar="PREF", repeated=True, reader=parse_preference),
     option("--placement-pref-rm", "Remove a preference", metavar="PREF", repeated=True, reader=parse_preference),
     PUBLISH_ADD,
@@ -284,7 +297,7 @@ def updated_spec(spec: Spec, arguments: Arguments, surroundings: ServiceInputs =
     placement = spec.task_template.placement
     placement = attrs.evolve(
         placement,
-        constraints=_edit_list(placement.constraints, arguments, "constraint"),
+        constraints=_edit_list(placement.constraints, arguments, "constraint", parse_constraint),
         preferences=_edit_list(placement.preferences, arguments, "placement_pref"),
     )
     force_update = spec.task_template.force_update + arguments.get_flag("force")
@@ -374,12 +387,18 @@ def _with_ports(spec: Spec, ports: tuple[PortConfig, ...]) -> Spec:
 def _edited_ports(spec: Spec, arguments: Arguments) -> tuple[PortConfig, ...]:
     """Apply --publish-add and --publish-rm.
 
-    Docker's --publish-rm matches the target port. Ours also matches the published port, as few processes set a target.
+    Docker's --publish-rm matches the target port. If none matches, ours tries the published port, as few processes set
+    a target.
     """
     added = [_as_fixed(port) for port in _parse_ports(arguments.repeated(PUBLISH_ADD), spec.task_template.is_container)]
     removed = set(arguments.repeated(PUBLISH_RM))
     replaced = {(port.published_port, port.protocol) for port in added}
-    remaining = (port for port in spec.endpoint_spec.ports if not removed & {port.published_port, port.target_port})
+    published = removed - {port.target_port for port in spec.endpoint_spec.ports}
+    remaining = (
+        port
+        for port in spec.endpoint_spec.ports
+        if port.target_port not in removed and port.published_port not in published
+    )
     kept = [port for port in remaining if (port.published_port, port.protocol) not in replaced]
     return (*kept, *added)
 
@@ -391,13 +410,19 @@ def _as_fixed(port: PortConfig) -> PortConfig:
     return attrs.evolve(port, published_range=())
 
 
-def _edit_list(values: Sequence[str], arguments: Arguments, option_name: str) -> tuple[str, ...]:
+def _edit_list(
+    values: Sequence[str], arguments: Arguments, option_name: str, meaning: Callable[[str], object] = str
+) -> tuple[str, ...]:
+    """Remove and add values. Texts with the same `meaning` are one value."""
     removed = arguments.get_texts(f"{option_name}_rm")
     for value in removed:
-        if value not in values:
+        if meaning(value) not in map(meaning, values):
             raise CommandFailed(f"there is no {option_name.replace('_', ' ')} {value!r} to remove")
-    kept = [value for value in values if value not in removed]
-    return tuple(dict.fromkeys((*kept, *arguments.get_texts(f"{option_name}_add"))))
+    kept = [value for value in values if meaning(value) not in map(meaning, removed)]
+    for value in arguments.get_texts(f"{option_name}_add"):
+        if meaning(value) not in map(meaning, kept):
+            kept.append(value)
+    return tuple(kept)
 
 
 def _edit_labels(labels: Mapping[str, str], arguments: Arguments, option_name: str) -> dict[str, str]:

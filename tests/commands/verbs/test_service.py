@@ -527,3 +527,18 @@ async def test_a_container_has_the_stop_signal_and_health_check_of_its_image(run
 async def test_create_refuses_what_only_the_other_kind_of_task_can_have(run_command, words, message):
     with pytest.raises(WrongUsage, match=message):
         await run_command(f"service create -d {words}")
+
+
+async def test_publish_rm_prefers_the_target_port_as_docker_does(run_command, cluster):
+    await run_command("service create -d --name web -p 8081:8080 -p 8080:9000 -- sleep 1")
+    await run_command("service update -d --publish-rm 8080 web")
+    assert cluster.service("web").spec.endpoint_spec.ports == (PortConfig(8080, 9000),)
+
+
+async def test_a_constraint_is_stored_as_typed_and_matched_whatever_its_spaces(run_command, cluster):
+    """The docker command removes a constraint only by its exact text."""
+    await run_command("service create -d --name web --constraint node.role==manager -- sleep 1")
+    await run_command("service update -d --constraint-add 'node.role == manager' web")
+    assert cluster.service("web").spec.task_template.placement.constraints == ("node.role==manager",)
+    await run_command("service update -d --constraint-rm 'node.role ==manager' web")
+    assert cluster.service("web").spec.task_template.placement.constraints == ()
