@@ -15,6 +15,7 @@ from swarmtui.health.troubles import Kind, Trouble
 from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import clock_text
+from swarmtui.wire.host_calls import Power
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.driver import press, wait_for_text
 
@@ -149,6 +150,24 @@ def test_a_procfile_port_is_shown_only_if_something_listens_on_it(observed, is_c
     if is_closed is not None:
         observed.cluster.emit(UsageSeen((TaskUsage(task.id, 0.0, 0, is_closed),)))
     assert state_text(service, observed.picture()) == text
+
+
+@pytest.mark.parametrize("power", [Power.KILLED, Power.PAUSED])
+def test_a_service_whose_only_task_is_on_a_broken_node_is_not_starting(observed, power):
+    (task,) = observed.picture().tasks_by_service["ticker"]
+    observed.cluster.nodes[task.node].power = power
+    observed.cluster.emit_host_report()
+    picture = observed.picture()
+    assert state_text(picture.service("ticker"), picture) == "0/1"
+
+
+def test_a_service_is_not_stopping_while_its_replaced_task_is_unreachable(observed):
+    observed.cluster.apply_command("pause", "n4")
+    observed.cluster.step(4.0)
+    observed.cluster.count_down("n4")
+    assert state_text(observed.picture().service("web"), observed.picture()) == "5/5"
+    observed.cluster.apply_command("heal")
+    assert state_text(observed.picture().service("web"), observed.picture()) == "stopping"
 
 
 def test_a_restart_has_the_time_of_the_start_or_none(ui):

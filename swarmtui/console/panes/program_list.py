@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.model.picture import Picture
-from swarmtui.console.model.services import ServiceRow, ServiceState
+from swarmtui.console.model.services import Override, ServiceRow, ServiceState
 from swarmtui.console.panes.columns import format_usage
 
 NAME_WIDTH_MAX = 24
@@ -63,6 +63,17 @@ def state_text(service: ServiceRow, picture: Picture) -> str:
             f"{service.ports.partition(' ')[0] if uses_its_port(service, picture) else ''} {replicas}".strip()
             or "running"
         )
-    if service.state is ServiceState.STARTING and service.wanted > 1:
+    is_starting_several = service.state is ServiceState.STARTING and service.wanted > 1
+    if is_starting_several or _waits_for_a_node(service, picture):
         return f"{service.running}/{service.wanted}"
     return "0/0" if service.state is ServiceState.EMPTY else service.state.name.lower()
+
+
+def _waits_for_a_node(service: ServiceRow, picture: Picture) -> bool:
+    """Whether the tasks that should start or stop cannot, because their node is dead, paused or unreachable."""
+    tasks = picture.tasks_by_service[service.name]
+    if service.state is ServiceState.STOPPING:
+        return all(task.is_unknown for task in tasks if task.is_stopping)
+    return service.state is ServiceState.STARTING and any(
+        task.override is not Override.NONE for task in tasks if not task.past
+    )
