@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import attrs
+import pytest
 
 from swarmtui.console.model.log_book import LogBook
 from swarmtui.console.model.observations import LogSeen, MarkSeen
+from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.terminal.screen_files import screen_text
+from swarmtui.console.view import View
 from swarmtui.wire.node_calls import LogLine, LogLines
 from tests.console.test_log_book import NODES, diverged, lines
 
@@ -41,6 +44,24 @@ def test_uncommitted_entries_stay_known_during_an_election():
     assert sorted(book.nodes["n1"].lines) == [8, 9, 10]
     book.update_bounds("n1", term=6, first=1, last=10, commit=8)
     assert sorted(book.nodes["n1"].lines) == [8]
+
+
+@pytest.mark.parametrize("has_leader", [True, False])
+def test_no_node_is_behind_the_uncommitted_entries_of_a_deposed_leader(observed, has_leader):
+    cluster, model = observed.cluster, observed.model
+    cluster.apply_command("partition", "n1")
+    cluster.step(1.0)
+    leader, deposed = cluster.leader, cluster.nodes["n1"]
+    lagging = next(member for member in reversed(cluster.managers) if member is not leader)
+    cluster.emit(MarkSeen("n1", attrs.evolve(cluster.mark(deposed), last=leader.last + 8)))
+    short = leader.last - 4
+    cluster.emit(MarkSeen(lagging.name, attrs.evolve(cluster.mark(lagging), last=short, commit=short)))
+    if not has_leader:
+        cluster.emit(MarkSeen(leader.name, attrs.evolve(cluster.mark(leader), raft_role="follower")))
+    view = View(observed.picture(), model.log, (), model.output, observed.now)
+    notes = [text for row in log_figure(view, 76, 8, leader.last + 8).rows for text, _ in row.note]
+    assert [note for note in notes if "behind" in note] == ["4 behind"]
+    assert ("leader" in notes) is has_leader
 
 
 def test_an_overwritten_entry_is_struck_out_and_the_cursor_stays_in_place(ui):

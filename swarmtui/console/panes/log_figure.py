@@ -167,11 +167,20 @@ def _node_box_row(node: NodeRow, boxes: Sequence[Box], picture: Picture, end: in
         note = "cut off", "bad"
     elif node.last > node.commit and picture.quorum.health.stops_writes:
         note = f"{node.last - node.commit:,} uncommitted", "warn"
-    elif end - node.last >= BEHIND_MIN:
-        note = f"{end - node.last:,} behind", "warn"
+    elif (missing := min(end, _index_to_reach(picture)) - node.last) >= BEHIND_MIN:
+        note = f"{missing:,} behind", "warn"
     elif node.condition is NodeCondition.LEADER:
         note = "leader", "leader"
     return BoxRow((label,), tuple(boxes), (note,), is_faded=not answers)
+
+
+def _index_to_reach(picture: Picture) -> int:
+    """Return the leader's last index or, without a leader, the highest commit index.
+
+    Another node's log can be longer, but its extra entries may be overwritten.
+    """
+    leader = picture.node(picture.leadership.name)
+    return leader.last if leader is not None else max(node.commit for node in picture.managers)
 
 
 def _describe_newest_entries(book: LogBook, picture: Picture, end: int, width: int, count: int) -> list[Line]:
