@@ -6,8 +6,10 @@ import attrs
 
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import NodeLost, NodesSeen
+from swarmtui.console.panes.node_table import node_table
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.states import NodeRole
+from swarmtui.wire.host_calls import Power
 from tests.console.fake_nodes import BEGAN, fake_manifest
 
 MANIFEST = fake_manifest(3, 1)
@@ -32,3 +34,13 @@ def test_what_is_known_of_a_node_survives_its_promotion_and_not_its_replacement(
     model.apply_observation(NodesSeen((*MANIFEST.nodes[:3], attrs.evolve(worker, id="another"))), BEGAN)
     assert (model.nodes["n4"].id, model.nodes["n4"].pid) == ("another", 0)
     assert model.names[worker.id] == "n4"
+
+
+def test_the_table_shows_killed_nodes_as_down_when_no_leader_can_record_it(observed) -> None:
+    for name in ("n3", "n4", "n5"):
+        observed.cluster.nodes[name].power = Power.KILLED
+    observed.cluster.emit_host_report()
+    picture = observed.picture()
+    assert {node.record.status.state.value for node in picture.managers} == {"ready"}
+    _, *rows = ("".join(text for text, _ in line) for line in node_table(picture.managers, picture, 100, ""))
+    assert [row.split()[4] for row in rows] == ["ready", "ready", "down", "down", "down"]

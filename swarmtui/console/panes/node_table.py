@@ -51,7 +51,9 @@ def _column_values(node: NodeRow, picture: Picture) -> dict[str, Span]:
         "address": (node.address, "quiet"),
     }
     if record is not None:
-        values["status"] = record.status.state.value, STATE_INKS.get(record.status.state, "unsure")
+        is_unrecorded = node.condition.is_dead and not picture.leadership.name  # only a leader marks a node down
+        state = NodeState.DOWN if is_unrecorded else record.status.state
+        values["status"] = state.value, STATE_INKS.get(state, "unsure")
         values["engine"] = record.description.engine_version, "quiet"
         if record.spec.role is not record.role and node.condition.is_responding:
             values["role"] = "demoting" if node.is_manager else "promoting", "warn"
