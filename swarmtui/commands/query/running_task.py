@@ -20,11 +20,13 @@ from swarmtui.commands.query.targets import (
     resolve,
 )
 from swarmtui.commands.query.views import fetch_view
+from swarmtui.health.status import LIVE_MANAGER_STATES
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 
 TARGET = positional("target", "A task, or a service to use its first running task", completes=Completes.TASK)
+_RESPONDING = (*LIVE_MANAGER_STATES, "learner", "worker")
 
 
 def replica_name(word: str, arguments: Arguments) -> str:
@@ -56,7 +58,9 @@ async def locate_task(context: Context, word: str, attach: bool) -> tuple[Task, 
     view = await fetch_view(context, "node", "service", "task")
     target = resolve(word, view, (Kind.TASK, Kind.SERVICE))
     assert not isinstance(target, NodeTarget)
-    task = next(iter(_live_tasks(view, target)), None)
+    # Without a quorum, the store still has the tasks of a dead node as running.
+    responding = {node.id for node in view.status.nodes if node.state in _RESPONDING}
+    task = min(_live_tasks(view, target), key=lambda task: task.node_id not in responding, default=None)
     if task is None:
         raise CommandFailed(f"{word} has no running task; run a command in its environment with: swarmtui run {word}")
     node = node_names(view).get(task.node_id, "")

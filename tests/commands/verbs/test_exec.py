@@ -57,6 +57,15 @@ async def test_exec_ends_with_its_task(run_command, machine, web):
     assert failed.value.exit_code == 137
 
 
+@pytest.mark.parametrize(
+    ("states", "node"), [({"n1": "down"}, "n2"), ({"n1": "paused"}, "n2"), ({"n1": "down", "n2": "down"}, "n1")]
+)
+async def test_exec_prefers_a_replica_whose_node_responds(run_command, cluster, web, states, node):
+    cluster.states |= states
+    await run_command("exec web true")
+    assert [asked for asked, _ in cluster.asked] == [node]
+
+
 async def test_exec_uses_the_tasks_environment_and_directory(run_command, cluster, web):
     out = await run_command("exec -it -e HERE -e B=2 -w app web python -c 1 --help")
     assert out.items == []
