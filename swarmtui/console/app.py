@@ -34,7 +34,7 @@ from swarmtui.console.drawing.ink import one_line, shorten, to_ascii
 from swarmtui.console.help_text import help_lines
 from swarmtui.console.keys.commands import Invocation, Target, expand_short_form
 from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, unavailable_actions
-from swarmtui.console.keys.user_keys import load_custom_keys
+from swarmtui.console.keys.user_keys import key_hints, load_custom_keys
 from swarmtui.console.layouts import OUTPUT, Layout, initial_layout
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.output_follower import EVERYTHING
@@ -103,7 +103,7 @@ class ConsoleApp(ShareableApp):
         super().__init__()
         state = self.state = self.STATE_CLASS(manifest, backend, **options)
         layout = initial_layout(manifest, state.directory) if state.model.can.shows_raft else Layout.SWARM
-        self.main_screen = ClusterScreen(layout)
+        self.main_screen = ClusterScreen(layout, opened_at=0.0 if self.IS_REPLAY else state.now())
         self.main_screen.shows_hint = not (self.IS_LESSON or self.IS_REPLAY)
         self.theme_switcher = ThemeSwitcher(self)
         self.screen_diff = ScreenDiff()
@@ -111,7 +111,11 @@ class ConsoleApp(ShareableApp):
         self._on_first_frame = on_first_frame
         self._forget_signals: Callable[[], None] = lambda: None
 
-        context = KeyContext(self, self.main_screen, state, self.screen_diff, self.view, self.paint, self.echo_command)
+        self.custom_keys, self._key_problems = load_custom_keys()
+        self.key_hint = key_hints(self.custom_keys)
+        context = KeyContext(
+            self, self.main_screen, state, self.screen_diff, self.view, self.paint, self.echo_command, self.key_hint
+        )
         self._key_context = context
         self._painter = Painter(context, self.choose_default_output)
         self._input_line = InputLine(context, self.theme_switcher)
@@ -127,7 +131,6 @@ class ConsoleApp(ShareableApp):
             run_typed=self.run_typed_command,
             show_output=self.show_output,
         )
-        self.custom_keys, self._key_problems = load_custom_keys()
         self.main_screen.key_bar.custom_keys = self.custom_keys
         for number, custom in enumerate(self.custom_keys):
             rebind(self, custom.key, f"custom_key({number})")
@@ -226,7 +229,9 @@ class ConsoleApp(ShareableApp):
         """Run an action, or refuse it if this kind of cluster lacks it. Aliases and custom keys also pass here."""
         await wait_until_mounted(self.main_screen)  # mounting sets the focus
         if action in unavailable_actions(self.state.model.can) and self.check_action("submit", ()):
-            self.notify("this key is not available on a Docker swarm; ? lists the keys")
+            self.notify(
+                "this key is not available on a Docker swarm" + self.key_hint("app.help", "; {} lists the keys")
+            )
             return True
         return await super().run_action(action, *args, **options)
 
@@ -325,8 +330,12 @@ class ConsoleApp(ShareableApp):
         else:
             self.action_show_quit_hint()
 
+    @property
+    def how_to_quit(self) -> str:
+        return self.key_hint("app.leave", "press {} to quit") or "type :q to quit"
+
     def action_show_quit_hint(self) -> None:
-        self.notify("press q to quit; the cluster keeps running")
+        self.notify(f"{self.how_to_quit}; the cluster keeps running")
 
     def action_escape(self) -> None:
         view_keys.handle_escape(self._key_context, self.developer_keys.toggle_full_screen)

@@ -68,7 +68,7 @@ class ClusterScreen(Screen[None]):
         *(Binding(key, action, show=False, priority=True) for key, action in MOVE_KEYS)
     ]
 
-    def __init__(self, layout: Layout = Layout.RAFT) -> None:
+    def __init__(self, layout: Layout = Layout.RAFT, opened_at: float = 0.0) -> None:
         super().__init__()
         self.pane_layout = layout
         self.is_swarm = layout is Layout.SWARM
@@ -78,7 +78,7 @@ class ClusterScreen(Screen[None]):
         self._offers_panes = True
         self.active = RAFT
         self._scrolled_to_service = ""  # the service that the task list was last scrolled to
-        self._banner_since = 0.0
+        self._banner_since = opened_at  # an earlier banner must not clear the warnings shown at startup
         self.shows_hint = False
         self.status = StatusLine(id="status")
         self.nodes = NodeStrip(id="nodes")

@@ -137,7 +137,7 @@ class LessonApp(ConsoleApp):
 
     def action_show_quit_hint(self) -> None:
         self.main_screen.show_pane(0)
-        self.notify("press q to quit and delete the lesson's cluster")
+        self.notify(f"{self.how_to_quit} and delete the lesson's cluster")
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
         if event.input is self.panel.answer:

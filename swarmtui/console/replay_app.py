@@ -81,7 +81,7 @@ class ReplayApp(ConsoleApp):
         self.dispatcher.refuse_if_read_only("record")
 
     def action_show_quit_hint(self) -> None:
-        self.notify("press q to quit")
+        self.notify(self.how_to_quit)
 
 
 def replay(request: OpenReplay, out: Output, share: Share | None = None) -> int:

@@ -14,10 +14,12 @@ from swarmtui.console.actions import programs
 from swarmtui.console.actions.dispatch import merge_one_word_lines
 from swarmtui.console.actions.up_arguments import with_up_arguments
 from swarmtui.console.drawing.ink import needs_ascii
+from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.keys.user_keys import parse_custom_keys
 from swarmtui.console.layouts import Layout, initial_layout
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
+from swarmtui.console.model.picture import Banner
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.interpreter.answer import Answer
@@ -28,7 +30,7 @@ from swarmtui.objects.image_label import image_label
 from swarmtui.objects.specs import ContainerSpec, Runtime, TaskSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.versions import version_label
-from tests.console.driver import wait_for_text
+from tests.console.driver import until, wait_for_text
 from tests.console.fake_nodes import fake_manifest
 
 
@@ -160,6 +162,42 @@ def test_custom_keys_replace_built_in_ones(ui, tmp_path):
         assert cluster.ran == [("drain", "n1"), ("ps", "n1")]
         assert "K kill" not in screen
         assert "! activate" in screen
+
+    ui(scene)
+
+
+def test_dialogs_and_messages_name_the_keys_as_they_are_bound(ui, tmp_path):
+    (tmp_path / "config/swarmtui").mkdir(parents=True)
+    (tmp_path / "config/swarmtui/keys.toml").write_text('R = "view.why"\n"ctrl+r" = "target.restart"\nu = ""\nm = ""')
+
+    async def scene(app, cluster, pilot):
+        def undo(*words, typed):
+            return app.dispatcher._question(Invocation(words), typed, is_open=True).undo
+
+        assert undo("kill", "n3", typed=False) == "ctrl+r starts it again with its data"
+        assert undo("kill", "n3", typed=True) == "start"
+        app.action_record(str(tmp_path / "recording"))
+        await until(
+            app,
+            pilot,
+            lambda: any(n.message.endswith("recording; :record stops recording") for n in app._notifications),
+        )
+
+    ui(scene)
+
+
+def test_only_a_fault_after_the_console_opened_clears_the_report_of_invalid_bindings(ui, tmp_path):
+    (tmp_path / "config/swarmtui").mkdir(parents=True)
+    (tmp_path / "config/swarmtui/keys.toml").write_text('Z = "view.ful"')
+
+    async def scene(app, cluster, pilot):
+        view = app.view()
+        for since, is_kept in ((cluster.now - 60, True), (cluster.now, False)):
+            banner = Banner(("n1 killed",), settled=True, ink="good", since=since)
+            app.main_screen._clear_stale_notifications(
+                attrs.evolve(view, picture=attrs.evolve(view.picture, banner=banner))
+            )
+            assert any("view.ful" in one.message for one in app._notifications) == is_kept
 
     ui(scene)
 

@@ -7,6 +7,7 @@ from collections.abc import Callable
 import attrs
 
 from swarmtui.console.cluster_screen import ClusterScreen
+from swarmtui.console.keys.table import KeyHints
 from swarmtui.console.share.app import ShareableApp
 from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.screen_diff import ScreenDiff
@@ -24,3 +25,4 @@ class KeyContext:
     view: Callable[[], View]
     paint: Callable[[], None]
     echo: Callable[[str, str], None]
+    hint: KeyHints

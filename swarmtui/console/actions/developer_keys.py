@@ -118,7 +118,7 @@ class DeveloperKeys:
         if not (service := self._selected_service()) or target is None:
             return
         if not any(task.is_alive for task in picture.tasks_by_service[service.name]):
-            self._app.notify(f"{service.name} is not running; R starts it")
+            self._app.notify(f"{service.name} is not running" + self._context.hint("target.restart", "; {} starts it"))
         elif word := target_argument(target, picture):
             self._dispatcher.submit(Invocation(("attach", word)))
 
@@ -132,7 +132,9 @@ class DeveloperKeys:
             self.prompt_for_replicas()
 
     def show_restart_hint(self) -> None:
-        self._app.notify("R restarts it: keys that change something are upper case")
+        restarts = self._context.hint("target.restart", "{} restarts it")
+        reason = ": keys that change something are upper case" * (self._context.hint.shown["target.restart"] == "R")
+        self._app.notify(restarts + reason if restarts else "no key restarts it: type :restart and its name")
 
     async def run_custom_key(self, key: CustomKey) -> None:
         variables = self._target_variables()
@@ -175,7 +177,7 @@ class DeveloperKeys:
 
     def clear_output(self) -> None:
         if not self._screen.output_view.display:
-            self._app.notify("no output is shown; l shows it")
+            self._app.notify("no output is shown" + self._context.hint("view.output", "; {} shows it"))
             return
         self._state.drain_buffer()
         self._state.model.output.clear()

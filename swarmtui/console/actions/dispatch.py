@@ -156,6 +156,7 @@ class CommandDispatcher:
             typed=typed,
             is_open=is_open,
             may_end_tasks=typed and prediction.may_ask,
+            hint=self._context.hint,
         )
 
     def _show_result(self, invocation: Invocation, answer: Answer, typed: bool, began: float) -> None:

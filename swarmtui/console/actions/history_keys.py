@@ -50,7 +50,9 @@ class HistoryKeys:
         if player.retelling is not None:
             self._move_view(player.restart)
         elif held is None and (term := undecided_term(self._context.view().events)):
-            self._app.notify(f"term {term} has no winner yet; d draws its election")
+            self._app.notify(
+                f"term {term} has no winner yet" + self._context.hint("view.election", "; {} draws its election")
+            )
         elif steps := election_steps(self._context.view().events):
             self._move_view(partial(player.play, self._state.travel, steps, None if held is None else held.moment))
         else:
@@ -82,7 +84,9 @@ class HistoryKeys:
             else:
                 (free,) = unused_paths(self._state.model.manifest.name, self._state.now(), (RECORDING_SUFFIX,))
                 self._state.recorder.start(Path(os.path.expanduser(name)) if name else free, self._state.now())
-                self._app.notify(f"recording to {self._state.recorder.path}; m sets a marker, ctrl+r stops recording")
+                marks = self._context.hint("time.marker", "{} sets a marker, ")
+                stops = self._context.hint("time.record", "{} stops recording") or ":record stops recording"
+                self._app.notify(f"recording to {self._state.recorder.path}; {marks}{stops}")
         except RecordingError as error:
             self._app.notify(str(error), severity="error")
         self._context.paint()

@@ -17,6 +17,7 @@ REPORT_DELAY_S = 2.0  # how long the host may still report the old speed after a
 class OrderKeys:
     def __init__(self, context: KeyContext, dispatcher: CommandDispatcher) -> None:
         self._app, self._screen, self._state, self._dispatcher = context.app, context.screen, context.state, dispatcher
+        self._hint = context.hint
         self._wanted_pace = 1.0
         self._is_sending = False
         self._answered_at = 0.0
@@ -27,7 +28,7 @@ class OrderKeys:
         target = self._screen.target
         if target is not None and target.kind == "node":
             self._screen.nodes.choose(target.name)
-        invocation = invocation_for(action, target, self._state.live_picture())
+        invocation = invocation_for(action, target, self._state.live_picture(), self._hint)
         if isinstance(invocation, NotApplicable):
             self._app.notify(invocation.reason or self._screen.why_no_target)
             return

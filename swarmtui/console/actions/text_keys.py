@@ -23,6 +23,7 @@ class TextKeys:
 
     def __init__(self, context: KeyContext, prompt: Callable[[str, str], None]) -> None:
         self._app, self._screen, self._view, self._prompt = context.app, context.screen, context.view, prompt
+        self._hint = context.hint
         self.handlers: dict[str, Callable[[], None]] = {
             "search": self.prompt_for_search,
             "next": self.go_to_next_hit,
@@ -72,7 +73,7 @@ class TextKeys:
 
     def _jump_to_match(self, pane: ListPane, direction: int, *, include_cursor: bool = False) -> None:
         if not pane.search:
-            self._app.notify("no search yet: ctrl+f starts one")
+            self._app.notify("no search yet" + self._hint("text.search", ": {} starts one"))
             return
         was_following = isinstance(pane, StreamPane) and pane.following
         pane.ensure_cursor()

@@ -16,7 +16,8 @@ def sort_active_pane(context: KeyContext, step: int) -> None:
     if pane.SORTS and pane.has_header:
         pane.sort_by_next_column(step)
     else:
-        context.app.notify("only the tables of services and tasks can be sorted; f shows the services as a table")
+        advice = context.hint("view.full", "; {} shows the services as a table")
+        context.app.notify(f"only the tables of services and tasks can be sorted{advice}")
 
 
 def save_screenshot(context: KeyContext, name: str) -> None:

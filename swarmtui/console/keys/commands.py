@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import attrs
 
+from swarmtui.console.keys.table import DEFAULT_HINTS, KeyHints
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.picture import NodeRow, Picture
 from swarmtui.console.model.services import ServiceState, TaskRow
@@ -71,7 +72,9 @@ def expand_short_form(words: Sequence[str]) -> tuple[str, ...]:
     return ("service", *words) if words and words[0] in SHORT_FORMS else tuple(words)
 
 
-def invocation_for(action: str, target: Target | None, picture: Picture) -> Invocation | NotApplicable:
+def invocation_for(
+    action: str, target: Target | None, picture: Picture, hint: KeyHints = DEFAULT_HINTS
+) -> Invocation | NotApplicable:
     """Return the command that a key such as K or R runs, given the target's current state."""
     if action in ("undo", "heal"):
         if picture.can_heal or not picture.host_answers:
@@ -88,7 +91,7 @@ def invocation_for(action: str, target: Target | None, picture: Picture) -> Invo
             return NotApplicable("on a Docker swarm, only a service can be restarted")
         word = target.name  # a Docker command takes only one kind of target, so no prefix is needed
     if target.kind == "node" and (node := picture.node(target.name)) is not None:
-        return _node_invocation(action, node, word)
+        return _node_invocation(action, node, word, hint)
     if action == "drain":
         return NotApplicable("only a node can be drained")
     if action == "role":
@@ -100,7 +103,7 @@ def invocation_for(action: str, target: Target | None, picture: Picture) -> Invo
         return Invocation(("start", word))
     task = picture.task(target.id) if target.kind == "task" else None
     if task is not None and task.state.is_terminal:
-        return _exited_task_invocation(action, task, picture)
+        return _exited_task_invocation(action, task, picture, hint)
     return Invocation((action, word))
 
 
@@ -112,15 +115,15 @@ def is_paused_alone(target: Target, picture: Picture) -> bool:
     return task is not None and task.is_paused_alone
 
 
-def _exited_task_invocation(action: str, task: TaskRow, picture: Picture) -> Invocation | NotApplicable:
+def _exited_task_invocation(action: str, task: TaskRow, picture: Picture, hint: KeyHints) -> Invocation | NotApplicable:
     if any(other.name == task.name and not other.past for other in picture.tasks):
         return NotApplicable(f"this attempt of {task.name} has exited; select the current one in Tasks (3)")
     service = target_argument(Target("service", task.service), picture)
     if service is None or not picture.can.injects_faults:
         return NotApplicable(f"{task.name} has exited")
-    return (
-        Invocation(("start", service)) if action == "restart" else NotApplicable(f"{task.name} has exited: R starts it")
-    )
+    if action == "restart":
+        return Invocation(("start", service))
+    return NotApplicable(f"{task.name} has exited" + hint("target.restart", ": {} starts it"))
 
 
 def target_argument(target: Target, picture: Picture) -> str | None:
@@ -139,7 +142,7 @@ def target_argument(target: Target, picture: Picture) -> str | None:
     return f"{target.kind}/{target.name}" if is_shared else target.name
 
 
-def _node_invocation(action: str, node: NodeRow, argument: str) -> Invocation | NotApplicable:
+def _node_invocation(action: str, node: NodeRow, argument: str, hint: KeyHints) -> Invocation | NotApplicable:
     condition = node.condition
     if action == "role":
         return Invocation(("node", "demote" if node.is_manager else "promote", node.name))
@@ -150,7 +153,8 @@ def _node_invocation(action: str, node: NodeRow, argument: str) -> Invocation | 
             return Invocation(("resume", argument))
         return Invocation(("start" if condition.is_dead else "restart", argument))
     if condition.is_dead:
-        return NotApplicable(f"{node.name} is already {LOOKS[condition].word.lower()}: R starts it")
+        advice = hint("target.restart", ": {} starts it")
+        return NotApplicable(f"{node.name} is already {LOOKS[condition].word.lower()}{advice}")
     if action == "pause":
         return Invocation(("resume" if condition is NodeCondition.PAUSED else "pause", argument))
     return Invocation((action, argument))
@@ -181,6 +185,7 @@ def confirmation_for(
     typed: bool = False,
     is_open: bool = False,
     may_end_tasks: bool = False,
+    hint: KeyHints = DEFAULT_HINTS,
 ) -> Question | None:
     """Return the confirmation question for a command, or None if it needs none.
 
@@ -222,20 +227,23 @@ def confirmation_for(
         lines.append("The tasks have not been received yet, so this may end a service's last replica.")
     elif not effect.needs_confirmation and not held_at:
         lines.append("This no longer risks the quorum or a last replica.")
-    way_back = _describe_way_back(invocation.words[0], arguments, picture, typed=typed) or undo or "not possible"
+    way_back = _describe_way_back(invocation.words[0], arguments, picture, hint, typed=typed) or undo or "not possible"
     if nodes := [word for word in arguments if picture.node(word)]:
         way_back = way_back.replace("NODE", " ".join(nodes))
     return Question(f"{title}?", verb, tuple(lines), way_back, invocation)
 
 
-def _describe_way_back(verb: str, arguments: Sequence[str], picture: Picture, *, typed: bool) -> str:
+def _describe_way_back(verb: str, arguments: Sequence[str], picture: Picture, hint: KeyHints, *, typed: bool) -> str:
     """Name the key that reverts a command. Some act on the selection, which a typed command does not move."""
+    if verb == "restart":
+        return "it restarts automatically"
     if verb not in UNDO_ON_SELECTION:
-        return UNDO.get(verb, "")
+        return hint("fault.undo", UNDO.get(verb, ""))
     if typed and verb != "drain" and arguments and all(map(picture.node, arguments)):
-        return f"u {'resumes' if verb == 'pause' else 'starts'} {' '.join(arguments)} again"
+        return hint("fault.undo", f"{{}} {'resumes' if verb == 'pause' else 'starts'} {' '.join(arguments)} again")
     is_service_stop = verb == "stop" and all(map(picture.service, arguments))
-    return "select it, then " * typed + ("R starts it again" if is_service_stop else UNDO_ON_SELECTION[verb])
+    key_id, text = UNDO_ON_SELECTION[verb]
+    return hint(key_id, "select it, then " * typed + ("{} starts it again" if is_service_stop else text))
 
 
 def _describe_last_replica_losses(effect: Effect) -> Iterator[str]:
@@ -252,15 +260,14 @@ def _describe_last_replica_losses(effect: Effect) -> Iterator[str]:
 
 
 UNDO_ON_SELECTION = {
-    "kill": "R starts it again with its data",
-    "stop": "R starts it again with its data",
-    "pause": "P resumes it",
-    "drain": "D activates it again",
+    "kill": ("target.restart", "{} starts it again with its data"),
+    "stop": ("target.restart", "{} starts it again with its data"),
+    "pause": ("target.pause", "{} resumes it"),
+    "drain": ("node.drain", "{} activates it again"),
 }
 UNDO = {
-    "restart": "it restarts automatically",
-    "partition": "u heals the partition",
-    "cut": "u restores the link",
+    "partition": "{} heals the partition",
+    "cut": "{} restores the link",
 }
 
 

@@ -204,6 +204,20 @@ KEYS: tuple[Key, ...] = (
 KEY_BY_ID = {key.id: key for key in KEYS}
 
 
+@attrs.frozen
+class KeyHints:
+    """Names keys in messages. `shown` has the key for each id, or "" if the action has no key."""
+
+    shown: dict[str, str]
+
+    def __call__(self, key_id: str, text: str) -> str:
+        """Return `text` with the action's key in place of `{}`, or "" if the action has no key."""
+        return text.replace("{}", key) if (key := self.shown[key_id]) else ""
+
+
+DEFAULT_HINTS = KeyHints({key.id: key.shown for key in KEYS})
+
+
 @cache
 def unavailable_actions(capabilities: Capabilities) -> frozenset[str]:
     """Return the actions that this kind of cluster does not support. Their keys are hidden and refused."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 import tomllib
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from string import Template
 
 import attrs
@@ -13,7 +13,7 @@ import platformdirs
 from textual.binding import Binding
 from textual.keys import Keys
 
-from swarmtui.console.keys.table import KEYS, Key
+from swarmtui.console.keys.table import KEYS, Key, KeyHints
 from swarmtui.parsing.tables import typo_hint
 from swarmtui.parsing.toml import key_lines, line_of
 from swarmtui.parsing.user_files import read_user_file
@@ -59,6 +59,10 @@ def shown_key(key: Key, custom_keys: Iterable[CustomKey]) -> str:
         if custom.key == key.key:
             shown = ""
     return shown
+
+
+def key_hints(custom_keys: Sequence[CustomKey]) -> KeyHints:
+    return KeyHints({key.id: shown_key(key, custom_keys) for key in KEYS})
 
 
 def load_custom_keys() -> tuple[list[CustomKey], list[str]]:
