@@ -30,7 +30,7 @@ def test_output_health_checks_and_journals_change_no_file_of_the_project(cluster
     output = find_output(cluster.data)
     assert output is not None
     written = [output / "n1/journal.jsonl", *output.rglob("output.jsonl")]
-    assert len(written) == 3
+    assert len(written) == 2  # a health check's output is not stored
 
     def is_quiet_while_all_grow() -> bool:
         before = changed_at(cluster.data)
@@ -47,7 +47,7 @@ def test_output_health_checks_and_journals_change_no_file_of_the_project(cluster
 
 @pytest.mark.slow
 def test_logs_says_that_the_state_directory_was_deleted_until_the_task_is_restarted(cluster: RealCluster) -> None:
-    cluster.up(FILE.partition("healthcheck")[0])  # a check needs the directory too, and would soon fail the task
+    cluster.up(FILE)
     output = find_output(cluster.data)
     assert output is not None
     output.rename(cluster.directory / "deleted")  # unlike a deletion, this cannot race with the writers
