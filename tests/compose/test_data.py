@@ -24,7 +24,7 @@ HISTORIES = (
     *("same", "renamed", "moved to another disk", "copied", "copied, original renamed", "copied, original moved"),
     *("linked directory", "linked file", "nested", "included", "cleaned", "cloned again", "second checkout"),
 )
-SLOW_SEEDS = 2 * len(HISTORIES)  # the other seeds are in the soak tier
+SLOW_SEEDS = len(HISTORIES)  # the other seeds are in the soak tier
 NAMINGS = ("directory", "option", "variable", "file")
 EDITS = ("none", "none", "external", "external in an override", "service removed")
 MOUNTS = {"db": ("data", "fixed", "bind"), "search": ("index",)}

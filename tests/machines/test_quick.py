@@ -9,7 +9,7 @@ import pytest
 from tests.machines.controls import Skipped
 from tests.machines.machines import MACHINES
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+pytestmark = [pytest.mark.cluster, pytest.mark.soak]
 
 
 @pytest.mark.parametrize("name", [name for name, machine in MACHINES.items() if machine.quick])
