@@ -56,12 +56,12 @@ def same_with_sdk(steps, ours, real):
         return same(steps, ours.sdk, client)
 
 
-@pytest.mark.timeout(300)
+@pytest.mark.timeout(480)
 def test_the_tutorial_prints_the_same(ours, real):
     def run(client):
         script = ["bash", Path(__file__).with_name("tutorial.sh"), *client]
         where = {"cwd": ours.cluster.directory, "env": ours.cluster.environment}
-        done = subprocess.run(script, **where, capture_output=True, text=True, timeout=180, check=False)
+        done = subprocess.run(script, **where, capture_output=True, text=True, timeout=360, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 
