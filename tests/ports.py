@@ -19,7 +19,10 @@ BLOCK = 100
 
 
 def free_port() -> int:
-    """Return a free port on 127.0.0.1 that was not returned recently."""
+    """Return a free port on 127.0.0.1 that was not returned recently.
+
+    It may have connections in TIME_WAIT, so bind it with SO_REUSEADDR, as `socket.create_server` does.
+    """
     block = _block()
     for _ in block:
         _tried.append(block[len(_tried) % len(block)])

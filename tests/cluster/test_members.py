@@ -262,9 +262,7 @@ def test_managers_move_to_other_addresses_and_the_cluster_heals(cluster: RealClu
 @pytest.mark.slow
 def test_a_manager_whose_port_is_taken_finds_another_without_a_quorum(cluster: RealCluster):
     """The fix that `up` suggests must not need the quorum that the taken port prevents."""
-    with socket.socket() as other:
-        other.bind(("127.0.0.1", free_port()))
-        other.listen()
+    with socket.create_server(("127.0.0.1", free_port())) as other:
         taken = f"127.0.0.1:{other.getsockname()[1]}"
         file = f'[cluster]\nname = "taken"\nmanagers = 1\n[nodes.n1]\naddress = "{taken}"\n'
         (cluster.directory / "cluster.toml").write_text(file)

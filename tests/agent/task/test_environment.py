@@ -186,10 +186,8 @@ def test_only_tasks_that_publish_or_mention_a_port_get_one() -> None:
 
 
 def test_the_slots_last_port_is_taken_again_if_it_is_free() -> None:
-    with socket.socket() as other:
-        busy = free_ports(2)
-        other.bind(("127.0.0.1", busy))
-        other.listen()
+    busy = free_ports(2)
+    with socket.create_server(("127.0.0.1", busy)):
         assert not is_free(busy)
         ports = Ports(busy, busy + 1)
         assert ports.allocate("t1", busy) == busy + 1
