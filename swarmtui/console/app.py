@@ -132,6 +132,9 @@ class ConsoleApp(ShareableApp):
             show_output=self.show_output,
         )
         self.main_screen.key_bar.custom_keys = self.custom_keys
+        state.election_player.key_hint = self.key_hint
+        for pane in self.main_screen.panes.values():
+            pane.key_hint = self.key_hint
         for number, custom in enumerate(self.custom_keys):
             rebind(self, custom.key, f"custom_key({number})")
 

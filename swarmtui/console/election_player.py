@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 import attrs
 
 from swarmtui.console.history.travel import NoSuchMoment, Travel
+from swarmtui.console.keys.table import DEFAULT_HINTS
 from swarmtui.console.model.election_steps import Step
 from swarmtui.console.view import HeldView, Retelling
 
@@ -30,6 +31,7 @@ class ElectionPlayer:
 
     def __init__(self, now: Callable[[], float]) -> None:
         self._now = now
+        self.key_hint = DEFAULT_HINTS
         self._showing: _Showing | None = None
 
     @property
@@ -44,7 +46,8 @@ class ElectionPlayer:
         if travel.time_view().is_playing:
             travel.toggle_pause()
         if (first := travel.timeline.to_moment(steps[0].moment)) < travel.timeline.begins:
-            raise NoSuchMoment("the last election is older than the history; d draws it")
+            advice = self.key_hint("view.election", "; {} draws it")
+            raise NoSuchMoment(f"the last election is older than the history{advice}")
         self._showing = _Showing(travel, steps, returns_to, travel.show(first), self._now())
 
     def restart(self) -> None:

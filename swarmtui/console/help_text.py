@@ -18,7 +18,7 @@ from swarmtui.console.keys.table import (
     VIEW_KEYS,
     Key,
 )
-from swarmtui.console.keys.user_keys import CustomKey, shown_key
+from swarmtui.console.keys.user_keys import CustomKey, key_hints, shown_key
 from swarmtui.console.model.capabilities import LOCAL_CLUSTER, Capabilities
 from swarmtui.console.output_follower import SWARM_SERVICES_MAX
 
@@ -125,5 +125,6 @@ def help_lines(
     add_section("VIEW", key_help_rows((*VIEW_KEYS, *OTHER_KEYS)) + moves)
     add_section("SEARCH AND COPY", key_help_rows(TEXT_KEYS))
     if not replay:
-        add_section("HISTORY (space returns to the live view)", key_help_rows(TIME_KEYS))
+        returns = key_hints(custom_keys)("view.hold", " ({} returns to the live view)")
+        add_section(f"HISTORY{returns}", key_help_rows(TIME_KEYS))
     return [*lines, *(SWARM_SYMBOLS if swarm else LEGEND if shows_raft else ()), *SERVICE_LEGEND][:-1]

@@ -14,6 +14,7 @@ from swarmtui.console.actions import programs
 from swarmtui.console.actions.dispatch import merge_one_word_lines
 from swarmtui.console.actions.up_arguments import with_up_arguments
 from swarmtui.console.drawing.ink import needs_ascii
+from swarmtui.console.help_text import help_lines
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.keys.user_keys import parse_custom_keys
@@ -181,6 +182,24 @@ def test_dialogs_and_messages_name_the_keys_as_they_are_bound(ui, tmp_path):
             app,
             pilot,
             lambda: any(n.message.endswith("recording; :record stops recording") for n in app._notifications),
+        )
+
+    ui(scene)
+
+
+def test_panes_and_the_help_name_the_keys_as_they_are_bound(ui, tmp_path):
+    (tmp_path / "config/swarmtui").mkdir(parents=True)
+    bindings = 'y = "text.copy"\nY = "pace.slower"\nZ = "view.hold"\nU = ""'
+    (tmp_path / "config/swarmtui/keys.toml").write_text(bindings)
+
+    async def scene(app, cluster, pilot):
+        assert app.main_screen.service_list.empty_text() == "no services   :service create adds one"
+        assert "HISTORY (Z returns to the live view)" in help_lines(read_only=False, custom_keys=app.custom_keys)
+        await pilot.press("3", "x")
+        await wait_for_text(app, pilot, "y copies the selection")
+        await pilot.press("plus")
+        await until(
+            app, pilot, lambda: "already at full speed; Y slows down" in [n.message for n in app._notifications]
         )
 
     ui(scene)

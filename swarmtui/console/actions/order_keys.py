@@ -60,9 +60,10 @@ class OrderKeys:
             self._wanted_pace = slow_motion_factor(self._state.model.host)
         before, self._wanted_pace = self._wanted_pace, step_pace(self._wanted_pace, steps)
         if self._wanted_pace == before:
-            self._app.notify(
-                "already at full speed; - slows down" if steps < 0 else "already at the slowest pace; + speeds up"
-            )
+            if steps < 0:
+                self._app.notify("already at full speed" + self._hint("pace.slower", "; {} slows down"))
+            else:
+                self._app.notify("already at the slowest pace" + self._hint("pace.faster", "; {} speeds up"))
         elif not self._is_sending:
             self._is_sending = True
             self._app.run_worker(self._send_pace_commands(), group="commands", exit_on_error=False)

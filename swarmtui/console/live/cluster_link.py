@@ -324,9 +324,9 @@ class ClusterLink:
         try:
             now_here = read_manifest(cluster.directory)
         except NoCluster:
-            return "its directory no longer exists: press q to quit"
+            return "its directory no longer exists: type :q to quit"
         if now_here.id != cluster.manifest.id:
-            return "another cluster now uses its directory: press q and reopen the console"
+            return "another cluster now uses its directory: type :q and reopen the console"
         return ""
 
 

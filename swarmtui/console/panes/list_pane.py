@@ -11,6 +11,7 @@ from textual import events
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import LITERAL_INK, Line, Pen, Span, one_line, shorten
+from swarmtui.console.keys.table import DEFAULT_HINTS
 from swarmtui.console.model.picture import Connection
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.framed_pane import FramedPane
@@ -43,6 +44,7 @@ class ListPane(FramedPane, can_focus=True):
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
+        self.key_hint = DEFAULT_HINTS
         self.top = 0
         self.cursor = 0
         self.chosen_id = ""  # the selected row's `object_id`; "" until there is a row
@@ -123,7 +125,7 @@ class ListPane(FramedPane, can_focus=True):
             result = f": {self.hit_text}" if is_current else ""
             spans.insert(0, (f" {shorten(self.search, SEARCH_SHOWN_MAX)}{result} ", "warn"))
         if self.selection_start is not None:
-            spans.insert(0, (" c copies the selection ", "warn"))
+            spans.insert(0, (self.key_hint("text.copy", " {} copies the selection "), "warn"))
         if problem := row_filter(self.filter).problem or row_filter(self.search).problem:
             spans.append((f" {problem} ", "warn"))
         if self.shift:

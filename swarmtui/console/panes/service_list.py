@@ -147,7 +147,8 @@ class ServiceList(ListPane):
     def empty_text(self) -> str:
         if self.view is not None and not self.view.picture.can.is_local:
             return "no services"
-        return "no services   :service create adds one, U deploys the project file"
+        deploys = self.key_hint("service.deploy", ", {} deploys the project file")
+        return f"no services   :service create adds one{deploys}"
 
     def header(self, width: int) -> Line:
         if not self._is_table:
