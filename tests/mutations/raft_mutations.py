@@ -300,8 +300,8 @@ MUTATIONS = (
         name="no-quorum-check",
         rule="a leader that hears no quorum steps down",
         file="swarmtui/raft/leader.py",
-        old="core, patience_s = self.core, self.core.options.election_timeout_s",
-        new="core, patience_s = self.core, self.core.options.election_timeout_s * 1e6",
+        old="heard_at = self.quorum_heard_at()\n        if core.now <",
+        new="heard_at = core.now\n        if core.now <",
         tests=RAFT,
     ),
     Mutation(
