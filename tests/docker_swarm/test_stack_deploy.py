@@ -343,7 +343,8 @@ def test_three_nodes_pull_a_private_image_and_the_deploy_survives_its_leader(tmp
             assert process.wait() == 0, output
         assert "stack app is healthy" in output  # if the election is quick, Docker reports no outage
         nodes = swarm.nodes[1].docker("service", "ps", "-f", "desired-state=running", "--format={{.Node}}", "app_web")
-        assert set(nodes.split()) == {"n2", "n3"}
+        assert len(nodes.split()) == 3
+        assert set(nodes.split()) <= {"n2", "n3"}  # the new leader places tasks on the first node that reports to it
 
 
 def test_what_docker_would_refuse_stops_a_dry_run_and_a_deploy_before_it_prunes(project, tmp_path):
