@@ -44,7 +44,7 @@ class FakeLoops:
 
 
 @pytest.fixture
-async def keeper(nursery, autojump_clock):
+async def keeper(nursery):
     consensus = SimpleNamespace(store=SimpleNamespace(index=0), proposals=None, reads=None)
     events = Events("here")
     loops = FakeLoops()
@@ -57,7 +57,7 @@ async def settled() -> None:
     await trio.testing.wait_all_tasks_blocked()
 
 
-async def test_the_loops_start_only_when_the_first_entry_is_applied(keeper):
+async def test_the_loops_start_only_when_the_first_entry_is_applied(keeper, autojump_clock):
     keeper, consensus, loops, _ = keeper
     keeper.on_role_changed(leads(2, first_index=5))
     await settled()
@@ -68,7 +68,7 @@ async def test_the_loops_start_only_when_the_first_entry_is_applied(keeper):
     assert loops.open == [2]
 
 
-async def test_a_new_terms_loops_wait_until_the_previous_ones_have_exited(keeper):
+async def test_a_new_terms_loops_wait_until_the_previous_ones_have_exited(keeper, autojump_clock):
     keeper, consensus, loops, _ = keeper
     consensus.store.index = 9
     keeper.on_role_changed(leads(2))
@@ -83,7 +83,7 @@ async def test_a_new_terms_loops_wait_until_the_previous_ones_have_exited(keeper
     assert loops.open == [4]
 
 
-async def test_stepping_down_cancels_the_loops(keeper):
+async def test_stepping_down_cancels_the_loops(keeper, autojump_clock):
     keeper, consensus, loops, _ = keeper
     consensus.store.index = 9
     keeper.on_role_changed(leads(2))
@@ -93,7 +93,7 @@ async def test_stepping_down_cancels_the_loops(keeper):
     assert loops.open == []
 
 
-async def test_a_failed_loop_is_reported_and_restarted(keeper):
+async def test_a_failed_loop_is_reported_and_restarted(keeper, autojump_clock):
     keeper, consensus, loops, events = keeper
     consensus.store.index = 9
     loops.fail_first = True

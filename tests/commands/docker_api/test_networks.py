@@ -48,7 +48,7 @@ class FakeEngine:
 
 
 @pytest.fixture
-def fake(monkeypatch, autojump_clock) -> FakeEngine:
+def fake(monkeypatch) -> FakeEngine:
     engine = FakeEngine()
     monkeypatch.setattr(bridges, "ask_engine", lambda context, question: question(engine))
     return engine
@@ -60,26 +60,26 @@ async def remove() -> None:
 
 @pytest.mark.parametrize("container", ["task", "ep-1"])
 @pytest.mark.parametrize("stops_after", [0, 0.005, 10])
-async def test_a_bridge_is_removed_once_its_tasks_have_stopped(fake, container, stops_after):
+async def test_a_bridge_is_removed_once_its_tasks_have_stopped(fake, autojump_clock, container, stops_after):
     fake.leaves_at = {container: trio.current_time() + stops_after}
     await remove()
     assert fake.is_removed
 
 
-async def test_a_task_that_does_not_stop_in_time_is_named(fake):
+async def test_a_task_that_does_not_stop_in_time_is_named(fake, autojump_clock):
     fake.leaves_at = {"task": float("inf")}
     with pytest.raises(ApiError, match="back is still in use by task; try again"):
         await remove()
 
 
 @pytest.mark.parametrize("stops_after", [0.005, 10])
-async def test_a_container_from_outside_is_named_and_not_a_stopping_task(fake, stops_after):
+async def test_a_container_from_outside_is_named_and_not_a_stopping_task(fake, autojump_clock, stops_after):
     fake.leaves_at = {"task": trio.current_time() + stops_after, "guest": float("inf")}
     with pytest.raises(ApiError, match="in use by container guest"):
         await remove()
 
 
-async def test_the_bridge_of_another_cluster_stays(fake):
+async def test_the_bridge_of_another_cluster_stays(fake, autojump_clock):
     fake.labels = {CLUSTER: "other"}
     await remove()
     assert not fake.is_removed

@@ -17,7 +17,6 @@ from swarmtui.commands.docker_api.messages import Stream
 from swarmtui.commands.docker_api.server import BODY_BYTES_MAX, HEAD_BYTES_MAX, REQUEST_TIMEOUT_S, Connection
 from swarmtui.commands.framework.output import Recorder
 
-pytestmark = pytest.mark.usefixtures("autojump_clock")
 POST = b"POST /services/create HTTP/1.1\r\nHost: x\r\n"
 OVERSIZED = b"x" * (BODY_BYTES_MAX + 1)
 
@@ -70,7 +69,7 @@ BAD = {
 
 
 @pytest.mark.parametrize("case", BAD)
-async def test_a_bad_request_is_refused_with_a_message(case):
+async def test_a_bad_request_is_refused_with_a_message(case, autojump_clock):
     async with connected() as client:
         status, body = await ask(client, BAD[case][0])
     assert status == BAD[case][1]
@@ -78,7 +77,7 @@ async def test_a_bad_request_is_refused_with_a_message(case):
 
 
 @pytest.mark.parametrize(("error", "status"), [(NoQuorum(1, 2, 3), 503), (Unknown("late"), 504), (KeyError(), 500)])
-async def test_the_connection_outlives_an_error(error, status):
+async def test_the_connection_outlives_an_error(error, status, autojump_clock):
     async def fail(request):
         raise error
 
@@ -86,7 +85,7 @@ async def test_the_connection_outlives_an_error(error, status):
         assert [(await ask(client, get("/")))[0] for _ in range(2)] == [status, status]
 
 
-async def test_a_quiet_stream_ends_when_its_client_leaves():
+async def test_a_quiet_stream_ends_when_its_client_leaves(autojump_clock):
     async def write(send):
         await send(b"")
         await trio.sleep_forever()
