@@ -33,6 +33,7 @@ def test_a_process_that_psutil_cannot_read_is_passed_over(error: type[Exception]
     for query in QUERIES:
         monkeypatch.setattr(psutil.Process, query, Mock(side_effect=error))
     monkeypatch.setattr(psutil, "net_connections", Mock(side_effect=error))
+    monkeypatch.setattr(psutil, "pids", lambda: [process.pid])  # on Linux, each process costs a scan of all sockets
 
     assert portable.read_variable(process.pid, "PATH") == ""
     assert portable.read_process(process.pid) is None
