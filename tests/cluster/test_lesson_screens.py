@@ -165,7 +165,13 @@ def student_of(cluster: RealCluster, name: str) -> Iterator[Student]:
     assert not list(cluster.directory.glob("state/*/lessons/*"))
 
 
-@pytest.mark.parametrize("name", packaged_lessons())
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param(name, marks=() if name in ("kill-leader", "partition") else pytest.mark.soak)
+        for name in packaged_lessons()
+    ],
+)
 def test_the_screen_shows_what_the_lesson_describes(cluster, name):
     with student_of(cluster, name) as student:
         student.checks(CLAIMS[name])

@@ -18,7 +18,7 @@ from tests.waiting import wait_for
 
 pytestmark = [
     pytest.mark.cluster,
-    pytest.mark.slow,
+    pytest.mark.soak,
     pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
     pytest.mark.skipif(not shutil.which("curl"), reason="curl is not installed"),
 ]

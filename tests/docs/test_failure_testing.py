@@ -77,7 +77,7 @@ def test_the_example_passes(title: str, tmp_path: Path) -> None:
     assert code == 0, output
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.cluster
 @pytest.mark.parametrize("title", NEEDS)
 def test_the_example_fails_without_its_timeout_or_retry(title: str, tmp_path: Path) -> None:
