@@ -15,6 +15,9 @@ backup lacks the secrets' key, and `recording.rec` has a failover and a rollback
 
 VERSION_0_7 (commit e695105d, still format 2): like VERSION_0_6, but with a dependency, and with a service and volume of
 a profile that the last `up` left out. Task output and journals are in the state directory, `state/`.
+
+VERSION_0_8 (commit 93f2099e, still format 2): like VERSION_0_7, with a service that waits for another to complete and
+has an optional dependency.
 """
 
 from __future__ import annotations
@@ -83,6 +86,7 @@ FORMAT_1 = StoredCluster("format-1", "shop")
 FORMAT_2 = StoredCluster("format-2", "store")
 VERSION_0_6 = StoredCluster("version-0.6.0", "depot")
 VERSION_0_7 = StoredCluster("version-0.7.0", "harbor")
+VERSION_0_8 = StoredCluster("version-0.8.0", "wharf")
 
 
 def expected(real: RealCluster, name: str) -> Any:
@@ -92,10 +96,10 @@ def expected(real: RealCluster, name: str) -> Any:
 
 
 def assert_has_the_stored_state(real: RealCluster) -> None:
-    """Compare the keys and services of VERSION_0_6 or VERSION_0_7 with what that version printed."""
+    """Compare the keys and services of VERSION_0_6 or a later one with what that version printed."""
     assert real.run("kv", "ls", "--format", "json").json == expected(real, "keys.jsonl")
     for before in expected(real, "services.json"):
         (now,) = json.loads(real.run("service", "inspect", before["Spec"]["Name"]).stdout)
-        if before["Spec"]["Name"] in ("paused", "mail"):  # `up` starts these again, which counts as a restart
+        if before["Spec"]["Name"] in ("paused", "mail", "seed"):  # `up` restarts these
             now["Spec"]["TaskTemplate"]["ForceUpdate"] = before["Spec"]["TaskTemplate"]["ForceUpdate"]
         assert (now["ID"], now["Spec"]) == (before["ID"], before["Spec"])
