@@ -1,4 +1,4 @@
-"""The public interface that users depend on: commands and flags, JSON fields, exit codes and Python names.
+"""The public interface that users depend on: commands and flags, JSON fields, exit codes, Python names and records.
 
 Before a release, `python -m tests.promises.surface --write` adds what is new to `tests/data/surface.json`. Nothing is
 ever removed from that file. `test_surface` and `test_data` compare the current version with it.
@@ -20,9 +20,11 @@ import trio
 from swarmtui.commands.framework import errors as command_errors
 from swarmtui.commands.registry import REGISTRY
 from tests.cluster.conftest import RealCluster
+from tests.promises.record_fields import record_fields
 from tests.promises.released import FORMAT_1
 
 SURFACE = Path(__file__).parents[1] / "data" / "surface.json"
+REFERENCE = Path(__file__).parents[2] / "docs" / "reference" / "python.md"
 MODULES = ("swarmtui", "swarmtui.client")
 INTERNAL_METHODS = (
     "find_link",
@@ -92,6 +94,17 @@ def python_names() -> Iterator[str]:
             yield from _members(f"Cluster.{attribute}", thing)
 
 
+def documented_methods() -> Iterator[Any]:
+    """Yield the methods of `Cluster` and of its attributes that the Python reference lists."""
+    page = REFERENCE.read_text()
+    attributes = trio.run(_cluster_attributes)
+    owners = [type(attributes[name]) for name in FACADE]
+    for owner in (import_module("swarmtui").Cluster, *owners):
+        for name, method in inspect.getmembers(owner, inspect.isfunction):
+            if f".{name}(" in page:
+                yield method
+
+
 async def _cluster_attributes() -> dict[str, Any]:
     """Return the public attributes of a connected `Cluster`. This needs a cluster's files, but no running node."""
     with tempfile.TemporaryDirectory() as directory:
@@ -156,12 +169,17 @@ def _fields(value: Any, path: str) -> Iterator[str]:
 
 
 def released(part: str) -> set[str]:
-    """Return one part of the released interface: "commands", "exit codes", "python" or "json"."""
+    """Return one part of the released interface: "commands", "exit codes", "python", "records" or "json"."""
     return set(json.loads(SURFACE.read_text())[part])
 
 
 def current_surface() -> dict[str, set[str]]:
-    return {"commands": set(commands()), "exit codes": set(exit_codes()), "python": set(python_names())}
+    return {
+        "commands": set(commands()),
+        "exit codes": set(exit_codes()),
+        "python": set(python_names()),
+        "records": set(record_fields(documented_methods())),
+    }
 
 
 def add(parts: dict[str, set[str]]) -> None:

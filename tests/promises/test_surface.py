@@ -1,4 +1,4 @@
-"""Everything released keeps working: commands, flags, exit codes, Python names, and every key of a cluster file."""
+"""Everything released keeps working: commands, flags, exit codes, Python names, records and a cluster file's keys."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from swarmtui.project.cluster_file import parse_cluster_file
 from tests.promises.surface import SURFACE, current_surface, released
 
 
-@pytest.mark.parametrize("part", ["commands", "exit codes", "python"])
+@pytest.mark.parametrize("part", ["commands", "exit codes", "python", "records"])
 def test_nothing_released_is_missing(part: str) -> None:
     assert not released(part) - current_surface()[part]
 

@@ -1,0 +1,54 @@
+"""Finds the records that the Python API returns, and their fields."""
+
+from __future__ import annotations
+
+import enum
+import inspect
+from collections.abc import Iterable, Iterator
+from typing import Any, get_args, get_origin
+
+import attrs
+import msgspec
+
+from swarmtui.objects import records, specs, states
+from swarmtui.storage.backup import Saved
+
+IMPORTED_LATE = {"Saved": Saved}  # result types that the client imports only for type checkers
+
+
+def record_fields(methods: Iterable[Any]) -> Iterator[str]:
+    """Yield names such as `Service.spec` for the documented modules, the methods' results and all that they contain."""
+    pending = [_result_type(method) for method in methods]
+    for module in (records, specs, states):
+        pending += [kind for _, kind in inspect.getmembers(module, inspect.isclass)]
+    seen = set()
+    while pending:
+        kind = pending.pop()
+        if get_origin(kind):
+            pending += [get_origin(kind), *get_args(kind)]
+        elif _is_public_class(kind) and kind not in seen:
+            seen.add(kind)
+            for name, field_type in _fields(kind).items():
+                if not name.startswith("_"):
+                    yield f"{kind.__name__}.{name}"
+                    pending.append(field_type)
+
+
+def _result_type(method: Any) -> Any:
+    names = inspect.unwrap(method).__globals__ | IMPORTED_LATE
+    return eval(method.__annotations__["return"], names)
+
+
+def _is_public_class(kind: Any) -> bool:
+    return inspect.isclass(kind) and kind.__module__.startswith("swarmtui.") and not kind.__name__.startswith("_")
+
+
+def _fields(kind: type) -> dict[str, Any]:
+    """Return the type of each field. An enum's fields are its members."""
+    if issubclass(kind, enum.Enum):
+        return dict.fromkeys(kind.__members__)
+    if issubclass(kind, msgspec.Struct):
+        return {field.name: field.type for field in msgspec.structs.fields(kind)}
+    if attrs.has(kind):
+        return {field.name: field.type for field in attrs.fields(attrs.resolve_types(kind))}
+    return {}
