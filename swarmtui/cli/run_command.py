@@ -104,7 +104,7 @@ def _run_in_trio(
     terminal = context.out
     assert isinstance(terminal, Terminal)
     try:
-        execute_function = _execute_until_closed if command.name in FOLLOWING else _execute
+        execute_function = _execute_until_closed if command.name in FOLLOWING else execute
         trio.run(execute_function, command, context, arguments, when_done)
     except BaseException as group:
         error = primary_error(group)
@@ -124,7 +124,7 @@ async def _execute_until_closed(
     async with trio.open_nursery() as nursery:
         # Do not wait for a write to fail: `logs -f web | head -2` may have nothing to write for hours.
         nursery.start_soon(_raise_when_closed, context.out.out)
-        await _execute(command, context, arguments, when_done)
+        await execute(command, context, arguments, when_done)
         nursery.cancel_scope.cancel()
 
 
@@ -140,9 +140,10 @@ async def _raise_when_closed(stream: IO[str]) -> None:
     raise BrokenPipeError
 
 
-async def _execute(
-    command: Command, context: Context, arguments: Arguments, when_done: Callable[[], None] | None
+async def execute(
+    command: Command, context: Context, arguments: Arguments, when_done: Callable[[], None] | None = None
 ) -> None:
+    """Run the command on the cluster that it selects, and raise its error. See `run` for `when_done`."""
     if context.place.docker is not None:
         from swarmtui.commands.docker_swarm.dispatch import run_on_docker
 

@@ -7,15 +7,14 @@ import os
 import shutil
 import signal
 
-import psutil
 import trio
 from msgspec import Struct, field
 
 from swarmtui.datadir.files import last_line
 from swarmtui.datadir.layout import NodeLayout
-from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.forking.early_nodes import open_log
 from swarmtui.host.forking.spawning import NodeProcess, Spawn
+from swarmtui.host.processes import NodeTree
 from swarmtui.storage.errors import DISK_FAILED_STATUS, UNUSABLE_STATUS
 from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.wire.host_calls import Power
@@ -29,8 +28,7 @@ class NodeRun(Struct):
     """A started node process. Its supervisor sets `ended` when it has exited."""
 
     process: NodeProcess
-    name: ProcessName
-    root: psutil.Process
+    tree: NodeTree
     began: float = field(default_factory=trio.current_time)
     ended: trio.Event = field(default_factory=trio.Event)
 
@@ -53,11 +51,11 @@ async def _start_once(spawn: Spawn, layout: NodeLayout) -> NodeRun:
         process = await spawn(layout.directory, log)
     finally:
         os.close(log)
-    name = ProcessName.of(process.pid)  # the process is not reaped before `wait`, so the pid is still valid
-    if name is None:
+    try:
+        return NodeRun(process, process.tree())
+    except ProcessLookupError:
         await process.pipe.aclose()
-        raise ProcessLookupError("the process exited immediately")
-    return NodeRun(process, name, psutil.Process(process.pid))
+        raise
 
 
 def interpret_exit(status: int | None, layout: NodeLayout) -> tuple[Power, ErrorWithAdvice]:

@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import signal
 from collections.abc import Callable, Collection, Sequence
+from typing import Protocol
 
 import psutil
 import trio
 
+from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util.threads import run_in_thread
 
@@ -21,6 +23,54 @@ FREEZE_ROUNDS_MAX = 10  # the tree is rescanned, because it may grow while it is
 
 Marked = Callable[[], Sequence[psutil.Process]]
 """A function that finds a node's processes by their SWARMTUI_TASK variable. It is slow, so run it in a thread."""
+
+
+class NodeTree(Protocol):
+    """A node's process with its launcher and tasks."""
+
+    @property
+    def name(self) -> ProcessName: ...
+
+    def kill_node(self) -> None:
+        """Kill only the node, without waiting. Its launcher then kills the tasks."""
+
+    async def crash(self) -> None: ...
+
+    async def freeze(self, marked: Marked) -> None: ...
+
+    async def thaw(self, marked: Marked) -> None:
+        """Resume the processes, even if another program paused them. A task that was paused alone stays so."""
+
+
+class SignalledTree:
+    """The `NodeTree` of a real process. Raises ProcessLookupError if there is no such process."""
+
+    def __init__(self, pid: int) -> None:
+        name = ProcessName.of(pid)
+        if name is None:
+            raise ProcessLookupError("the process exited immediately")
+        self.name = name
+        self._node = psutil.Process(pid)
+        self._paused_before: list[psutil.Process] | None = None  # set while the tree is frozen
+
+    def kill_node(self) -> None:
+        send_signal(self._node, signal.SIGKILL)
+
+    async def crash(self) -> None:
+        await crash(self._node)
+
+    async def freeze(self, marked: Marked) -> None:
+        self._paused_before = self._paused_alone()
+        await freeze(self._node, marked)
+
+    async def thaw(self, marked: Marked) -> None:
+        await thaw(self._node, marked, self._paused_alone())
+        self._paused_before = None
+
+    def _paused_alone(self) -> list[psutil.Process]:
+        if self._paused_before is not None:
+            return self._paused_before
+        return paused_alone(self._node)
 
 
 def descendants(process: psutil.Process) -> list[psutil.Process]:

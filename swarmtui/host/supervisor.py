@@ -103,7 +103,6 @@ class NodeSupervisor:
         self._run: NodeRun | None = None
         self._log_trouble = ""
         self._restarts = 0  # consecutive restarts after disk failures
-        self._paused_alone: Sequence[psutil.Process] = ()  # what was already stopped when the node was paused
         self._lock = trio.Lock()
         self._nursery: trio.Nursery | None = None
 
@@ -120,10 +119,10 @@ class NodeSupervisor:
 
     @property
     def process_name(self) -> ProcessName | None:
-        return self._run.name if self._run is not None else None
+        return self._run.tree.name if self._run is not None else None
 
     def report(self) -> NodePower:
-        pid = self._run.name.pid if self._run is not None else 0
+        pid = self._run.tree.name.pid if self._run is not None else 0
         node = self.node
         return NodePower(
             node.id, node.name, node.role.value, node.address, pid, self._power, self._text, self._since, self._problem
@@ -141,7 +140,7 @@ class NodeSupervisor:
         finally:
             self._nursery = None
             if self._run is not None:
-                processes.send_signal(self._run.root, signal.SIGKILL)
+                self._run.tree.kill_node()
 
     async def start(self) -> None:
         """Start the node, or resume it if it is paused. Raises PowerRefused."""
@@ -187,10 +186,8 @@ class NodeSupervisor:
         """Send SIGSTOP to the node and all its tasks."""
         async with self._lock:
             run = self._require_running()
-            if self._power is not Power.PAUSED:
-                self._paused_alone = processes.paused_alone(run.root)
             self._set_power(Power.PAUSED, "")  # before SIGSTOP, so that published ports stop forwarding to it
-            await processes.freeze(run.root, self._marked_processes)
+            await run.tree.freeze(self._marked_processes)
 
     async def resume(self) -> None:
         """Send SIGCONT to the node and its tasks, even if another program paused it. A task paused alone stays so."""
@@ -308,7 +305,7 @@ class NodeSupervisor:
         if not run.ended.is_set():
             self._wanted = power
             self._set_power(power, text, announce=False)  # `_watch_process` emits the event after the exit
-        await processes.crash(run.root)
+        await run.tree.crash()
         await run.ended.wait()
 
     def _require_running(self) -> NodeRun:
@@ -317,8 +314,7 @@ class NodeSupervisor:
         return self._run
 
     async def _resume(self, run: NodeRun) -> None:
-        keep = self._paused_alone if self._power is Power.PAUSED else processes.paused_alone(run.root)
-        await processes.thaw(run.root, self._marked_processes, keep)
+        await run.tree.thaw(self._marked_processes)
         if self._power is Power.PAUSED:
             self._set_power(Power.RUNNING, "")
 
@@ -331,7 +327,7 @@ class NodeSupervisor:
         run = self._run  # Read this after the search, so that a run started meanwhile is spared.
         for process in found:
             name = ProcessName.of(process.pid)
-            if name is not None and (run is None or name.start_sort_key < run.name.start_sort_key):
+            if name is not None and (run is None or name.start_sort_key < run.tree.name.start_sort_key):
                 processes.send_signal(process, signal.SIGKILL)
 
     def trim_log(self) -> None:
@@ -351,7 +347,7 @@ class NodeSupervisor:
         self._power, self._text, self._problem = power, text, why.problem if isinstance(why, ErrorWithAdvice) else why
         if announce and (changed or status is not None):
             message = f"{self.node.name} is {power.value}" + (f": {text}" if text else "")
-            pid = self._run.name.pid if self._run is not None else 0
+            pid = self._run.tree.name.pid if self._run is not None else 0
             data = {"node": self.node.name, "power": power.value, "pid": pid, "status": status}
             self._events.emit("host", message, about=self.node.id, data=data)
         self._changed(self)

@@ -40,6 +40,7 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.stopping import TRANSFER_TIMEOUTS
 from swarmtui.storage.directory import NodeDirectory
 from swarmtui.storage.errors import StorageError
+from swarmtui.storage.worker import OpenDiskWorker, open_disk_worker
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.util.durations import format_age
 from swarmtui.util.errors import ErrorWithAdvice
@@ -78,7 +79,14 @@ MakeAgent = Callable[[AgentConnector], Agent]
 class Node:
     """One node: builds its parts, and routes messages between them and the network."""
 
-    def __init__(self, directory: NodeDirectory, handover: Handover, events: Events, make_agent: MakeAgent) -> None:
+    def __init__(
+        self,
+        directory: NodeDirectory,
+        handover: Handover,
+        events: Events,
+        make_agent: MakeAgent,
+        open_worker: OpenDiskWorker = open_disk_worker,
+    ) -> None:
         self._directory = directory
         self.entry = entry = directory.node
         self.manifest = manifest = directory.birth.manifest
@@ -100,7 +108,7 @@ class Node:
         self._stopping = trio.Event()
         self.observers = Observers(entry.id, events)
         self._role_switch = RoleSwitch(
-            directory, events, on_promoted=self._become_manager, on_demoted=self._become_worker
+            directory, events, open_worker, on_promoted=self._become_manager, on_demoted=self._become_worker
         )
         self.answers = Answers(
             entry,

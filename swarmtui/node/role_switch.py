@@ -18,7 +18,7 @@ from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.directory import NodeDirectory
-from swarmtui.storage.worker import DiskWorker, open_disk_worker
+from swarmtui.storage.worker import DiskWorker, OpenDiskWorker
 from swarmtui.util.threads import run_in_thread
 
 OnPromoted = Callable[[ManagerSide], Callable[[], None]]
@@ -29,10 +29,17 @@ class RoleSwitch:
     """Runs a ManagerSide while the node is a manager. `side` is None on a worker."""
 
     def __init__(
-        self, directory: NodeDirectory, events: Events, *, on_promoted: OnPromoted, on_demoted: Callable[[], None]
+        self,
+        directory: NodeDirectory,
+        events: Events,
+        open_worker: OpenDiskWorker,
+        *,
+        on_promoted: OnPromoted,
+        on_demoted: Callable[[], None],
     ) -> None:
         self._directory = directory
         self._events = events
+        self._open_worker = open_worker
         self._on_promoted = on_promoted
         self._on_demoted = on_demoted
         self._expelled = ""  # the ID of this node's expelled member, which must not be restarted
@@ -42,7 +49,7 @@ class RoleSwitch:
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Start and stop the manager as the role changes, until cancelled. Any exception must end the process."""
-        async with open_disk_worker("log") as log_worker, open_disk_worker("snapshots") as snapshot_worker:
+        async with self._open_worker("log") as log_worker, self._open_worker("snapshots") as snapshot_worker:
             # Start these threads even on a worker, because the system might refuse new threads at promotion.
             while True:
                 await self._delete_old_logs()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+from collections.abc import Mapping
 from pathlib import Path
 
 import trio
@@ -25,6 +26,7 @@ from swarmtui.storage.directory import NodeDirectory, open_node_directory
 from swarmtui.storage.directory_age import OlderDirectory
 from swarmtui.storage.errors import Damaged, DirectoryInUse, DirectoryMissing, ForeignDirectory, NewerFormat
 from swarmtui.storage.journal import Journal
+from swarmtui.storage.worker import OpenDiskWorker, open_disk_worker
 from swarmtui.store import MalformedSnapshot
 from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.util.exception_groups import primary_error
@@ -83,27 +85,45 @@ async def _stop_on_signals(node: Node) -> None:
 
 
 async def _run(opened: NodeDirectory, launcher: LauncherLink, handover: Handover) -> None:
-    manifest, entry = opened.birth.manifest, opened.node
-    events = Events(entry.name)
+    node, journal = build_node(opened, handover, launcher, os.environ, open_disk_worker)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(die_when_pipe_closes, POWER_FD)
-        env = TaskEnvironment(manifest, entry, opened.path, os.environ)
-
-        def make_agent(connector: AgentConnector) -> Agent:
-            return Agent(
-                node=entry,
-                cluster_id=manifest.id,
-                directory=opened.path,
-                executor=TaskExecutor(env, launcher),
-                connect=connector,
-                narrate=events.emit,
-                launcher=launcher,
-            )
-
-        node = Node(opened, handover, events, make_agent)
         nursery.start_soon(_stop_on_signals, node)
-        journal_path = journal_directory(env.state_directory, entry.name)
-        journal = NodeJournal(Journal(journal_path, manifest.raft.disk_reserve_bytes), events, node.answers)
+        await run_with_journal(node, journal)
+        nursery.cancel_scope.cancel()
+
+
+def build_node(
+    opened: NodeDirectory,
+    handover: Handover,
+    launcher: LauncherLink,
+    variables: Mapping[str, str],
+    open_worker: OpenDiskWorker,
+) -> tuple[Node, NodeJournal]:
+    """Build a node and its journal. `variables` is the environment of its process."""
+    manifest, entry = opened.birth.manifest, opened.node
+    events = Events(entry.name)
+    env = TaskEnvironment(manifest, entry, opened.path, variables)
+
+    def make_agent(connector: AgentConnector) -> Agent:
+        return Agent(
+            node=entry,
+            cluster_id=manifest.id,
+            directory=opened.path,
+            executor=TaskExecutor(env, launcher),
+            connect=connector,
+            narrate=events.emit,
+            launcher=launcher,
+        )
+
+    node = Node(opened, handover, events, make_agent, open_worker)
+    journal = Journal(journal_directory(env.state_directory, entry.name), manifest.raft.disk_reserve_bytes)
+    return node, NodeJournal(journal, events, node.answers)
+
+
+async def run_with_journal(node: Node, journal: NodeJournal) -> None:
+    """Run the node until it has shut down, and write its journal up to the last event."""
+    async with trio.open_nursery() as nursery:
         nursery.start_soon(journal.run)
         await node.run()
         journal.write()

@@ -12,7 +12,7 @@ import os
 import threading
 from collections import deque
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from queue import SimpleQueue
 from typing import Any, TypeVar
 
@@ -182,6 +182,9 @@ class DiskWorker:
                     job, result = self._finished.popleft()
                     self._waiting -= 1
                     job.done(result)
+
+
+OpenDiskWorker = Callable[[str], AbstractAsyncContextManager[DiskWorker]]
 
 
 @asynccontextmanager

@@ -9,6 +9,8 @@ from __future__ import annotations
 import errno
 from collections.abc import Callable
 from contextlib import suppress
+from contextvars import ContextVar
+from typing import Protocol
 
 import trio
 
@@ -19,7 +21,7 @@ from swarmtui.wire.certificates import Credentials, Identity
 from swarmtui.wire.connection import Connection, ConnectionEnded
 from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.rules import TOO_MANY
-from swarmtui.wire.stream import SocketStream
+from swarmtui.wire.stream import Stream
 from swarmtui.wire.tls import HUNG_UP, HandshakeFailed, handshake
 
 DIAL_TIMEOUT_S = 5.0
@@ -45,6 +47,32 @@ class TooManyConnections(DialFailed):
     """The peer is running but has no free connection slot. The message says who holds the slots."""
 
 
+class Dialler(Protocol):
+    """The dialling side of a transport. Its methods have no timeout, and raise DialFailed."""
+
+    async def open(self, address: str, credentials: Credentials, node_id: str) -> tuple[Stream, Identity]:
+        """Connect to this node and authenticate it. May also raise HandshakeFailed or OSError."""
+
+    async def probe(self, address: str) -> None:
+        """Connect, and close the connection without sending anything."""
+
+
+class SocketDialler:
+    """Dials with TLS over TCP, or through the `admin_socket`."""
+
+    async def open(self, address: str, credentials: Credentials, node_id: str) -> tuple[Stream, Identity]:
+        if credentials.prefers_socket and (opened := await admin_socket.connect(address, credentials, node_id)):
+            return opened
+        return await handshake(await _connect(address), credentials.client, dialled=node_id)
+
+    async def probe(self, address: str) -> None:
+        await trio.aclose_forcefully(await _connect(address))
+
+
+DIALLER: ContextVar[Dialler] = ContextVar("dialler", default=SocketDialler())  # noqa: B039  (it has no state)
+"""The transport of all outgoing connections. `listener.BIND` is its other side."""
+
+
 async def dial(
     address: str,
     credentials: Credentials,
@@ -55,13 +83,14 @@ async def dial(
     timeout_s: float = DIAL_TIMEOUT_S,
 ) -> Connection:
     """Connect to the expected node and return a connection that is ready for `async with`. Raises DialFailed."""
-    stream: SocketStream | None = None
+    stream: Stream | None = None
     connection: Connection | None = None
     try:
         with trio.move_on_after(timeout_s):
             if faults is not None:
                 await faults.wait_until_connectable(expected_node_id)
-            stream, identity = await _open(address, credentials, expected_node_id)
+            credentials.reload_if_renewed()
+            stream, identity = await DIALLER.get().open(address, credentials, expected_node_id)
             if identity.cluster != credentials.identity.cluster:
                 raise DialFailed(f"{address} belongs to cluster {identity.cluster}, not {credentials.identity.cluster}")
             greeting = Connection(
@@ -85,13 +114,6 @@ async def dial(
     return connection
 
 
-async def _open(address: str, credentials: Credentials, node_id: str) -> tuple[SocketStream, Identity]:
-    credentials.reload_if_renewed()
-    if credentials.prefers_socket and (opened := await admin_socket.connect(address, credentials, node_id)):
-        return opened
-    return await handshake(await _connect(address), credentials.client, dialled=node_id)
-
-
 async def probe(
     address: str, *, node_id: str = "", faults: LinkFaults | None = None, timeout_s: float = PROBE_TIMEOUT_S
 ) -> bool:
@@ -100,7 +122,7 @@ async def probe(
         try:
             if faults is not None:
                 await faults.wait_until_connectable(node_id)
-            await trio.aclose_forcefully(await _connect(address))
+            await DIALLER.get().probe(address)
         except Refused:
             return True
         except DialFailed:

@@ -9,35 +9,31 @@ oldest is dropped first, so idle connections cannot lock out a node. An authenti
 from __future__ import annotations
 
 import errno
-import socket
 import time
 from collections.abc import Awaitable, Callable
-from contextlib import nullcontext
+from contextlib import aclosing
+from contextvars import ContextVar
 from pathlib import Path
 
 import attrs
 import trio
 
-from swarmtui.platforms.ports import check_before_bind
 from swarmtui.util import descriptors
-from swarmtui.wire import admin_socket
 from swarmtui.wire.admission import Refusal
 from swarmtui.wire.certificates import Credentials, Identity
 from swarmtui.wire.channels import MIB
 from swarmtui.wire.connection import Connection, ConnectionEnded
 from swarmtui.wire.connection_slots import ConnectionSlot, ConnectionSlots, NoSlot, slot_limit_for
-from swarmtui.wire.dial import parse_address
 from swarmtui.wire.faults import LinkFaults
+from swarmtui.wire.listening_sockets import Accepted, Bind, Listener, bind_sockets
 from swarmtui.wire.queues import Budget
 from swarmtui.wire.rules import TOO_MANY
-from swarmtui.wire.stream import SocketStream
 from swarmtui.wire.throttle import Throttle
-from swarmtui.wire.tls import HUNG_UP, HandshakeFailed, handshake
+from swarmtui.wire.tls import HUNG_UP, HandshakeFailed
 
 HANDSHAKE_TIMEOUT_S = 30.0  # including the wait for other handshakes
 HANDSHAKES_MAX = 4096  # each takes a descriptor and a few kB
 HANDSHAKES_MIN = 64  # allowed even if file descriptors are scarce
-BACKLOG = 4096  # if the backlog is full, the client's kernel retries after a second
 SHORTAGE_ERRNOS = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)  # temporary shortages
 SHORTAGE_REPORT_INTERVAL_S = 10.0  # a shortage is logged again only if there was none for this long
 ACCEPT_PAUSE_S = 0.05  # the first delay after a failed accept
@@ -45,6 +41,9 @@ ACCEPT_PAUSE_MAX_S = 1.0  # the delay doubles up to this
 WAITING_BYTES_MAX = 64 * MIB  # queued for all clients together
 
 Handler = Callable[[Connection], Awaitable[None]]
+
+BIND: ContextVar[Bind] = ContextVar("bind", default=bind_sockets)
+"""The transport of all incoming connections. `dial.DIALLER` is its other side."""
 
 
 @attrs.frozen(kw_only=True)
@@ -66,7 +65,6 @@ class _Acceptor:
     faults: LinkFaults | None
     on_refused: Callable[[Refusal], None] | None
     wall: Callable[[], float]  # the wall clock, to check whether a certificate has expired
-    admin_pem: Path | None
     slots: ConnectionSlots = attrs.field(init=False)
     handshakes_max: int = attrs.field(init=False)
     handshake_lock: trio.Lock = attrs.field(factory=trio.Lock)
@@ -81,10 +79,10 @@ class _Acceptor:
         left = min(HANDSHAKES_MAX, descriptors.connection_budget() - most)
         self.handshakes_max = self.limits.handshakes_max or max(HANDSHAKES_MIN, left)
 
-    async def accept(self, listener: trio.SocketListener, address: str, nursery: trio.Nursery) -> None:
+    async def accept(self, listener: Listener, address: str, nursery: trio.Nursery) -> None:
         """Accept connections until cancelled. During a shortage of descriptors, clients wait in the backlog."""
         refused_at, pause_s = float("-inf"), 0.0
-        async with listener:
+        async with aclosing(listener):
             while True:
                 try:
                     nursery.start_soon(self.serve_connection, await listener.accept())
@@ -97,18 +95,18 @@ class _Acceptor:
                     await trio.sleep(pause_s)
                     refused_at, pause_s = trio.current_time(), min(ACCEPT_PAUSE_MAX_S, 2 * pause_s)
 
-    async def serve_connection(self, transport: trio.SocketStream) -> None:
+    async def serve_connection(self, accepted: Accepted) -> None:
         """Admit and serve one connection until it ends. A misbehaving peer never causes an exception here."""
-        address = _peer_address(transport)
+        address = accepted.peer_address()
         try:
-            slot = await self._admit(transport, address)
+            slot = await self._admit(accepted, address)
             if slot is not None:
                 await self._handle(slot)
         finally:
             with trio.CancelScope(shield=True):
-                await trio.aclose_forcefully(transport)
+                await accepted.aclose()
 
-    async def _admit(self, transport: trio.SocketStream, address: str) -> ConnectionSlot | None:
+    async def _admit(self, accepted: Accepted, address: str) -> ConnectionSlot | None:
         """Authenticate the peer and allocate its slot. Return None if it is refused or disconnects."""
         self.arrivals += 1
         arrival = self.arrivals
@@ -116,7 +114,7 @@ class _Acceptor:
             self._drop_oldest_if_full()
             self.handshakes[arrival] = scope
             try:
-                opened = await self._open(transport)
+                opened = await accepted.authenticate(self.handshake_lock)
                 if opened is None:
                     return None
                 stream, identity = opened
@@ -146,15 +144,6 @@ class _Acceptor:
         if scope.cancelled_caught:
             self._report_refusal(Refusal(None, address, "handshake-timeout", "the handshake timed out"))
         return None
-
-    async def _open(self, transport: trio.SocketStream) -> tuple[SocketStream, Identity] | None:
-        if self.admin_pem is not None and transport.socket.family == socket.AF_UNIX:
-            return await admin_socket.admit(transport, self.credentials.identity, self.admin_pem)
-        if not await _wait_for_first_byte(transport):
-            return None  # the peer only checked that the port is open
-        self.credentials.reload_if_renewed()
-        assert self.credentials.server is not None, "a listener needs a server certificate"
-        return await handshake(transport, self.credentials.server, lock=self.handshake_lock)
 
     def _drop_oldest_if_full(self) -> None:
         if len(self.handshakes) >= self.handshakes_max:
@@ -225,33 +214,13 @@ async def serve(
     The connection is closed when the handler returns. The task starts with the bound address, so port 0 selects a free
     port. With `admin_pem`, it also listens on an `admin_socket`. Raises OSError if it cannot listen.
     """
-    host, port = parse_address(address)
-    check_before_bind(host, port)
-    listeners = await trio.open_tcp_listeners(port, host=host, backlog=BACKLOG)
-    acceptor = _Acceptor(credentials, handler, limits, faults, on_refused, wall, admin_pem)
-    bound = f"{host}:{listeners[0].socket.getsockname()[1]}"
-    with admin_socket.listening(credentials.identity, bound) if admin_pem else nullcontext() as admin_listener:
-        async with trio.open_nursery() as nursery:
-            for listener in filter(None, (*listeners, admin_listener)):
-                nursery.start_soon(acceptor.accept, listener, bound, nursery)
-            task_status.started(bound)
+    acceptor = _Acceptor(credentials, handler, limits, faults, on_refused, wall)
+    bind = BIND.get()
+    async with bind(address, credentials, admin_pem) as (bound, listeners), trio.open_nursery() as nursery:
+        for listener in listeners:
+            nursery.start_soon(acceptor.accept, listener, bound, nursery)
+        task_status.started(bound)
 
 
 def _out_of_resources_refusal(address: str, error: OSError) -> Refusal:
     return Refusal(None, address, "no-room", f"cannot accept the connection: {error.strerror or error}")
-
-
-async def _wait_for_first_byte(transport: trio.SocketStream) -> bool:
-    """Wait for the peer's first byte. Return False if it disconnects first, as a probe does."""
-    try:
-        return bool(await transport.socket.recv(1, socket.MSG_PEEK))
-    except OSError:
-        return False
-
-
-def _peer_address(transport: trio.SocketStream) -> str:
-    try:
-        peer = transport.socket.getpeername()
-    except OSError:
-        return "gone"
-    return f"{peer[0]}:{peer[1]}" if isinstance(peer, tuple) else "this machine"

@@ -271,7 +271,7 @@ async def test_an_os_error_on_one_connection_does_not_affect_the_listener(server
 
     with monkeypatch.context() as patched:
         patched.setattr(TlsStream, "_wait", no_room)
-        patched.setattr("swarmtui.wire.listener._wait_for_first_byte", no_room)
+        patched.setattr("swarmtui.wire.listening_sockets._wait_for_first_byte", no_room)
         with pytest.raises(DialFailed, match="No space left on device"):
             await dial(server.address, n1, N2)
         assert (await server.first_refusal()).rule == "no-room"

@@ -22,6 +22,7 @@ from msgspec import Struct, field
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host.forking.early_nodes import EarlyNodes, start_interpreter
 from swarmtui.host.forking.fork_server import MESSAGE_BYTES_MAX
+from swarmtui.host.processes import NodeTree, SignalledTree
 from swarmtui.platforms.linux_calls import open_process
 from swarmtui.util.local_sockets import is_warm_process_enabled, warm_socket_path
 
@@ -38,6 +39,9 @@ class NodeProcess(Protocol):
     @property
     def pipe(self) -> trio.abc.SendStream:
         """The write end of the node's power pipe."""
+
+    def tree(self) -> NodeTree:
+        """Return the handle that pauses and kills the node. Call this before `wait`. Raises ProcessLookupError."""
 
     async def wait(self) -> int | None:
         """Wait for the exit and return the status, the negated signal number, or None if the status is unknown."""
@@ -84,6 +88,9 @@ class FreshProcess(Struct, frozen=True):
     def pid(self) -> int:
         return self.process.pid
 
+    def tree(self) -> NodeTree:
+        return SignalledTree(self.pid)
+
     async def wait(self) -> int | None:
         await ProcessHandle(self.pid).wait()
         # Confirm the exit. On macOS, setting the clock changes psutil's start times, so the wait above can end early.
@@ -116,6 +123,9 @@ class ForkedProcess(Struct, eq=False):
     allow_reap: Callable[[int], Awaitable[None]]
     exit_reported: trio.Event = field(default_factory=trio.Event)
     status: int | None = None
+
+    def tree(self) -> NodeTree:
+        return SignalledTree(self.pid)
 
     async def wait(self) -> int | None:
         """Wait for the fork server to report the exit status. If the server is gone, wait for the exit itself."""
