@@ -25,7 +25,9 @@ from trio._core import _run as trio_run
 
 import swarmtui
 from swarmtui.host import retries
+from swarmtui.host.events import EventRing
 from swarmtui.host.network import bypasses
+from swarmtui.host.node_control import NodeControl
 from swarmtui.host.served_directory import ServedDirectory
 from swarmtui.platforms import files, ports, processes
 from swarmtui.storage.files import RealFile
@@ -94,11 +96,12 @@ def _patch_environment(patch: pytest.MonkeyPatch, environment: Mapping[str, str]
 
 
 def _patch_clocks(patch: pytest.MonkeyPatch, clock: trio.abc.Clock) -> None:
-    _replace(patch, time, "time", lambda: EPOCH + clock.current_time())
-    _replace(patch, time, "monotonic", clock.current_time)
-    patch.setitem(LinkFaults.__init__.__kwdefaults__, "wall", time.time)
-    patch.setitem(LinkFaults.__init__.__kwdefaults__, "monotonic", time.monotonic)
-    patch.setitem(listener.serve.__kwdefaults__, "wall", time.time)
+    virtual = {time.time: lambda: EPOCH + clock.current_time(), time.monotonic: clock.current_time}
+    for function in (LinkFaults.__init__, EventRing.__init__, NodeControl.__init__, listener.serve):
+        defaults = {name: virtual.get(value, value) for name, value in function.__kwdefaults__.items()}
+        patch.setattr(function, "__kwdefaults__", defaults)
+    for real, function in virtual.items():
+        _replace(patch, time, real.__name__, function)
     patch.setattr(NODE_CLOCK, "__dict__", vars(NodeClock()))
 
 
