@@ -9,7 +9,6 @@ from pathlib import Path
 import trio
 
 from swarmtui.client.errors import ClientError, NoLeader, NoQuorum, NotReached, Refused
-from swarmtui.client.following import most_current_manager
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.routing.hedged_requests import HedgedRequest
 from swarmtui.client.secrets import read_secrets_key
@@ -41,9 +40,8 @@ async def save_backup(
     elif stale:
         names = await _managers_by_progress(state)
     else:
-        best = await most_current_manager(state.connections)
-        first = best.name if best is not None else ""
-        names = sorted([manager.name for manager in state.connections.managers()], key=lambda name: name != first)
+        names = (await state.search.ask_all()).ranked()
+        names += [manager.name for manager in state.connections.managers() if manager.name not in names]
     failure: ClientError | None = None
     for name in names:
         try:

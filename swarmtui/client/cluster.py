@@ -16,6 +16,7 @@ from swarmtui.client.kv import Keys
 from swarmtui.client.nodes import Nodes
 from swarmtui.client.replicated_state import PROPOSE_TIMEOUT_S, ReplicatedState
 from swarmtui.client.routing.connections import QUICK_REPORT_S, Connections
+from swarmtui.client.routing.leader_search import survey_managers
 from swarmtui.client.secrets import Values
 from swarmtui.client.services import Services
 from swarmtui.client.status import ClusterStatus
@@ -187,8 +188,12 @@ class Cluster:
         return self._connections.stream(node, call, when_quiet=when_quiet)
 
     async def reports(self, *, for_writing: bool = False, timeout_s: float = QUICK_REPORT_S) -> list[NodeReport]:
-        """Return the status reports of the managers that respond in time."""
-        return await self._connections.reports(for_writing=for_writing, timeout_s=timeout_s)
+        """Return the status reports of the managers that respond in time. With `for_writing`, stop waiting once one
+        of them is known to reach the leader."""
+        if for_writing:
+            survey = await survey_managers(self._connections, timeout_s)
+            return list(survey.reports.values())
+        return await self._connections.reports(timeout_s)
 
     def managers(self) -> list[NodeEntry]:
         """Return the managers in the order in which the client tries them."""

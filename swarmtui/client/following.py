@@ -1,8 +1,7 @@
-"""Watches records through a manager that is in contact with the quorum.
+"""Watches records through the leader, or else through a manager that reaches it.
 
 The stream of a paused or partitioned manager stays open and looks idle. So when a stream has been idle for a while, the
-client checks that manager's status and, if needed, switches to one that is in contact with the quorum. If there is no
-such manager, no record can change, so the client keeps its stream.
+client checks that its manager leads, and otherwise looks for a better one. If there is none, it keeps its stream.
 """
 
 from __future__ import annotations
@@ -12,10 +11,9 @@ from collections.abc import AsyncIterator
 import trio
 
 from swarmtui.client.errors import NotReached, Refused
-from swarmtui.client.routing.connections import Connections
-from swarmtui.client.routing.hedged_requests import SILENT_S, HedgedRequest
-from swarmtui.client.routing.suspects import reaches_quorum
-from swarmtui.wire.node_calls import NodeReport, RecordsChanged, WatchRecords
+from swarmtui.client.routing.leader_search import LeaderSearch
+from swarmtui.client.routing.survey import Contact
+from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
 from swarmtui.wire.rules import NOT_A_MANAGER
 
 RETRY_DELAY_S = 0.1  # before resuming a lost stream on another manager
@@ -36,27 +34,24 @@ class Backoff:
         self._began = trio.current_time()
 
 
-async def follow_records(cluster: Connections, call: WatchRecords) -> AsyncIterator[RecordsChanged]:
-    """Yield one manager's changes until it fails or loses contact with the quorum. Call this again to continue.
+async def follow_records(search: LeaderSearch, call: WatchRecords) -> AsyncIterator[RecordsChanged]:
+    """Yield one manager's changes until it fails or another is better. Call this again to continue.
 
     Raises NoHost or NoCluster if the cluster is stopped or deleted.
     """
-    source = await most_current_manager(cluster)
-    if source is None:
+    cluster = search.connections
+    source = (await search.find()).best
+    if not source:
         cluster.check_runs()
         return
 
     async def switch_if_cut_off() -> None:
-        report = await cluster.report(source.name, SILENT_S)
-        if report is not None and reaches_quorum(report):
-            return
-        better = await most_current_manager(cluster)
-        if better is not None and better.name != source.name and reaches_quorum(better):
-            cluster.suspect(source.name)
-            raise NotReached(source.name, "it is unresponsive or cut off from the other managers")
+        if await _has_better_source(search, source):
+            cluster.suspect(source)
+            raise NotReached(source, "another manager has better contact with the leader")
 
     try:
-        async for change in cluster.stream(source.name, call, when_quiet=switch_if_cut_off):
+        async for change in cluster.stream(source, call, when_quiet=switch_if_cut_off):
             if isinstance(change, RecordsChanged):
                 yield change
     except NotReached:
@@ -66,8 +61,11 @@ async def follow_records(cluster: Connections, call: WatchRecords) -> AsyncItera
             raise
 
 
-async def most_current_manager(cluster: Connections) -> NodeReport | None:
-    """Return a manager that is in contact with the quorum, otherwise the most up-to-date one that responds."""
-    responses = await HedgedRequest(cluster, cluster.report, reaches_quorum).get_responses()
-    reports = [report for report in responses if report.raft_role]
-    return max(reports, key=lambda report: (reaches_quorum(report), report.applied), default=None)
+async def _has_better_source(search: LeaderSearch, source: str) -> bool:
+    report = await search.connections.report(source)
+    if report is not None and report.holds_quorum:
+        return False
+    survey = await search.ask_all()
+    if survey.best_contact is Contact.FOLLOWS:  # in slow motion or over slow links, no read is confirmed in time
+        return survey.contact(source) < Contact.FOLLOWS
+    return await search.should_leave(source, survey)

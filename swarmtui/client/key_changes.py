@@ -43,7 +43,7 @@ async def watch_keys(state: ReplicatedState, prefix: str, after: int) -> AsyncIt
         yield KeyChange("", None, start, missed=True)
     reader, backoff = ChangeReader(prefix, start), Backoff()
     while True:
-        async for part in follow_records(state.connections, reader.begin_stream()):
+        async for part in follow_records(state.search, reader.begin_stream()):
             for change in reader.receive(part):
                 yield change
         await backoff.sleep()

@@ -10,10 +10,10 @@ import trio
 
 from swarmtui.client.errors import NoLeader, NoQuorum, NotReached, Refused, Unknown
 from swarmtui.client.following import Backoff, follow_records
-from swarmtui.client.requests.leader_finder import LeaderFinder
 from swarmtui.client.requests.writes import Writes
 from swarmtui.client.routing.connections import Connections
 from swarmtui.client.routing.hedged_requests import HedgedRequest
+from swarmtui.client.routing.leader_search import LeaderSearch
 from swarmtui.client.status import ClusterStatus, gather_status
 from swarmtui.client.targets import Names
 from swarmtui.objects.one_put import OnePut
@@ -37,7 +37,8 @@ class ReplicatedState:
     def __init__(self, connections: Connections) -> None:
         self.connections = connections
         connections.host._read_names = self.names
-        self._writes = Writes(self.connections, LeaderFinder(self.connections))
+        self.search = LeaderSearch(connections)
+        self._writes = Writes(self.search)
 
     async def propose(self, *transactions: Transaction, timeout_s: float = PROPOSE_TIMEOUT_S) -> tuple[Outcome, ...]:
         """Submit independent transactions and return the outcome of each. See `Cluster.propose`."""
@@ -144,6 +145,6 @@ class ReplicatedState:
         """Yield the matching records and then their changes, across manager failures. See `Cluster.watch_records`."""
         backoff = Backoff()
         while True:
-            async for change in follow_records(self.connections, WatchRecords(tables, prefix)):
+            async for change in follow_records(self.search, WatchRecords(tables, prefix)):
                 yield change
             await backoff.sleep()

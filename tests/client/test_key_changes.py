@@ -20,7 +20,6 @@ Changes = list[KeyChange]
 def short_timeouts(monkeypatch):
     monkeypatch.setattr("swarmtui.client.routing.connections.QUIET_S", 0.05)
     monkeypatch.setattr("swarmtui.client.routing.hedged_requests.QUIET_S", 0.05)
-    monkeypatch.setattr("swarmtui.client.following.SILENT_S", 0.2)
 
 
 @pytest.fixture

@@ -6,7 +6,6 @@ import pytest
 import trio
 
 from swarmtui.client import NotReached, connect, lookups, status
-from swarmtui.client.requests import leader_finder
 from swarmtui.client.routing import links
 from swarmtui.wire.dial import DialFailed, dial
 from swarmtui.wire.node_calls import GetStatus, NodeReport
@@ -98,7 +97,7 @@ async def test_a_call_waits_for_the_first_connection_if_all_dials_are_slow(
 ):
     """The dials succeed only after every first attempt has timed out."""
     released = trio.Event()
-    for module, name in ((leader_finder, "DIAL_TIMEOUT_S"), (links, "CONNECT_WAIT_S"), (lookups, "TIMEOUT_S")):
+    for module, name in ((links, "CONNECT_WAIT_S"), (lookups, "TIMEOUT_S")):
         monkeypatch.setattr(module, name, 0.01)
 
     async def crowded(*args, **options):

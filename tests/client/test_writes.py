@@ -161,7 +161,7 @@ async def test_a_no_leader_refusal_is_retried_on_the_next_leader_in_the_same_att
         return (Outcome(Fate.REFUSED, None, "no-leader", "no leader is known", 3, 3, 5),) * call.count
 
     first._propose = loses
-    outcomes = await LeaderFinder(cluster._connections).propose(
+    outcomes = await LeaderFinder(cluster._state.search).propose(
         Propose.of(Transaction((Put("a", b"1"),)), timeout_s=1.0)
     )
     assert [one.fate for one in outcomes] == [Fate.DONE]
@@ -190,8 +190,7 @@ async def test_unreachable_managers_raise_no_host_or_no_quorum(world):
             await cluster.kv.put("a", "1")
 
 
-async def test_the_quorum_is_unknown_if_all_managers_are_silent(world, monkeypatch):
-    monkeypatch.setattr("swarmtui.client.requests.leader_finder.DIAL_TIMEOUT_S", 0.05)
+async def test_the_quorum_is_unknown_if_all_managers_are_silent(world):
     async with contextlib.AsyncExitStack() as sockets:
         for node in world.nodes.values():
             host, _, port = node.entry.address.rpartition(":")

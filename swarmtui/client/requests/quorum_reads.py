@@ -107,7 +107,7 @@ class QuorumReads:
             return
         newest = max(attestations, key=lambda attestation: attestation.term)
         leader = next((name for name, one in self._by_name.items() if one.id == node_of(newest.leader)), "")
-        if leader and leader != self._cluster.leader:
+        if leader and leader != self._cluster.leader and leader not in self._cluster.suspects:
             self._cluster.leader = leader
             return
         for attester in attesters:
@@ -126,15 +126,16 @@ class QuorumReads:
         return self._by_name
 
     def _choose_source(self, manager: str) -> _Manager | None:
-        """Choose `manager`, or else the leader, or else any connected manager. Return None if it is not usable now."""
+        """Choose `manager`, or else the leader, or else the most promising one. Return None if it is not usable now."""
         managers = self._managers()
         if manager:
             link = self._cluster.find_link(manager)
             source = None if link is None else managers.get(link.name)
         elif (source := managers.get(self._cluster.leader)) is None:
-            suspects = self._cluster.suspects
-            source = next((one for name, one in managers.items() if one.link.connected and name not in suspects), None)
+            source = next((managers.get(node.name) for node in self._cluster.managers()), None)
         if source is None or not source.link.connected or trio.current_time() < source.lags_until:
+            return None
+        if source.link.name in self._cluster.suspects:
             return None
         return source
 

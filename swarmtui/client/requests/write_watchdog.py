@@ -1,15 +1,18 @@
-"""Cancels a write to an unresponsive manager once another manager leads, so that the write can be retried.
+"""Cancels a late write once there is a new leader or a better way to the leader, so that it can be sent again.
 
-One task watches all attempts. It asks who leads only when a response is late.
+One task watches all attempts. It searches for the leader only when a response is late.
 """
 
 from __future__ import annotations
 
+import math
+
 import attrs
 import trio
 
-from swarmtui.client.requests.leader_finder import LeaderFinder
-from swarmtui.client.routing.connections import Connections
+from swarmtui.client.routing.leader_search import LeaderSearch
+from swarmtui.client.routing.survey import Survey
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 LATE_AFTER_S = 0.5
 POLL_INTERVAL_S = 0.25  # between checks of a late attempt
@@ -17,34 +20,33 @@ POLL_INTERVAL_S = 0.25  # between checks of a late attempt
 
 @attrs.define(eq=False)
 class Attempt:
-    """One attempt to deliver a batch of writes."""
+    """One call that delivers a batch of writes."""
 
-    term: int  # the highest term that the client knew at the start
-    sent_at: float
+    manager: str
+    term: int  # the highest term in which the client knew of a leader at the start
     check_at: float
-    manager: str = ""  # empty until the call is sent
     scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)
-
-    def record_send(self, manager: str) -> None:
-        self.manager, self.sent_at = manager, trio.current_time()
 
 
 class Watchdog:
-    def __init__(self, connections: Connections, finder: LeaderFinder) -> None:
-        self._connections = connections
-        self._finder = finder
+    def __init__(self, search: LeaderSearch) -> None:
+        self._connections = search.connections
+        self._search = search
         self._attempts: set[Attempt] = set()
+        self._answered_at: dict[str, float] = {}  # when each manager last answered a write
         self._is_running = False
 
-    def begin(self) -> Attempt:
-        """Watch a new attempt until `end`, and cancel its scope if it is late and the leader has changed."""
-        now = trio.current_time()
-        attempt = Attempt(self._connections.term_seen, now, now + LATE_AFTER_S)
+    def begin(self, manager: str) -> Attempt:
+        """Watch a new attempt until `end`, and cancel its scope if it should be made again."""
+        attempt = Attempt(manager, self._connections.term_seen, trio.current_time() + LATE_AFTER_S)
         if not self._is_running:
             self._connections.nursery.start_soon(self._run)
             self._is_running = True
         self._attempts.add(attempt)
         return attempt
+
+    def record_answer(self, attempt: Attempt) -> None:
+        self._answered_at[attempt.manager] = trio.current_time()
 
     def end(self, attempt: Attempt) -> None:
         self._attempts.discard(attempt)
@@ -55,15 +57,25 @@ class Watchdog:
             await trio.sleep_until(min([attempt.check_at for attempt in self._attempts]))
             late = [attempt for attempt in self._attempts if attempt.check_at <= trio.current_time()]
             if late:
-                await self._finder.search()
-            for attempt in late:
-                attempt.check_at = trio.current_time() + POLL_INTERVAL_S
-                if self._connections.term_seen > attempt.term or self._should_cancel(attempt):
-                    self._connections.suspect(attempt.manager)
-                    attempt.scope.cancel()
+                await self._check(late)
         self._is_running = False
 
-    def _should_cancel(self, attempt: Attempt) -> bool:
-        """Whether the attempt's manager has stayed silent and another manager is now the leader."""
-        leader, manager = self._connections.leader, attempt.manager
-        return leader not in ("", manager) and manager != "" and self._connections.heard_at(manager) < attempt.sent_at
+    async def _check(self, late: list[Attempt]) -> None:
+        survey = await self._search.ask_all()
+        for attempt in late:
+            attempt.check_at = trio.current_time() + POLL_INTERVAL_S
+            if self._connections.term_seen > attempt.term:
+                attempt.scope.cancel()  # even a healthy manager may have forwarded it to the former leader
+        async with open_unwrapping_nursery() as nursery:
+            for manager in sorted({attempt.manager for attempt in late}):
+                nursery.start_soon(self._cancel_if_cut_off, manager, survey)
+
+    async def _cancel_if_cut_off(self, manager: str, survey: Survey) -> None:
+        if not await self._search.should_leave(manager, survey):
+            return
+        if trio.current_time() < self._answered_at.get(manager, -math.inf) + LATE_AFTER_S:
+            return  # it is only busy, and repeating its writes would add to the load
+        self._connections.suspect(manager)
+        for attempt in self._attempts:
+            if attempt.manager == manager:
+                attempt.scope.cancel()

@@ -5,8 +5,8 @@ response can be sent again, to whichever manager leads by then: the store recogn
 result. The outcome is *unknown* after the timeout, or if the store has forgotten the session. It is *refused* only if
 no copy of the write was applied or can still be applied.
 
-Concurrent writes share one call (`coalescing`), but each has its own outcome. A call to an unresponsive manager is
-cancelled as soon as another manager leads (`write_watchdog`).
+Concurrent writes share one call (`coalescing`), but each has its own outcome. A late call is cancelled as soon as there
+is a better way to the leader (`write_watchdog`).
 """
 
 from __future__ import annotations
@@ -21,14 +21,13 @@ from msgspec import Struct, field
 from swarmtui.client.errors import ClientError, Conflict, NoLeader, NoQuorum, Refused, Unknown
 from swarmtui.client.requests.coalescing import Coalescer
 from swarmtui.client.requests.leader_finder import HANDLER_FAILED_RULE, LeaderFinder
-from swarmtui.client.requests.write_watchdog import Watchdog
-from swarmtui.client.routing.connections import Connections
+from swarmtui.client.routing.leader_search import LeaderSearch
 from swarmtui.objects.codec import MalformedObject, encode_request
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import SESSION_RESULTS_MAX, Result, Transaction, Verdict
 from swarmtui.objects.transactions import Bundle
 from swarmtui.wire.node_calls import Fate, Outcome, Propose
-from swarmtui.wire.rules import CHECK_BEFORE_RETRY, LOST, NO_LEADER, NO_QUORUM, OVERWRITTEN
+from swarmtui.wire.rules import CHECK_BEFORE_RETRY, NO_LEADER, NO_QUORUM, OVERWRITTEN
 
 # The most writes in one call. Several smaller calls let the client, leader and followers work in parallel.
 BATCH_MAX = 334
@@ -36,9 +35,6 @@ BATCH_BYTES_MAX = 1024 * 1024
 RETRY_FIRST_S = 0.01  # the first retry is immediate; later delays start here and double
 RETRY_MAX_S = 0.5
 
-LEADER_CHANGED = Outcome(
-    Fate.UNKNOWN, rule=LOST, reason=f"sent to a manager that is no longer the leader; {CHECK_BEFORE_RETRY}"
-)
 SESSION_BITS = 63
 IN_FLIGHT_MAX = SESSION_RESULTS_MAX // 2  # how far a new serial may be ahead of the lowest unanswered one
 
@@ -114,13 +110,13 @@ class _Write(Struct, eq=False):
 
 
 class Writes:
-    def __init__(self, connections: Connections, finder: LeaderFinder) -> None:
-        self._connections = connections
-        self._finder = finder
+    def __init__(self, search: LeaderSearch) -> None:
+        self._connections = search.connections
+        self._search = search
+        self._finder = LeaderFinder(search)
         self._session: Session | None = None
         self._submitting = 0  # tasks that are in `submit`
-        self._coalescer = Coalescer(connections.nursery, self._deliver_batch, BATCH_MAX)
-        self._watchdog = Watchdog(connections, finder)
+        self._coalescer = Coalescer(self._connections.nursery, self._deliver_batch, BATCH_MAX)
 
     # ---- submitting ----
 
@@ -161,7 +157,7 @@ class Writes:
     async def _prepare_session(self) -> None:
         """Fetch a recent log index if a new session needs one, and check for cancellation."""
         if not self._connections.index_seen:
-            await self._finder.search()  # the managers' reports set `index_seen`, which becomes the session's `since`
+            await self._search.ask_all()  # the managers' reports set `index_seen`, which becomes the session's `since`
         await trio.lowlevel.checkpoint_if_cancelled()
 
     def _new_write(self, transaction: Transaction | OnePut, timeout_s: float) -> _Write:
@@ -213,11 +209,8 @@ class Writes:
     async def _send_once(self, writes: list[_Write], timeout_s: float) -> list[_Write]:
         """Make one attempt, finish the writes that it decides, and return those that need another."""
         call = Propose(Bundle.of([write.encoded for write in writes]), timeout_s)
-        outcomes = (LEADER_CHANGED,) * len(writes)  # the result if the watchdog cancels the call
-        attempt = self._watchdog.begin()
         try:
-            with attempt.scope:
-                outcomes = await self._finder.propose(call, attempt.record_send)
+            outcomes = await self._finder.propose(call)
         except ClientError as error:
             # Nothing was sent this time, but an earlier attempt with an unknown outcome may still be applied.
             for write in writes:
@@ -226,8 +219,6 @@ class Writes:
         else:
             for write, outcome in zip(writes, outcomes, strict=True):
                 self._record_outcome(write, outcome)
-        finally:
-            self._watchdog.end(attempt)
         return [write for write in writes if not write.finished.is_set()]
 
     def _record_outcome(self, write: _Write, outcome: Outcome) -> None:

@@ -26,13 +26,13 @@ from swarmtui.stretched_clock import StretchedClock
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.calls import Answer, Call, PeerRole
 from swarmtui.wire.certificates import Credentials
-from swarmtui.wire.node_calls import GetStatus, NodeReport
+from swarmtui.wire.node_calls import GetKey, GetStatus, NodeReport, Records
 from swarmtui.wire.rpc import Broken, CallRefused, NotSent
 
 CALL_TIMEOUT_S = 5.0
 REPORT_TIMEOUT_S = 1.0  # for a status report, which a node serves from memory
 QUICK_REPORT_S = 0.3  # for a status report when many nodes are queried at once
-LEADER_GRACE_S = 0.03  # extra wait for the leader's report once a manager that can forward writes has replied
+SUSPECT_REPORT_S = 10.0  # for the status report of a suspect; a paused process answers as soon as it is resumed
 QUIET_S = 1.0  # how long a stream may be idle before `when_quiet` is called
 
 
@@ -46,11 +46,12 @@ class Connections:
         self._roster = Roster(directory, manifest, credentials, nursery)
         self.host = HostClient(directory, credentials, nursery, lambda: self.manifest)
         self.versions = VersionCheck(directory)
-        self.suspects = Suspects(nursery, self.ask)
+        self.suspects = Suspects(nursery, self._has_recovered)
         self.leader = ""  # the name of the last known leader
+        self.relay = ""  # the name of a manager that reached the leader when another, or this client, could not
         self.clock = StretchedClock()  # for timeouts; follows the slow motion that the nodes report
         self.index_seen = 0  # the highest log index reported to this client
-        self.term_seen = 0  # the highest term in which a leader reported a quorum
+        self.term_seen = 0  # the highest term in which a leader was seen to have a quorum
 
     @property
     def manifest(self) -> Manifest:
@@ -129,41 +130,51 @@ class Connections:
             self.clock.set(report.pace)
         if report.holds_quorum:
             self.term_seen = max(self.term_seen, report.term)
+            self.suspects.discard(report.name)
 
-    async def reports(self, *, for_writing: bool = False, timeout_s: float = QUICK_REPORT_S) -> list[NodeReport]:
-        """Return the status reports of the managers that respond in time.
+    async def confirms_read(self, manager: str, timeout_s: float = QUICK_REPORT_S) -> bool:
+        """Whether the manager completes a linearizable read in time, which proves that it reaches a working leader."""
+        if self.clock.factor > 1:
+            return False  # in slow motion the read would be late, and add messages to those that the user is watching
+        try:
+            answer = await self.ask(manager, GetKey("", timeout_s=timeout_s), timeout_s)
+        except (NotReached, Refused):
+            return False
+        if not isinstance(answer, Records) or answer.stale:
+            return False
+        self.term_seen = max(self.term_seen, answer.term)
+        self.suspects.discard(manager)
+        return True
 
-        With `for_writing`, return as soon as the leader answers, or shortly after any manager that can reach a quorum
-        does, since that manager can forward a write to the current or next leader.
-        """
+    async def reports(self, timeout_s: float = QUICK_REPORT_S) -> list[NodeReport]:
+        """Return the status reports of the managers that respond in time."""
         found: list[NodeReport] = []
-        async with open_unwrapping_nursery() as nursery:
 
-            async def ask(name: str) -> None:
-                report = await self.report(name, timeout_s)
-                if report is None:
-                    return
+        async def ask(name: str) -> None:
+            if (report := await self.report(name, timeout_s)) is not None:
                 found.append(report)
-                if for_writing and report.holds_quorum:
-                    nursery.cancel_scope.cancel()
-                elif for_writing and len(report.heard) > len(report.voters) // 2:
-                    soon = trio.current_time() + LEADER_GRACE_S
-                    nursery.cancel_scope.deadline = min(nursery.cancel_scope.deadline, soon)
 
+        async with open_unwrapping_nursery() as nursery:
             for manager in self.manifest.managers:
                 nursery.start_soon(ask, manager.name)
-        if not found and self.clock.factor != 1:
-            self.clock.set(1)  # no node is left to report the end of slow motion
+        if not found:
+            self.forget_slow_motion()
         return found
+
+    def forget_slow_motion(self) -> None:
+        """Return to normal timeouts, because no manager is left to report the end of slow motion."""
+        if self.clock.factor != 1:
+            self.clock.set(1)
 
     # ---- managers ----
 
     def managers(self) -> list[NodeEntry]:
-        """Return the managers in the order to try them: the leader, connected ones, the rest, and suspects last."""
+        """Return the managers in the order to try them: leader, relay, connected ones, the rest, and suspects."""
 
-        def priority(node: NodeEntry) -> tuple[bool, bool, bool, str]:
+        def priority(node: NodeEntry) -> tuple[bool, bool, bool, bool, str]:
             connected = self._roster.link(node.id).connected
-            return node.name in self.suspects, node.name != self.leader, not connected, node.name
+            name = node.name
+            return name in self.suspects, name != self.leader, name != self.relay, not connected, name
 
         return sorted(self.manifest.managers, key=priority)
 
@@ -194,10 +205,26 @@ class Connections:
 
     def suspect(self, node: str) -> None:
         """Mark a node as slow or out of date, so that it is tried last until it recovers."""
-        if node not in self.suspects:
-            self.suspects.add(node)
-            if self.leader == node:
-                self.leader = ""
+        self.suspects.add(node)
+        self.stop_preferring(node)
+
+    def stop_preferring(self, node: str) -> None:
+        """Forget that a node is the leader or the relay, so that the next write begins with a search."""
+        if self.leader == node:
+            self.leader = ""
+        if self.relay == node:
+            self.relay = ""
+
+    async def _has_recovered(self, suspect: str) -> bool:
+        try:
+            report = await self.ask(suspect, GetStatus(), SUSPECT_REPORT_S)
+        except NotReached as error:
+            return error.refused  # a dead node refuses immediately, which delays no request
+        except ClientError:
+            return True  # the node has left the cluster
+        if not isinstance(report, NodeReport) or not report.raft_role or report.holds_quorum:
+            return True
+        return bool(report.leader_id) and await self.confirms_read(suspect)
 
     @property
     def is_deleted(self) -> bool:

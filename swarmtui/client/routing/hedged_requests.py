@@ -76,6 +76,8 @@ class HedgedRequest(Generic[T]):
             raise self._refusal
         found = [answer for answer in self._answers.values() if answer is not None]
         self._mark_suspects(any(map(self.is_enough, found)))
+        if self._is_hedged:
+            self._remember_relay()
         return found
 
     def _ask_all_others(self, nursery: trio.Nursery) -> None:
@@ -115,6 +117,13 @@ class HedgedRequest(Generic[T]):
         if name not in self._answers:
             self._silent.add(name)
             self._finish_if_done()
+
+    def _remember_relay(self) -> None:
+        """Prefer a manager that gave an acceptable answer, because the next in order may have failed as well."""
+        for name, answer in self._answers.items():
+            if answer is not None and self.is_enough(answer):
+                self.cluster.relay = name
+                return
 
     def _mark_suspects(self, was_enough: bool) -> None:
         """Mark the managers that gave no usable answer as suspects, so that the next request tries another first."""

@@ -1,0 +1,91 @@
+"""Ranks the managers by how likely a call through them is to reach the leader. It does no I/O.
+
+A follower's report cannot show that it reaches the leader. It names its leader for up to two election timeouts after a
+cut, and for ever if only its own messages are dropped. It also hears fewer managers than one that is cut off, which
+keeps asking for pre-votes. So only two things count as proof: a leader's report that it holds a quorum, and a read that
+a follower has had confirmed.
+"""
+
+from __future__ import annotations
+
+import enum
+
+from msgspec import Struct
+
+from swarmtui.objects.membership import majority
+from swarmtui.wire.node_calls import NodeReport
+
+
+class Contact(enum.IntEnum):
+    """A manager's contact with a leader, from worst to best."""
+
+    SILENT = enum.auto()  # it did not answer
+    FOLLOWS_FORMER_LEADER = enum.auto()  # its leader has no quorum and does not hear it, so it will call an election
+    IN_MINORITY = enum.auto()  # it, or its leader, hears too few managers
+    ELECTING = enum.auto()  # it has no leader, but hears enough managers to elect one
+    FOLLOWS = enum.auto()  # it names a leader, and nothing shows whether it reaches it
+    RELAYS = enum.auto()  # the leader has just confirmed a read for it
+    LEADS = enum.auto()
+
+
+def is_electing(report: NodeReport) -> bool:
+    return not report.leader_id and len(report.heard) >= majority(len(report.voters))
+
+
+class Survey(Struct, frozen=True):
+    """The reports of one search by the managers' names. `relay` is the manager that had a read confirmed, if any."""
+
+    reports: dict[str, NodeReport]
+    relay: str = ""
+
+    def contact(self, manager: str) -> Contact:
+        report = self.reports.get(manager)
+        if report is None or not report.raft_role:
+            return Contact.SILENT
+        if report.holds_quorum:
+            return Contact.LEADS
+        if manager == self.relay:
+            return Contact.RELAYS
+        if report.leader_id not in ("", report.node_id):
+            return self._contact_of_follower(report)
+        if is_electing(report):
+            return Contact.ELECTING
+        return Contact.IN_MINORITY
+
+    def _contact_of_follower(self, follower: NodeReport) -> Contact:
+        leader = next((report for report in self.reports.values() if report.node_id == follower.leader_id), None)
+        if leader is None or leader.holds_quorum:
+            return Contact.FOLLOWS
+        if follower.node_id in leader.heard:
+            return Contact.IN_MINORITY
+        return Contact.FOLLOWS_FORMER_LEADER
+
+    def ranked(self) -> list[str]:
+        """Return the managers that answered, best first."""
+
+        def merit(manager: str) -> tuple[Contact, int, int, int]:
+            report = self.reports[manager]
+            return self.contact(manager), report.term, report.applied, len(report.heard)
+
+        managers = sorted(name for name, report in self.reports.items() if report.raft_role)
+        return sorted(managers, key=merit, reverse=True)
+
+    @property
+    def best(self) -> str:
+        """The best manager, or "" if none answered."""
+        return next(iter(self.ranked()), "")
+
+    @property
+    def best_contact(self) -> Contact:
+        return self.contact(self.best)
+
+    @property
+    def leader(self) -> str:
+        """The manager that reported a quorum, or ""."""
+        return self.best if self.best_contact is Contact.LEADS else ""
+
+    @property
+    def is_election_due(self) -> bool:
+        """Whether no manager can take a write now, but some have yet to notice that they need a new leader."""
+        contacts = set(map(self.contact, self.reports))
+        return Contact.FOLLOWS_FORMER_LEADER in contacts and max(contacts) < Contact.ELECTING
