@@ -28,10 +28,14 @@ RETRY_MAX_S = 1.0
 
 @attrs.frozen
 class Moment:
-    """The current time on two clocks: monotonic `now` for durations, and `wall` for timestamps and job schedules."""
+    """The current time on two clocks: monotonic `now` for durations, and `wall` for timestamps and job schedules.
+
+    `no_quorum_at` is the last monotonic time at which this leader was out of contact with a majority.
+    """
 
     now: float
     wall: float
+    no_quorum_at: float = float("-inf")
 
 
 @attrs.frozen

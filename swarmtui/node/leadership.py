@@ -67,6 +67,12 @@ class NodeLeadership:
         if reason:
             raise LeadershipLost(reason)
 
+    def no_quorum_at(self) -> float:
+        role = self._consensus.core.role
+        if isinstance(role, Leader) and not role.is_unheard:
+            return role.contact_regained_at
+        return self.now()
+
     def narrate(
         self,
         kind: str,

@@ -44,6 +44,7 @@ class Leader:
         self.heartbeat_at = core.now + core.options.heartbeat_s
         self.contact_check_at = core.now + core.options.silence_s
         self.is_unheard = False  # whether the latest report said that contact with a majority was lost
+        self.contact_regained_at = NEVER
         self.notice_at: float | None = None
         self.notice_commit = 0
         self.on_members_changed()
@@ -122,6 +123,7 @@ class Leader:
             core.narrate("hears no majority", self._lost_quorum_reason(options.silence_s))
         elif self.is_unheard and not is_unheard:
             core.narrate("hears a majority again")
+            self.contact_regained_at = core.now
         self.is_unheard = is_unheard
         self.contact_check_at = heard_at + (options.election_timeout_s if is_unheard else options.silence_s)
 

@@ -8,6 +8,9 @@ A node is marked Down on one of two kinds of evidence:
 A new leader has no sessions yet. It probes every Ready node that has not registered, and gives nodes twice the timeout
 to register, counted from the election. A node that has had no session for `UNKNOWN_AFTER_S` is marked Unknown, so that
 no new tasks are placed on it. No node is marked Down or Unknown while the cluster is shutting down.
+
+Silence counts only while the leader has a majority. Otherwise a leader that is cut off would mark every node Down in
+its own log, and those entries could commit when the quorum returns.
 """
 
 from __future__ import annotations
@@ -144,7 +147,7 @@ class NodeHealthMonitor(Reconciler):
             if self.silence.deadline is not None and self.silence.deadline <= moment.now:
                 self.silence.on_gap(moment.now)
             return
-        for node_id, silent_s in self.silence.pop_expired(moment.now):
+        for node_id, silent_s in self.silence.pop_expired(moment.now, counted_from=moment.no_quorum_at):
             self._set_verdict(node_id, NodeState.DOWN, f"no heartbeat for {silent_s:.1f} s")
             self.timed_out.append(node_id)
 
