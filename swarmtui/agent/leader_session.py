@@ -1,9 +1,9 @@
 """Maintains the agent's session with the leader, reconnecting whenever it is lost.
 
 After registering, the agent sends heartbeats and status reports, and applies assignments one at a time. A session ends
-when either side closes it or a send fails. It also ends when the leader stops answering heartbeats for half of the node
-timeout. The manager that relays the session may be partitioned. Giving up this early leaves time to connect through
-another manager before this node is marked Down.
+when either side closes it or a send fails. It also ends when the leader stops answering, because the manager that
+relays the session may be paused or cut off. The agent gives up early enough to connect through another manager before
+this node is marked Down.
 
 Reconnecting backs off with jitter from RECONNECT_S_MIN, since an election takes only about 0.1 s. Each new session
 reports every status again.
@@ -43,7 +43,6 @@ COALESCE_S = 0.004  # how long a status waits to be batched with others
 TRANSIENT_S = 0.03  # states below RUNNING are reported after this delay, unless the next state replaces them
 GAP_S = 0.5  # A timer that fires this late means that the machine was suspended or the node was paused.
 HEARTBEAT_S_MIN = 0.05
-BEATS_MISSED = 1.5
 
 
 class LeaderSession:
@@ -63,8 +62,7 @@ class LeaderSession:
         self._settled = trio.Event()
         self._leaving = ""
         self._left = trio.Event()
-        self._received_at = 0.0
-        self._echoes_heartbeats = False
+        self._answered_at = 0.0  # when the leader last showed that it hears this node
         self._current: tuple[AgentSession, str] | None = None
         self.on_value: Callable[[ValueGiven], None] = lambda response: None
         self.is_open = False
@@ -82,7 +80,7 @@ class LeaderSession:
 
     def on_gap(self) -> None:
         """Restart the timeout for the leader's messages, because this process was suspended or paused."""
-        self._received_at = NODE_CLOCK.now()
+        self._answered_at = NODE_CLOCK.now()
 
     async def wait_until_acknowledged(self) -> None:
         """Wait until the leader has stored all reports."""
@@ -120,7 +118,6 @@ class LeaderSession:
                 registered = await self._register(session, session_id)
                 self._reports.start_session()
                 self._woken.set()
-                self._echoes_heartbeats = False
                 self.on_gap()
                 self._current = (session, session_id)
                 self.is_open = True
@@ -170,19 +167,19 @@ class LeaderSession:
         async for message in session:
             if message.session != session_id:  # a late message from an earlier session
                 continue
-            self._received_at = NODE_CLOCK.now()
             match message:
                 case Assignment():
                     await self._on_assignment(message)
                 case ValueGiven():
                     self.on_value(message)
                 case ReportReceived():
+                    self._answered_at = NODE_CLOCK.now()
                     self._reports.acknowledge(message.serial)
                     self.wake()  # Another report may be sent now.
                     if self._reports.is_all_acknowledged:
                         self._settled.set()
                 case Beat():
-                    self._echoes_heartbeats = True
+                    self._answered_at = NODE_CLOCK.now()
                 case SessionEnded():
                     return message.reason
                 case _:
@@ -191,6 +188,8 @@ class LeaderSession:
 
     async def _send_heartbeats(self, session: AgentSession, session_id: str, registered: Registered) -> str:
         pause_s = max(registered.heartbeat_s, HEARTBEAT_S_MIN)
+        # Half of the time between an unanswered heartbeat and the node timeout is left for reconnecting.
+        silence_max_s = (pause_s + registered.node_timeout_s) / 2
         beat = Beat(session_id)
         while True:
             due = NODE_CLOCK.now() + pause_s * NODE_CLOCK.beat_share
@@ -198,14 +197,21 @@ class LeaderSession:
                 await session.send(beat)
             if limit.cancelled_caught:
                 return f"could not send a heartbeat for {registered.node_timeout_s:g} s"
-            with NODE_CLOCK.move_on_at(due):
+            await self._sleep_while_answered(due, silence_max_s)
+
+    async def _sleep_while_answered(self, until: float, silence_max_s: float) -> None:
+        """Sleep until this time. Raises SessionLost as soon as the leader has been silent for `silence_max_s`."""
+        while True:
+            wake_at = min(until, self._answered_at + silence_max_s)
+            with NODE_CLOCK.move_on_at(wake_at):
                 await trio.sleep_forever()
             now = NODE_CLOCK.now()
-            if now > due + GAP_S:
+            if now > wake_at + GAP_S:
                 self.on_gap()
-            silence_s = now - self._received_at
-            if self._echoes_heartbeats and silence_s > _silence_timeout_s(registered):
-                return f"the leader has been silent for {silence_s:.1f} s"
+            if self._answered_at + silence_max_s <= wake_at:
+                raise SessionLost(f"the leader has been silent for {now - self._answered_at:.1f} s")
+            if wake_at == until:
+                return
 
     async def _send_reports(self, session: AgentSession, session_id: str, _: Registered) -> str:
         while True:
@@ -232,8 +238,3 @@ class LeaderSession:
                 await self._woken.wait()
         self._woken = trio.Event()
         await trio.sleep(COALESCE_S)
-
-
-def _silence_timeout_s(registered: Registered) -> float:
-    """Return how long the leader may be silent: half the node timeout, but at least 1.5 heartbeat intervals."""
-    return min(registered.node_timeout_s, max(registered.node_timeout_s / 2, BEATS_MISSED * registered.heartbeat_s))

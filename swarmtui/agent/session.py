@@ -34,5 +34,5 @@ class AgentSession(Protocol):
 
 class SessionConnector(Protocol):
     async def open(self) -> AgentSession:
-        """Connect to the leader through any manager, trying a different one after a failure. Raises SessionLost."""
+        """Connect to the leader through a manager that reaches it. Raises SessionLost."""
         ...

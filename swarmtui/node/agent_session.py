@@ -1,12 +1,12 @@
 """Connects the agent to the leader, through the local manager or a remote one.
 
-A worker prefers the last known leader, then any connected manager, but avoids the one that it used last. Choosing the
-leader only saves a hop, since every manager relays sessions.
+Every manager relays sessions, but an open connection does not show that a manager works: it may be paused, or cut off
+from this node or from the leader. A worker therefore sends a probe through all managers at once, and uses the one that
+first returns the leader's answer. That is usually the leader itself. Silent managers cost no time.
 """
 
 from __future__ import annotations
 
-import random
 from collections import deque
 from collections.abc import Callable
 from types import TracebackType
@@ -14,9 +14,11 @@ from types import TracebackType
 import trio
 
 from swarmtui.agent.session import SessionLost
-from swarmtui.objects.dispatch import DispatchMessage, SessionEnded
+from swarmtui.objects import older_wording
+from swarmtui.objects.dispatch import PROBE_SESSION, Beat, DispatchMessage, SessionEnded
 
 INBOX_MAX = 1_000  # the session ends if more messages than this are unread
+PROBE_WAIT_S = 0.1  # after this the agent retries, because a leader may have been elected; a later answer still counts
 
 
 class NodeAgentSession:
@@ -67,21 +69,57 @@ class NodeAgentSession:
         self.end()
 
 
+class LeaderSearch:
+    """Finds a manager through which the leader answers, for one session."""
+
+    def __init__(self, send: Callable[[str, DispatchMessage], bool]) -> None:
+        self._send = send
+        self._found = ""
+        self._awaited: set[str] = set()
+        self._refusal = "no manager is reachable"
+        self._answered = trio.lowlevel.ParkingLot()
+
+    async def find(self, managers: list[str]) -> str:
+        """Probe these managers and return one. Raises SessionLost, and may then be called again."""
+        if self._found in managers:
+            return self._found
+        self._found = ""
+        self._awaited = {manager for manager in managers if self._send(manager, Beat(PROBE_SESSION))}
+        with trio.move_on_after(PROBE_WAIT_S):
+            while self._awaited and not self._found:
+                await self._answered.park()
+        if not self._found:
+            raise SessionLost(self._refusal)
+        return self._found
+
+    def on_answer(self, manager: str, answer: SessionEnded) -> None:
+        self._awaited.discard(manager)
+        if answer.is_unknown_to_leader or older_wording.is_unknown_to_leader(answer.reason):
+            self._found = self._found or manager
+        else:
+            self._refusal = answer.reason
+        self._answered.unpark_all()
+
+
 class AgentConnector:
     """Opens sessions for this node's agent. `managers` returns the IDs of the managers that can carry one."""
 
-    def __init__(self, send: Callable[[str, DispatchMessage], bool], managers: Callable[[], list[str]]) -> None:
+    def __init__(
+        self, node_id: str, send: Callable[[str, DispatchMessage], bool], managers: Callable[[], list[str]]
+    ) -> None:
+        self._node_id = node_id
         self._send = send
         self._managers = managers
-        self._leader = ""
+        self._search: LeaderSearch | None = None
         self._via = ""
         self._session_id = ""  # chosen by the agent
         self._session: NodeAgentSession | None = None
 
     async def open(self) -> NodeAgentSession:
-        """Open a session through a manager. Raises SessionLost if none is reachable."""
+        """Open a session through a manager. Raises SessionLost if none reaches the leader."""
         await trio.lowlevel.checkpoint()
-        via = self._choose_manager()
+        via = await self._choose_manager()
+        self._search = None
         session = NodeAgentSession(lambda message: self._send_via(via, message))
         self._via, self._session = via, session
         return session
@@ -92,21 +130,24 @@ class AgentConnector:
 
     def is_for_local_agent(self, via: str, message: DispatchMessage) -> bool:
         """Whether a message from the peer `via` is addressed to the local agent."""
+        if message.session == PROBE_SESSION:
+            return isinstance(message, SessionEnded)
         return via == self._via and message.session == self._session_id
 
-    def _choose_manager(self) -> str:
+    async def _choose_manager(self) -> str:
         managers = self._managers()
-        if not managers:
-            raise SessionLost("no manager is reachable")
-        if self._leader in managers and self._leader != self._via:
-            return self._leader
-        return random.choice([manager for manager in managers if manager != self._via] or managers)
+        if self._node_id in managers:
+            return self._node_id
+        if self._search is None:
+            self._search = LeaderSearch(self._send)
+        return await self._search.find(managers)
 
     def deliver(self, via: str, message: DispatchMessage) -> None:
         """Pass a message from the manager `via` to the agent, if the current session goes through that manager."""
-        if isinstance(message, SessionEnded):
-            self._leader = message.leader_id or self._leader
-        if self._session is not None and via == self._via:
+        if isinstance(message, SessionEnded) and message.session == PROBE_SESSION:
+            if self._search is not None:
+                self._search.on_answer(via, message)
+        elif self._session is not None and via == self._via:
             self._session.push(message)
 
     def on_disconnected(self, via: str) -> None:

@@ -28,7 +28,9 @@ from swarmtui.node.role_switch import RoleSwitch
 from swarmtui.node.secret_delivery import provide_value
 from swarmtui.node.sessions import SessionRouter
 from swarmtui.objects.dispatch import (
+    PROBE_SESSION,
     Assignment,
+    Beat,
     DispatchMessage,
     Register,
     Relay,
@@ -103,7 +105,7 @@ class Node:
         self.sessions = SessionRouter(
             entry.id, self.peers.send_agent_message, self._send_to_local_agent, self._probe, self._provide_value
         )
-        self._connector = AgentConnector(self._send_from_agent, self._managers_for_agent)
+        self._connector = AgentConnector(entry.id, self._send_from_agent, self._managers_for_agent)
         self.agent: Agent = make_agent(self._connector)
         self._stopping = trio.Event()
         self.observers = Observers(entry.id, events)
@@ -272,7 +274,7 @@ class Node:
     def _receive_for_agent(self, peer_id: str, message: Message) -> None:
         if isinstance(message, Relay):
             self.sessions.on_relayed_message(peer_id, message)
-        elif self._manager_side is None and isinstance(message, Register):
+        elif self._manager_side is None and isinstance(message, Register | Beat) and _seeks_leader(message):
             redirection = self._manager_addresses.redirect_message(
                 message.session, f"{self.entry.name} is not a manager"
             )
@@ -339,3 +341,8 @@ class Node:
         if isinstance(message, Assignment | SessionEnded) and self._manager_addresses.update(message):
             self._update_wanted_peers()
         self._connector.deliver(via, message)
+
+
+def _seeks_leader(message: Register | Beat) -> bool:
+    """Whether an agent sent this message. Any other heartbeat that arrives at a worker is the leader's echo."""
+    return isinstance(message, Register) or message.session == PROBE_SESSION

@@ -16,6 +16,12 @@ from swarmtui.objects.records import NodeDescription, Task, TaskStatus
 
 NEW_LEADER_PATIENCE = 2  # A new leader multiplies the node timeout by this, so that nodes can find it.
 
+PROBE_SESSION = "probe"
+"""A session that is never opened. An agent sends a `Beat` for it to learn whether a manager reaches the leader.
+
+The answer is a `SessionEnded`, from the leader or else from that manager. Managers of every release give one.
+"""
+
 
 @attrs.frozen
 class Register:
@@ -98,6 +104,7 @@ class SessionEnded:
     index: int = 0
     managers: Mapping[str, str] = {}
     is_stopping: bool = False  # from an agent whose node is stopped gracefully
+    is_unknown_to_leader: bool = False  # the leader itself answers a message of a session that it does not have
 
 
 @attrs.frozen

@@ -1,4 +1,4 @@
-"""Recovers facts from the sentences of releases up to 0.7.0, which had no fields for them.
+"""Recovers facts from the sentences of earlier releases, which had no fields for them.
 
 This is the only module that matches our own messages. Its callers come here only if a field is empty: in stored data,
 in a recording, or in the answer of a running older cluster. A Docker swarm has no such fields either, and words its
@@ -74,6 +74,10 @@ def is_port_taken(trouble: str) -> bool:
 
 def is_node_stopping(session_end_reason: str) -> bool:
     return session_end_reason.startswith("stopping")
+
+
+def is_unknown_to_leader(session_end_reason: str) -> bool:
+    return session_end_reason in ("the session is unknown to this leader", "this leader does not know the session")
 
 
 def first_clause(text: str) -> str:

@@ -166,7 +166,7 @@ class FakeSession:
     def disconnect(self) -> None:
         self._to_agent_send.close()
 
-    async def accept(self, term: int = 1, heartbeat_s: float = 0.1, node_timeout_s: float = 0.5) -> Register:
+    async def accept(self, term: int = 1, heartbeat_s: float = 0.1, node_timeout_s: float = 600) -> Register:
         register = await self.sent.receive()
         assert isinstance(register, Register)
         self.name = register.session

@@ -321,7 +321,8 @@ async def test_an_acknowledgement_releases_the_next_report_at_once(tmp_path: Pat
 
 
 async def test_the_agent_reconnects_when_the_leader_stops_echoing_heartbeats(tmp_path: Path) -> None:
-    async with running_agent(tmp_path) as w:
+    async with running_agent(tmp_path, accept=False) as w:
+        await w.session.accept(node_timeout_s=0.5)
         with trio.fail_after(5):
             while not isinstance(await w.session.receive(), Beat):
                 continue
@@ -332,7 +333,8 @@ async def test_the_agent_reconnects_when_the_leader_stops_echoing_heartbeats(tmp
 
 async def test_a_silent_session_is_dropped_before_the_node_timeout(tmp_path: Path) -> None:
     """Otherwise a worker that connects through a partitioned manager would be marked down, with all its tasks."""
-    async with running_agent(tmp_path) as w:
+    async with running_agent(tmp_path, accept=False) as w:
+        await w.session.accept(node_timeout_s=0.5)
         beats = 0
         with trio.fail_after(10), contextlib.suppress(trio.EndOfChannel):
             while True:
@@ -343,17 +345,19 @@ async def test_a_silent_session_is_dropped_before_the_node_timeout(tmp_path: Pat
         assert beats - 1 <= 3, "five beats make the node's timeout"
 
 
-async def test_the_session_stays_open_with_a_leader_that_never_echoes_heartbeats(tmp_path: Path) -> None:
-    async with running_agent(tmp_path) as w:
-        beats = 0
+async def test_assignments_do_not_keep_a_session_open_whose_heartbeats_are_never_echoed(tmp_path: Path) -> None:
+    async with running_agent(tmp_path, accept=False) as w:
+        await w.session.accept(node_timeout_s=0.5)
         with trio.fail_after(5):
-            while beats < 8:  # longer than node_timeout
-                beats += isinstance(await w.session.receive(), Beat)
-        assert w.connector.attempts == 1
+            async for _ in w.session.sent:
+                await w.session.assign()
+            await w.connector.opened.receive()
+        assert any("silent" in text for text in w.events.of("node"))
 
 
 async def test_after_a_gap_the_silence_of_the_leader_counts_from_now(tmp_path: Path) -> None:
-    async with running_agent(tmp_path) as w:
+    async with running_agent(tmp_path, accept=False) as w:
+        await w.session.accept(node_timeout_s=0.5)
         with trio.fail_after(5):
             beats = 0
             while beats < 9:

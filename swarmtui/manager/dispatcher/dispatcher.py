@@ -7,7 +7,8 @@
     SessionBroken   none; `node_health` probes the node, and marks it Down if the connection is refused
 
 A node's new session replaces its previous one. A message from an unknown session, such as one with an earlier leader,
-is answered with SessionEnded, and the agent then opens a new session.
+is answered with SessionEnded, and the agent then opens a new session. Such a message still shows that its node is
+alive, so an agent that has found a way to the leader has a whole timeout to register.
 """
 
 from __future__ import annotations
@@ -95,7 +96,9 @@ class Dispatcher:
         session = self._sessions.get(key.node_id)
         if session is None or session.key != key:
             if isinstance(message, Beat | StatusReport):
-                self._send(key, SessionEnded(message.session, "the session is unknown to this leader"))
+                self._health.silence.reset(key.node_id, moment.now)
+                reason = "the session is unknown to this leader"
+                self._send(key, SessionEnded(message.session, reason, is_unknown_to_leader=True))
             return False
         self._health.silence.reset(key.node_id, moment.now)
         match message:

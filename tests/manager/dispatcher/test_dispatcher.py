@@ -214,7 +214,9 @@ def test_a_message_from_an_unknown_session_gets_session_ended() -> None:
     manual = ManualAgent()
     manual.send(Beat("mine"))
     effects = manual.cluster.manager.effects(manual.cluster.moment)
-    assert manual.received(effects, SessionEnded) == [SessionEnded("mine", "the session is unknown to this leader")]
+    assert manual.received(effects, SessionEnded) == [
+        SessionEnded("mine", "the session is unknown to this leader", is_unknown_to_leader=True)
+    ]
 
 
 def test_heartbeats_are_answered_without_waking_the_control_loops() -> None:

@@ -1,0 +1,87 @@
+"""A worker stays up whenever its manager fails, even while its session opens."""
+
+import pytest
+import trio
+
+from swarmtui.objects.dispatch import Beat, Register
+from swarmtui.wire.codec import decode_message
+from swarmtui.wire.frames import FrameReader
+from tests.virtual.world import World, simulate
+
+pytestmark = pytest.mark.slow
+
+PROJECT = """
+[cluster]
+managers = 5
+workers = 1
+%s
+[services.web]
+command = ["sleep", "infinity"]
+deploy = { mode = "global" }
+"""
+
+
+async def start(world: World, settings: str = "") -> None:
+    world.write("cluster.toml", PROJECT % settings)
+    await world.must("up -d")
+
+
+async def delay_worker(world: World, delay: str) -> None:
+    for number in range(1, 6):
+        await world.must(f"link n6 n{number} delay={delay}")
+
+
+def manager_of_worker(world: World) -> str:
+    via = world.nodes["n6"].node._connector._via
+    return next(name for name, node in world.nodes.items() if node.node.entry.id == via)
+
+
+async def assert_worker_keeps_its_task(world: World) -> None:
+    await trio.sleep(10)
+    assert await world.must("node ls --filter name=n6 --format {{.Status}}") == "Ready\n"
+    assert [task.process.is_alive for task in world.tasks if task.node == "n6"] == [True]
+
+
+@pytest.mark.parametrize("sent", [[Register], [Register, Beat]], ids=["registration", "first heartbeat"])
+def test_a_worker_stays_up_if_its_next_manager_is_paused_while_the_session_opens(sent):
+    async def scenario(world):
+        await start(world)
+        awaited = list(sent)
+
+        def pause_manager(data):
+            frames = FrameReader()
+            frames.feed(data)
+            for _, body in iter(frames.next_frame, None):
+                if awaited and isinstance(decode_message(body), awaited[0]):
+                    awaited.pop(0)
+                    if not awaited:
+                        world.nodes[manager_of_worker(world)].process.pause()
+
+        world.nodes["n6"].process.on_send = pause_manager
+        for manager in sorted({world.leader, manager_of_worker(world)}):
+            await world.must(f"cut n6 {manager}")
+        await assert_worker_keeps_its_task(world)
+        assert not awaited
+
+    simulate(scenario)
+
+
+def test_a_worker_changes_its_manager_within_the_shortest_node_timeout():
+    async def scenario(world):
+        await start(world, 'node_timeout = "2s"')
+        await delay_worker(world, "100ms")
+        await trio.sleep(2)
+        await world.must(f"cut n6 {manager_of_worker(world)}")
+        await assert_worker_keeps_its_task(world)
+
+    simulate(scenario)
+
+
+def test_a_worker_finds_a_new_leader_over_slow_links():
+    async def scenario(world):
+        await start(world)
+        await delay_worker(world, "400ms")
+        await world.must("kill leader")
+        await assert_worker_keeps_its_task(world)
+
+    simulate(scenario)
