@@ -30,6 +30,7 @@ T = TypeVar("T")
 
 COMMAND_LIMIT_S = 300.0
 SCENARIO_LIMIT_S = 3600.0
+POLL_INTERVAL_S = 0.05
 EVENTS_SHOWN = 40
 
 
@@ -122,6 +123,12 @@ class World:
     def running(self, service: str = "") -> list[TaskProcess]:
         """Return the tasks whose processes exist, of one service or of all."""
         return [task for task in self.tasks if task.process.is_alive and service in ("", task.service)]
+
+    async def until(self, condition: Callable[[], object], limit_s: float, what: str) -> None:
+        deadline = trio.current_time() + limit_s
+        while not condition():
+            assert trio.current_time() < deadline, f"waited {limit_s:g} s for {what}"
+            await trio.sleep(POLL_INTERVAL_S)
 
     def trace(self) -> list[str]:
         """Return the commands and events so far, one to a line."""
