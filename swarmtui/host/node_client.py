@@ -7,12 +7,15 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
+from functools import partial
 from typing import TypeVar
+
+import trio
 
 from swarmtui.host.supervisor import NotReached
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction
-from swarmtui.objects.records import Service
+from swarmtui.objects.records import Cluster, Service
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire import node_calls
 from swarmtui.wire.calls import Answer, Call
@@ -25,6 +28,7 @@ T = TypeVar("T")
 
 DIAL_TIMEOUT_S = 2.0
 CALL_TIMEOUT_S = 2.0
+HEAD_START_S = 0.1  # for the manager that worked last; then all others are asked too
 ROLE_TIMEOUT_S = 10.0  # a role change may read a whole log or wait for the disk
 
 
@@ -33,6 +37,7 @@ class NodeClient:
 
     def __init__(self, credentials: Credentials) -> None:
         self._credentials = credentials
+        self._last_working_id = ""
 
     async def stop_node(self, node: NodeEntry, call: node_calls.StopNode, timeout_s: float) -> None:
         _raise_if_refused(await self.request(node, call, timeout_s))
@@ -65,25 +70,50 @@ class NodeClient:
         await self._call_over_new_connection(node, follow)
 
     async def propose(self, managers: Iterable[NodeEntry], transaction: Transaction, timeout_s: float) -> bool:
-        """Propose a transaction to each manager in turn, and return whether one of them committed it."""
-        for node in managers:
-            try:
-                answer = await self.request(node, node_calls.Propose.of(transaction, timeout_s=timeout_s), timeout_s)
-            except NotReached:
-                continue
-            if isinstance(answer, node_calls.Proposed) and answer.outcomes[0].fate is node_calls.Fate.DONE:
-                return True
-        return False
+        """Propose a transaction through one of these managers, and return whether it was committed."""
+        call = node_calls.Propose.of(transaction, timeout_s=timeout_s)
+        answer = await self._request_from_working_manager(managers, call, timeout_s)
+        return isinstance(answer, node_calls.Proposed) and answer.outcomes[0].fate is node_calls.Fate.DONE
 
     async def read_services(self, managers: Iterable[NodeEntry]) -> list[Service] | None:
         """Return the services from a linearizable read, or None if no manager can make one."""
-        call = node_calls.ListRecords((Service.TABLE,), node_calls.Consistency.LINEARIZABLE, timeout_s=CALL_TIMEOUT_S)
-        for node in managers:
+        answer = await self._request_from_working_manager(managers, _read_call(Service.TABLE), CALL_TIMEOUT_S)
+        if not isinstance(answer, node_calls.Records) or answer.refused:
+            return None
+        return [record for record in answer.records if isinstance(record, Service)]
+
+    async def _request_from_working_manager(
+        self, managers: Iterable[NodeEntry], call: Call, timeout_s: float
+    ) -> Answer | None:
+        """Send the call to the first manager that shows, by a read, that it reaches the leader. None means failure."""
+        answer: Answer | None = None
+        is_sent = False
+
+        async def send_if_first(node: NodeEntry, caller: Caller) -> None:
+            nonlocal answer, is_sent
+            read = await caller.call(_read_call(Cluster.TABLE), CALL_TIMEOUT_S)
+            if is_sent or not isinstance(read, node_calls.Records) or read.refused:
+                return
+            is_sent = True
+            self._last_working_id = node.id
+            answer = await caller.call(call, timeout_s)
+            nursery.cancel_scope.cancel()
+
+        async def ask(node: NodeEntry) -> None:
             with suppress(NotReached):
-                answer = await self.request(node, call, CALL_TIMEOUT_S)
-                if isinstance(answer, node_calls.Records) and not answer.refused:
-                    return [record for record in answer.records if isinstance(record, Service)]
-        return None
+                await self._call_over_new_connection(node, partial(send_if_first, node))
+            head_start.cancel()
+
+        ordered = sorted(managers, key=lambda node: node.id != self._last_working_id)
+        if not ordered:
+            return None
+        async with open_unwrapping_nursery() as nursery:
+            with trio.move_on_after(HEAD_START_S) as head_start:
+                nursery.start_soon(ask, ordered[0])
+                await trio.sleep_forever()
+            for node in ordered[1:]:
+                nursery.start_soon(ask, node)
+        return answer
 
     async def request(self, node: NodeEntry, call: Call, timeout_s: float) -> Answer:
         """Send one call and return its response. Raises NotReached."""
@@ -107,6 +137,10 @@ class NodeClient:
                 raise NotReached(str(error)) from None
             nursery.cancel_scope.cancel()
         return result
+
+
+def _read_call(table: str) -> Call:
+    return node_calls.ListRecords((table,), node_calls.Consistency.LINEARIZABLE, timeout_s=CALL_TIMEOUT_S)
 
 
 def _raise_if_refused(answer: Answer) -> None:

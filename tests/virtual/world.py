@@ -84,6 +84,13 @@ class World:
         assert result.code == 0, f"`{line}` exited with {result.code}: {result.error.strip()}"
         return result.out
 
+    async def lead(self, name: str) -> None:
+        """Make this manager the leader, and wait until every running node has a session with it."""
+        if self.leader != name:
+            await self.must(f"raft transfer {name}")
+        running = [node for node in self.nodes.values() if node.process.is_alive]
+        await self.until(lambda: all(node.node.agent.connected for node in running), 5, "the nodes to register")
+
     def start_process(self, name: str, main: Callable[[], Awaitable[int]]) -> Process:
         process = Process(name, FIRST_PID + len(self._processes))
         self._processes.append(process)
