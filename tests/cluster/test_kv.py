@@ -1,6 +1,4 @@
-"""Concurrent compare-and-swap, large values, and catching up after log compaction."""
-
-import concurrent.futures
+"""Large values, and catching up after log compaction."""
 
 import pytest
 
@@ -9,24 +7,6 @@ from tests.cluster.conftest import RealCluster
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
-
-
-@pytest.mark.slow
-def test_of_eight_writers_with_one_version_exactly_one_succeeds(cluster: RealCluster):
-    cluster.up(managers=3)
-    version = cluster.run("kv", "put", "seat", "free").stdout.strip()
-    with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        runs = list(pool.map(lambda n: cluster.run("kv", "cas", "seat", version, f"writer-{n}", expect=None), range(8)))
-    codes = sorted(run.returncode for run in runs)
-    assert codes == [0, 1, 1, 1, 1, 1, 1, 1]
-    won = next(run.stdout.strip() for run in runs if run.returncode == 0)
-    assert int(won) > int(version)
-    for run in runs:
-        if run.returncode == 1:
-            assert version in run.stderr
-            assert won in run.stderr
-    assert cluster.run("kv", "cas", "seat", "0", "again", expect=1)
-    assert cluster.run("kv", "cas", "new", "0", "first")
 
 
 def test_large_values_are_listed_whole_or_left_out(cluster: RealCluster):

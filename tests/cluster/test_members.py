@@ -215,21 +215,6 @@ def test_a_demoted_manager_with_its_old_directory_becomes_a_worker_without_an_el
 
 
 @pytest.mark.slow
-def test_a_demotion_that_would_lose_the_quorum_is_refused_with_the_vote_counts(cluster: RealCluster):
-    cluster.up(managers=3)
-    down, up = cluster.followers()
-    cluster.run("kill", down)
-    wait_for("it is down", lambda: cluster.status()["quorum"]["reachable"] == 2)
-    refused = cluster.run("node", "demote", up, expect=1).stderr
-    assert "after this change a majority is 2 of 2 voters" in refused
-    assert record(cluster, up).spec.role == "manager"
-    cluster.run("node", "rm", "--force", down)  # removing the dead manager is allowed
-    cluster.run("node", "demote", up)
-    alone = cluster.leader()
-    assert "is the last manager of the swarm" in cluster.run("node", "demote", alone, expect=1).stderr
-
-
-@pytest.mark.slow
 def test_managers_move_to_other_addresses_and_the_cluster_heals(cluster: RealCluster):
     cluster.up(managers=3, workers=1)
     moved = cluster.followers()[0]

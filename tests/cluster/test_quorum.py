@@ -1,6 +1,4 @@
-"""A cluster of five managers that loses its quorum, or whose leader is partitioned."""
-
-import json
+"""A cluster of five managers that loses its quorum."""
 
 import pytest
 
@@ -38,34 +36,3 @@ def test_without_a_quorum_nothing_is_scheduled_and_running_tasks_go_on(healed: R
     wait_for("a leader again", lambda: healed.status()["leader"])
     healed.run("service", "scale", "-d", "web=8")
     healed.run("service", "scale", "-d", "web=7")
-
-
-@pytest.mark.slow
-def test_a_partitioned_leader_steps_down_and_its_entries_are_overwritten(healed: RealCluster):
-    leader = healed.leader()
-    with_it = healed.followers()[0]
-    healed.run("partition", leader, with_it)
-    majority = wait_for("a leader of the majority", lambda: other_leader(healed, leader))
-    assert majority not in (leader, with_it)
-    healed.run("kv", "put", "side", "majority")
-    wait_for("the old leader stepped down", lambda: healed.node(leader)["state"] != "leader")
-    healed.run("heal")
-    wait_for("one view of it all", lambda: len({node["term"] for node in managers(healed)}) == 1)
-    assert healed.run("kv", "get", "side").stdout.strip() == "majority"
-    logs = [healed.run("raft", "log", name, "--format", "json").stdout for name in (leader, majority)]
-    tail = [
-        {entry["index"]: entry["term"] for entry in map(json.loads, log.splitlines()) if entry["committed"]}
-        for log in logs
-    ]
-    both = tail[0].keys() & tail[1].keys()
-    assert both
-    assert all(tail[0][index] == tail[1][index] for index in both)
-
-
-def managers(real: RealCluster) -> list[dict]:
-    return [node for node in real.status()["nodes"] if node["role"] == "manager"]
-
-
-def other_leader(real: RealCluster, old: str) -> str | None:
-    leader = real.status()["leader"]
-    return leader if leader != old else None

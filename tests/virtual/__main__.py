@@ -10,14 +10,20 @@ from __future__ import annotations
 import argparse
 import gc
 import itertools
+import os
+import signal
 import sys
 import time
 from collections.abc import Iterable, Iterator
+from functools import partial
 
 from swarmtui.project.timing_profiles import PROFILES
 from tests.conftest import YOUNG_OBJECTS_MAX
 from tests.virtual.faults.cases import Case, pair_cases, random_case
 from tests.virtual.faults.progress import check
+
+CASE_CPU_S_MAX = 120
+CASES_PER_REPORT = 50
 
 
 def random_cases(first_seed: int, minutes: float) -> Iterator[Case]:
@@ -28,16 +34,29 @@ def random_cases(first_seed: int, minutes: float) -> Iterator[Case]:
         yield random_case(seed)
 
 
+def report(case: Case, problem: str) -> None:
+    print(f"{problem}\n    python -m tests.virtual {case}", flush=True)
+
+
+def give_up(case: Case, *_: object) -> None:
+    """End the process, because a busy loop stops virtual time, and so outlasts every timeout."""
+    report(case, f"no end after {CASE_CPU_S_MAX} CPU seconds")
+    os._exit(1)
+
+
 def check_all(cases: Iterable[Case]) -> int:
     count = failed = 0
-    for case in cases:
-        count += 1
+    for count, case in enumerate(cases, 1):
+        signal.signal(signal.SIGPROF, partial(give_up, case))
+        signal.setitimer(signal.ITIMER_PROF, CASE_CPU_S_MAX)
         try:
             check(case)
         except Exception as error:
             failed += 1
-            print(f"{type(error).__name__}: {error}\n    python -m tests.virtual {case}", flush=True)
+            report(case, f"{type(error).__name__}: {error}")
         gc.collect()
+        if count % CASES_PER_REPORT == 0:
+            print(f"{count} cases so far", flush=True)
     print(f"{failed} of {count} cases failed, in {time.process_time():.0f} CPU seconds")
     return 1 if failed else 0
 

@@ -34,6 +34,7 @@ class TaskProcess:
         self.directory = Path(directory)
         self.service = environment["SWARMTUI_SERVICE"]
         self.ignores_signals = False
+        self.last_line = ""  # of its standard error
         self.is_frozen = False  # paused alone, not with its node
         self.started_at = trio.current_time()
         self.ended_at: float | None = None
@@ -97,7 +98,8 @@ class VirtualLauncher:
         return child
 
     def _report_exit(self, task_id: str, child: Child) -> None:
-        child.set_exit(ProcessExit(self.children.pop(task_id).process.status))
+        task = self.children.pop(task_id)
+        child.set_exit(ProcessExit(task.process.status, task.last_line))
 
     async def _find(self, task_id: str) -> TaskProcess:
         await trio.lowlevel.checkpoint()

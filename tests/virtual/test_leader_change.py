@@ -33,7 +33,7 @@ def is_drained(world: World) -> bool:
 
 
 def is_updated(world: World) -> bool:
-    status = world.nodes[world.leader].store.by_name(Service, "web").update_status
+    status = world.store.by_name(Service, "web").update_status
     versions = [task.environment.get("VERSION") for task in world.running()]
     return versions == ["2"] * 3 and status.state == "completed" and len(world.tasks) == 6
 
@@ -43,7 +43,7 @@ def is_promoted(world: World) -> bool:
 
 
 def is_demoted(world: World) -> bool:
-    record = world.nodes[world.leader].store.by_name(Node, "n5")
+    record = world.store.by_name(Node, "n5")
     return "n5" not in voters(world) and world.nodes["n5"].store is None and record.role == "worker"
 
 

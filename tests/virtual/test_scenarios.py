@@ -46,7 +46,7 @@ class Effects:
         if not self._leader:
             return []
         lines = []
-        for node in self._world.nodes[self._leader].store.all(Node):
+        for node in self._world.store.all(Node):
             record = (node.status.state, f"a {node.role}")
             before = self._records.get(node.name, record)
             lines += [f"{node.name} is {word}" for word in record if word not in before]

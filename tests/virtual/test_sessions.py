@@ -6,7 +6,7 @@ import trio
 from swarmtui.objects.dispatch import Beat, Register
 from swarmtui.wire.codec import decode_message
 from swarmtui.wire.frames import FrameReader
-from tests.virtual.world import World, simulate
+from tests.virtual.world import World, simulated
 
 pytestmark = pytest.mark.slow
 
@@ -43,45 +43,39 @@ async def assert_worker_keeps_its_task(world: World) -> None:
 
 
 @pytest.mark.parametrize("sent", [[Register], [Register, Beat]], ids=["registration", "first heartbeat"])
-def test_a_worker_stays_up_if_its_next_manager_is_paused_while_the_session_opens(sent):
-    async def scenario(world):
-        await start(world)
-        awaited = list(sent)
+@simulated
+async def test_a_worker_stays_up_if_its_next_manager_is_paused_while_the_session_opens(world, sent):
+    await start(world)
+    awaited = list(sent)
 
-        def pause_manager(data):
-            frames = FrameReader()
-            frames.feed(data)
-            for _, body in iter(frames.next_frame, None):
-                if awaited and isinstance(decode_message(body), awaited[0]):
-                    awaited.pop(0)
-                    if not awaited:
-                        world.nodes[manager_of_worker(world)].process.pause()
+    def pause_manager(data):
+        frames = FrameReader()
+        frames.feed(data)
+        for _, body in iter(frames.next_frame, None):
+            if awaited and isinstance(decode_message(body), awaited[0]):
+                awaited.pop(0)
+                if not awaited:
+                    world.nodes[manager_of_worker(world)].process.pause()
 
-        world.nodes["n6"].process.on_send = pause_manager
-        for manager in sorted({world.leader, manager_of_worker(world)}):
-            await world.must(f"cut n6 {manager}")
-        await assert_worker_keeps_its_task(world)
-        assert not awaited
-
-    simulate(scenario)
+    world.nodes["n6"].process.on_send = pause_manager
+    for manager in sorted({world.leader, manager_of_worker(world)}):
+        await world.must(f"cut n6 {manager}")
+    await assert_worker_keeps_its_task(world)
+    assert not awaited
 
 
-def test_a_worker_changes_its_manager_within_the_shortest_node_timeout():
-    async def scenario(world):
-        await start(world, 'node_timeout = "2s"')
-        await delay_worker(world, "100ms")
-        await trio.sleep(2)
-        await world.must(f"cut n6 {manager_of_worker(world)}")
-        await assert_worker_keeps_its_task(world)
-
-    simulate(scenario)
+@simulated
+async def test_a_worker_changes_its_manager_within_the_shortest_node_timeout(world):
+    await start(world, 'node_timeout = "2s"')
+    await delay_worker(world, "100ms")
+    await trio.sleep(2)
+    await world.must(f"cut n6 {manager_of_worker(world)}")
+    await assert_worker_keeps_its_task(world)
 
 
-def test_a_worker_finds_a_new_leader_over_slow_links():
-    async def scenario(world):
-        await start(world)
-        await delay_worker(world, "400ms")
-        await world.must("kill leader")
-        await assert_worker_keeps_its_task(world)
-
-    simulate(scenario)
+@simulated
+async def test_a_worker_finds_a_new_leader_over_slow_links(world):
+    await start(world)
+    await delay_worker(world, "400ms")
+    await world.must("kill leader")
+    await assert_worker_keeps_its_task(world)

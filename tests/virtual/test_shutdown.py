@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.virtual.world import simulate
+from tests.virtual.world import simulated
 
 pytestmark = pytest.mark.slow
 
@@ -18,15 +18,13 @@ services:
 
 
 @pytest.mark.parametrize("fault", ["partition n1 n2", "cut --one-way n1 n5"])
-def test_down_stops_dependents_first_beside_managers_that_are_cut_off(fault):
-    async def scenario(world):
-        world.write("compose.yaml", PROJECT)
-        await world.must("up -d --managers 5 --workers 1 --timing classroom")
-        await world.lead("n5")
-        db, web = world.running()
-        web.ignores_signals = True
-        await world.must(fault)
-        await world.must("down")
-        assert web.ended_at < db.ended_at
-
-    simulate(scenario)
+@simulated
+async def test_down_stops_dependents_first_beside_managers_that_are_cut_off(world, fault):
+    world.write("compose.yaml", PROJECT)
+    await world.must("up -d --managers 5 --workers 1 --timing classroom")
+    await world.lead("n5")
+    db, web = world.running()
+    web.ignores_signals = True
+    await world.must(fault)
+    await world.must("down")
+    assert web.ended_at < db.ended_at

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import functools
+import inspect
+import json
 import logging
 import os
 import shutil
@@ -16,6 +19,7 @@ import trio.testing
 
 from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
 from swarmtui.objects.events import Event
+from swarmtui.store import Store
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.dial import DIALLER
 from swarmtui.wire.listener import BIND
@@ -84,6 +88,16 @@ class World:
         assert result.code == 0, f"`{line}` exited with {result.code}: {result.error.strip()}"
         return result.out
 
+    async def must_fail(self, line: str, code: int = 1) -> str:
+        """Run a command that must exit with this code, and return its standard error."""
+        result = await self.run(line)
+        assert result.code == code, f"`{line}` exited with {result.code}: {result.error.strip()}"
+        return result.error
+
+    async def rows(self, line: str) -> list[dict]:
+        """Run a command that lists something, and return its rows."""
+        return [json.loads(row) for row in (await self.must(f"{line} --format json")).splitlines()]
+
     async def lead(self, name: str) -> None:
         """Make this manager the leader, and wait until every running node has a session with it."""
         if self.leader != name:
@@ -126,6 +140,11 @@ class World:
         """The name of the running leader with the highest term, or ""."""
         term, name = max((node.leader_term, name) for name, node in self.nodes.items())
         return name if term else ""
+
+    @property
+    def store(self) -> Store:
+        """The replicated state, from the live manager that has applied most of the log."""
+        return max((node.store for node in self.nodes.values() if node.store), key=lambda store: store.index)
 
     def running(self, service: str = "") -> list[TaskProcess]:
         """Return the tasks whose processes exist, of one service or of all."""
@@ -232,3 +251,15 @@ def simulate(scenario: Callable[[World], Awaitable[T]], seed: int = 1) -> T:
         world.error.add_note("\n".join(["last events:", *events, f"seed {seed}, commands:", *commands]))
         raise world.error
     return result
+
+
+def simulated(test: Callable[..., Awaitable[None]]) -> Callable[..., None]:
+    """Make a pytest test of a scenario. Its parameters after the world are pytest's."""
+
+    @functools.wraps(test)
+    def run(**parameters) -> None:
+        simulate(functools.partial(test, **parameters))
+
+    del run.__wrapped__  # or pytest would take it for an async test
+    run.__signature__ = inspect.signature(functools.partial(test, None))
+    return run

@@ -185,7 +185,7 @@ class _Run:
         def is_whole() -> bool:
             if not world.leader or len(world.running()) != self._replicas:
                 return False
-            return all(node.status.state is NodeState.READY for node in world.nodes[world.leader].store.all(Node))
+            return all(node.status.state is NodeState.READY for node in world.store.all(Node))
 
         await world.until(is_whole, self._election_s + self._profile.node_timeout_s, "all nodes and tasks")
 
@@ -202,7 +202,7 @@ class _Run:
 
     def _check_replacements(self) -> None:
         failed = self._now.failed_nodes
-        for node in self._world.nodes[self._now.leader].store.all(Node):
+        for node in self._world.store.all(Node):
             expected = NodeState.DOWN if node.name in failed else NodeState.READY
             assert node.status.state is expected, f"{node.name} is {node.status.state} instead of {expected}"
         working = [task for task in self._world.running() if task.node not in failed]
