@@ -26,7 +26,7 @@ def largest_minority(managers: int) -> str:
 
 @clusters((5, "fast"))
 def test_workers_keep_their_tasks_when_a_minority_with_the_leader_is_cut_off(managers, timing):
-    check(Case((f"partition {largest_minority(managers)}",), managers, 6, timing, first="restart leader"))
+    check(Case((f"partition {largest_minority(managers)}",), managers, 10, timing, first="raft transfer"))
 
 
 @clusters((15, "classroom"))
