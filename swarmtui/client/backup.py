@@ -40,10 +40,13 @@ async def save_backup(
     elif stale:
         names = await _managers_by_progress(state)
     else:
-        names = (await state.search.ask_all()).ranked()
-        names += [manager.name for manager in state.connections.managers() if manager.name not in names]
+        names = [manager.name for manager in state.connections.managers()]
     failure: ClientError | None = None
-    for name in names:
+    while names:
+        if not node and not stale:  # search each time, because the leader may have changed during a failed attempt
+            survey = await state.search.ask_all()
+            names.sort(key=survey.contact, reverse=True)
+        name = names.pop(0)
         try:
             return await _save_from(state, name, path, replace, stale, key)
         except BackupRefused as error:

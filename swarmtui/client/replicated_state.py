@@ -14,6 +14,7 @@ from swarmtui.client.requests.writes import Writes
 from swarmtui.client.routing.connections import Connections
 from swarmtui.client.routing.hedged_requests import HedgedRequest
 from swarmtui.client.routing.leader_search import LeaderSearch
+from swarmtui.client.routing.survey import NO_LEADER_YET
 from swarmtui.client.status import ClusterStatus, gather_status
 from swarmtui.client.targets import Names
 from swarmtui.objects.one_put import OnePut
@@ -87,6 +88,8 @@ class ReplicatedState:
         if quorum.reachable < quorum.needed:
             if not found and not quorum.reachable:
                 raise self.connections.unreachable_error(quorum.voters)
+            if (await self.search.ask_all()).may_have_quorum:
+                raise NoLeader(NO_LEADER_YET)
             raise NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
         if not found:
             raise NoLeader(

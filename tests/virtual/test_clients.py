@@ -15,10 +15,12 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.client import ClientError, Cluster
+from swarmtui.client import ClientError, Cluster, NoLeader, NoQuorum
 from swarmtui.client.cluster import connect_to
 from swarmtui.client.discovery import CLUSTER_VARIABLE
 from swarmtui.client.locks import default_ttl_s
+from swarmtui.client.routing.suspects import POLL_INTERVAL_MAX_S
+from swarmtui.objects.operations import Put, Transaction
 from swarmtui.project.timing_profiles import PROFILES
 from tests.virtual.world import World, simulate
 
@@ -191,12 +193,20 @@ class Clients:
         assert took_s < limit_s, f"{what} took {took_s:.2f} s"
 
     async def _hold_lock(self, task_status) -> None:
-        async with connect_to(self._directory) as client:
+        """Hold a lock throughout, then pass it to a client that has waited as long."""
+        passed = trio.Event()
+
+        async def wait_for_lock() -> None:
+            async with connect_to(self._directory) as waiter, waiter.kv.lock(self._name):
+                assert self.finishing.is_set()
+                passed.set()
+
+        async with connect_to(self._directory) as client, trio.open_nursery() as nursery:
             async with client.kv.lock(self._name):
+                nursery.start_soon(wait_for_lock)
                 task_status.started()
                 await self.finishing.wait()
-            async with client.kv.lock(self._name, timeout_s=0):
-                pass  # it was released, and did not have to expire
+            await self._expect_within(FIRST_CALL_S, f"{self._name}: passing the lock", passed.wait())
 
     async def _watch(self, task_status) -> None:
         send, self._watched = trio.open_memory_channel[int](10)
@@ -235,10 +245,8 @@ class Clients:
 KEY_COMMANDS = ("kv put shape round", "kv get shape", "kv ls")
 IN_CI = {
     ("cut_relays_later", 5, "fast"),
-    ("pause_leader_behind_relay", 5, "fast"),
-    ("drop_all_to_leader", 5, "fast"),
+    ("pause_leader_behind_relay", 3, "fast"),
     ("drop_from_leader", 5, "classroom"),
-    ("partition_leader_too", 3, "classroom"),
     ("drop_to_leader", 3, "docker"),
     ("cut_from_leader", 15, "fast"),
 }
@@ -274,5 +282,77 @@ def test_clients_work_beside_a_failing_minority(fault, size, profile):
             await check_new_clients("last")
             admin.finishing.set()
             task.finishing.set()
+
+    simulate(scenario)
+
+
+async def take_lock(client: Cluster) -> None:
+    async with client.kv.lock("deploy"):
+        pass
+
+
+async def save_backup(client: Cluster) -> None:
+    await client.save_backup(client.directory / "saved.swarm")
+
+
+async def start_quiet_swarm(world: World, size: int, profile: str) -> Swarm:
+    """Start a swarm, and wait until its followers no longer count each other as heard from the first election."""
+    swarm = Swarm(world, size, profile)
+    await swarm.start()
+    await trio.sleep(3 * swarm.election_timeout_s)
+    return swarm
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("call", "verb", "size", "profile", "limit_s"),
+    [
+        (write, "pause", 3, "fast", 0.1),
+        (save_backup, "partition", 9, "fast", 1.0),
+        *((take_lock, verb, 5, "docker", 0.5) for verb in VERBS),
+    ],
+)
+def test_a_call_that_begins_without_a_leader_ends_soon_after_the_election(call, verb, size, profile, limit_s):
+    async def scenario(world: World) -> None:
+        swarm = await start_quiet_swarm(world, size, profile)
+
+        async def strike_and_call() -> None:
+            await world.must(f"{verb} --yes {' '.join(swarm.with_leader)}")
+            nursery.start_soon(call, client)
+
+        async with connect_to(world.cluster_directory) as client, trio.open_nursery() as nursery:
+            await swarm.depose(strike_and_call())
+        assert trio.current_time() - swarm.led_since < limit_s
+
+    simulate(scenario)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("killed", "error"), [("n1 n2", NoLeader), ("n1 n2 n3", NoQuorum)])
+def test_a_call_that_ends_before_the_election_blames_the_quorum_only_if_it_is_lost(killed, error):
+    async def scenario(world: World) -> None:
+        await start_quiet_swarm(world, 5, "docker")
+        await world.must(f"kill --yes {killed}")
+        async with connect_to(world.cluster_directory) as client:
+            with pytest.raises(error):
+                await client.transact(Transaction((Put("color", b"red"),)), timeout_s=1)
+            with pytest.raises(error):
+                await client.kv.list()
+
+    simulate(scenario)
+
+
+@pytest.mark.slow
+def test_a_follower_is_suspected_until_it_reaches_the_leader_again():
+    async def scenario(world: World) -> None:
+        swarm = await start_quiet_swarm(world, 5, "fast")
+        async with connect_to(world.cluster_directory) as client:
+            await swarm.cut(["n2"], ["n1"], "--one-way")
+            await client.kv.get("color", manager="n2")
+            await trio.sleep(POLL_INTERVAL_MAX_S)
+            assert "n2" in client.suspects
+            await world.must("heal")
+            await trio.sleep(2 * POLL_INTERVAL_MAX_S)
+            assert "n2" not in client.suspects
 
     simulate(scenario)

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from swarmtui.client.errors import Refused
 from swarmtui.client.requests.write_watchdog import Watchdog
 from swarmtui.client.routing.leader_search import LeaderSearch
-from swarmtui.client.routing.survey import Contact, Survey
+from swarmtui.client.routing.survey import NO_LEADER_YET, Contact, Survey
 from swarmtui.wire.calls import Answer
 from swarmtui.wire.node_calls import Fate, Outcome, Propose, Proposed
 from swarmtui.wire.rpc import FAILED_RULES, Caller, CallFailed, CallRefused, NotSent
@@ -31,6 +31,7 @@ ELSEWHERE_RULES = frozenset({NO_QUORUM, NO_LEADER, NOT_LEADER})
 
 HANDLER_FAILED_RULE = "fault"  # the handler crashed or its response was too large, so the write is not retried
 NOT_ACCEPTED = Outcome(Fate.REFUSED, rule=NO_LEADER, reason="timed out before the leader accepted the write; try again")
+NOT_ELECTED = Outcome(Fate.REFUSED, rule=NO_LEADER, reason=NO_LEADER_YET)
 LEADER_CHANGED = Outcome(
     Fate.UNKNOWN, rule=LOST, reason=f"sent to a manager that is no longer the leader; {CHECK_BEFORE_RETRY}"
 )
@@ -52,27 +53,30 @@ class LeaderFinder:
         A manager that refuses because it has no quorum or leader may be partitioned, so others are tried too.
         """
         clock = self._connections.clock
+        began = trio.current_time()
         deadline = clock.now() + call.timeout_s
         refusals: tuple[Outcome, ...] | None = None
         if managers := self._choose_without_search():
-            outcomes = await self._send_to_first(managers, call)
+            outcomes = await self._send_to_first(managers, call, began)
             if outcomes is not None and not _should_try_elsewhere(outcomes):
                 return outcomes
             refusals = outcomes
-            if clock.now() >= deadline:
-                return refusals or (NOT_ACCEPTED,) * call.count
+            if refusals is None and clock.now() >= deadline:
+                return (NOT_ACCEPTED,) * call.count
         for _ in range(SEARCHES_MAX):
             survey = await self._survey(deadline)
             if refusals and (survey.best_contact < Contact.ELECTING or clock.now() >= deadline):
                 break
             silent = [name for name in self._connected_managers() if name not in survey.reports]
             call = replace(call, timeout_s=max(0.0, deadline - clock.now()))
-            outcomes = await self._send_to_first(survey.ranked() + silent, call)
+            outcomes = await self._send_to_first(survey.ranked() + silent, call, began)
             if outcomes is not None and not _should_try_elsewhere(outcomes):
                 return outcomes
             refusals = outcomes or refusals
         if refusals is None:
             raise self._connections.unreachable_error(len(self._connections.manifest.managers))
+        if refusals[0].rule == NO_QUORUM and survey.may_have_quorum:
+            return (NOT_ELECTED,) * call.count
         return refusals
 
     # ---- choosing ----
@@ -115,24 +119,24 @@ class LeaderFinder:
 
     # ---- sending ----
 
-    async def _send_to_first(self, managers: list[str], call: Propose) -> tuple[Outcome, ...] | None:
+    async def _send_to_first(self, managers: list[str], call: Propose, began: float) -> tuple[Outcome, ...] | None:
         """Return the outcomes from the first manager that the call can be sent to, or None if there is none."""
         if self._has_just_lost_leader():
             call = replace(call, lost=self._lost_leader_id)
         for manager in managers:
-            outcomes = await self._send(manager, call)
+            outcomes = await self._send(manager, call, began)
             if outcomes is None or _should_try_elsewhere(outcomes):
                 self._connections.stop_preferring(manager)
             if outcomes is not None:
                 return outcomes
         return None
 
-    async def _send(self, manager: str, call: Propose) -> tuple[Outcome, ...] | None:
+    async def _send(self, manager: str, call: Propose, began: float) -> tuple[Outcome, ...] | None:
         """Send the call to one manager. Return the outcomes, or None if the call was certainly not sent."""
         caller = self._open_caller(manager)
         if caller is None:
             return None
-        attempt = self._watchdog.begin(manager)
+        attempt = self._watchdog.begin(manager, began)
         try:
             with attempt.scope:
                 answer = await caller.call(call, call.timeout_s * self._connections.clock.factor + ANSWER_GRACE_S)

@@ -15,7 +15,7 @@ from swarmtui.client.routing.survey import Survey
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 LATE_AFTER_S = 0.5
-POLL_INTERVAL_S = 0.25  # between checks of a late attempt
+POLL_INTERVAL_S = 0.25  # from the start of one check of a late attempt to the next
 
 
 @attrs.define(eq=False)
@@ -36,9 +36,9 @@ class Watchdog:
         self._answered_at: dict[str, float] = {}  # when each manager last answered a write
         self._is_running = False
 
-    def begin(self, manager: str) -> Attempt:
+    def begin(self, manager: str, waiting_since: float) -> Attempt:
         """Watch a new attempt until `end`, and cancel its scope if it should be made again."""
-        attempt = Attempt(manager, self._connections.term_seen, trio.current_time() + LATE_AFTER_S)
+        attempt = Attempt(manager, self._connections.term_seen, waiting_since + LATE_AFTER_S)
         if not self._is_running:
             self._connections.nursery.start_soon(self._run)
             self._is_running = True
@@ -61,9 +61,10 @@ class Watchdog:
         self._is_running = False
 
     async def _check(self, late: list[Attempt]) -> None:
+        next_check_at = trio.current_time() + POLL_INTERVAL_S
         survey = await self._search.ask_all()
         for attempt in late:
-            attempt.check_at = trio.current_time() + POLL_INTERVAL_S
+            attempt.check_at = next_check_at
             if self._connections.term_seen > attempt.term:
                 attempt.scope.cancel()  # even a healthy manager may have forwarded it to the former leader
         async with open_unwrapping_nursery() as nursery:

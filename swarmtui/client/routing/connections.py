@@ -179,11 +179,14 @@ class Connections:
         return sorted(self.manifest.managers, key=priority)
 
     async def reach_any(self, timeout_s: float) -> bool:
-        """Wait for the dials to managers that are in progress, and return whether one succeeded in time.
+        """If managers are being dialled, wait until any manager is connected, and return whether one was in time.
 
         A dial can take long when many clients connect at once, because a node handles handshakes one at a time.
         """
-        dialling = [link for node in self.manifest.managers if (link := self._roster.link(node.id)).is_dialling]
+        links = [self._roster.link(node.id) for node in self.manifest.managers]
+        dialling = [link for link in links if link.is_dialling]
+        if dialling and any(link.connected for link in links):
+            return True  # the remaining dials may be to managers that are paused or cut off
         reached = False
 
         async def reach(link: Link) -> None:

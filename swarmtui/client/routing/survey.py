@@ -15,6 +15,8 @@ from msgspec import Struct
 from swarmtui.objects.membership import majority
 from swarmtui.wire.node_calls import NodeReport
 
+NO_LEADER_YET = "no leader yet, although enough managers respond to elect one; try again"
+
 
 class Contact(enum.IntEnum):
     """A manager's contact with a leader, from worst to best."""
@@ -22,6 +24,7 @@ class Contact(enum.IntEnum):
     SILENT = enum.auto()  # it did not answer
     FOLLOWS_FORMER_LEADER = enum.auto()  # its leader has no quorum and does not hear it, so it will call an election
     IN_MINORITY = enum.auto()  # it, or its leader, hears too few managers
+    AWAITS_ELECTION = enum.auto()  # it has no leader, and has not yet asked the others for votes
     ELECTING = enum.auto()  # it has no leader, but hears enough managers to elect one
     FOLLOWS = enum.auto()  # it names a leader, and nothing shows whether it reaches it
     RELAYS = enum.auto()  # the leader has just confirmed a read for it
@@ -50,6 +53,8 @@ class Survey(Struct, frozen=True):
             return self._contact_of_follower(report)
         if is_electing(report):
             return Contact.ELECTING
+        if report.raft_role == "follower" and report.timer_left_s is not None:
+            return Contact.AWAITS_ELECTION
         return Contact.IN_MINORITY
 
     def _contact_of_follower(self, follower: NodeReport) -> Contact:
@@ -83,6 +88,17 @@ class Survey(Struct, frozen=True):
     def leader(self) -> str:
         """The manager that reported a quorum, or ""."""
         return self.best if self.best_contact is Contact.LEADS else ""
+
+    @property
+    def may_have_quorum(self) -> bool:
+        """Whether there is a leader, or a majority answered and is not known to be cut off.
+
+        Until it calls an election, a follower hears only its leader, so its own count of managers is too low.
+        """
+        if self.best_contact >= Contact.RELAYS:
+            return True
+        able = [name for name in self.ranked() if self.contact(name) is not Contact.IN_MINORITY]
+        return bool(able) and len(able) >= majority(len(self.reports[able[0]].voters))
 
     @property
     def is_election_due(self) -> bool:
