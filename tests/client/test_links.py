@@ -123,3 +123,12 @@ async def test_a_call_waits_for_the_first_connection_if_all_dials_are_slow(
             assert await cluster.kv.put("color", "green")
         else:
             assert await cluster.kv.get("color") is None
+
+
+async def test_a_shielded_call_stops_dialling_once_the_client_is_cancelled(world):
+    """The release of a lock is such a call."""
+    await world.start()
+    async with connect(world.directory) as cluster:
+        cluster.nursery.cancel_scope.cancel()
+        with trio.CancelScope(shield=True), pytest.raises(NotReached, match="the client is closing"):
+            await cluster._connections.link("n1").caller()

@@ -132,6 +132,9 @@ class Link:
             dialling.error = NotReached(self.name, str(error))
         except ClientError as error:
             dialling.error = error
+        except trio.Cancelled:  # without an error, a shielded caller would dial again and again
+            dialling.error = NotReached(self.name, "the client is closing")
+            raise
         else:
             self.overload, self.is_refused = "", False
             async with connection:
