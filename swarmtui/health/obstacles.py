@@ -12,6 +12,7 @@ from swarmtui.health.troubles import Kind, Trouble, diagnose_service
 from swarmtui.objects.dependencies import RecordLookup, describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import Dependency
+from swarmtui.objects.states import TaskState
 
 
 class Records(Protocol):
@@ -40,6 +41,15 @@ def find_obstacle(service: Service, view: Records, now: float) -> Obstacle | Non
         if trouble := diagnose_unmet(needed, lookup, view.nodes):
             return Obstacle(unmet_dependencies(service.awaited, lookup), trouble)
     return None
+
+
+def is_coming_up(service: Service, view: Records, now: float) -> bool:
+    """Whether some of the service's tasks are not ready yet, and only need more time."""
+    own = [task for task in view.tasks if task.service_id == service.id]
+    if not any(task.desired_state <= TaskState.RUNNING and task.status.state < TaskState.RUNNING for task in own):
+        return False
+    standing = compute_convergence(service, own, view.nodes)
+    return not (standing.stuck or diagnose_service(service, own, standing, now) or find_obstacle(service, view, now))
 
 
 def diagnose_unmet(service: Service, lookup: RecordLookup, nodes: Sequence[Node]) -> Trouble | None:

@@ -57,6 +57,7 @@ from swarmtui.commands.waiting.stop_start import (
     warn_of_tasks_left,
 )
 from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
+from swarmtui.health.obstacles import is_coming_up
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import PowerAction
 
@@ -167,6 +168,8 @@ async def _apply_to_service_or_task(
             pass  # a stopped scheduled job only resumes its schedule
         case Start() | Revive() if written is not None:
             await wait_for_changed_services(context, [written])
+        case Revive(service) if is_coming_up(service, view, context.wall()):  # an earlier command started it
+            await wait_for_changed_services(context, [service])
         case Revive(service) if not any(map(has_process, current_tasks(view, service))):
             raise CommandFailed(why_no_task_runs(view, target, context.wall()))
         case RestartTask(task):
