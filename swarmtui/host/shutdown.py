@@ -22,7 +22,7 @@ from swarmtui.datadir.markers.synced_files import SYNCED_NAME
 from swarmtui.engine.leftovers import remove_all_containers, remove_exited_containers
 from swarmtui.host.ending_order import dependents_limit_s, stop_dependents
 from swarmtui.host.events import EventRing
-from swarmtui.host.feed import Feed
+from swarmtui.host.feed import Feed, View
 from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
@@ -48,6 +48,12 @@ async def run_concurrently(functions: Iterable[Callable[[], Awaitable[object]]])
 def without_stop(service: Service, tasks: Iterable[Task]) -> Service:
     """Return a stopped service as the cluster's next start should find it. One that had finished stays finished."""
     return attrs.evolve(service, run_state=RunState.RUNNING) if has_finished(service, tasks) else apply_start(service)
+
+
+def _transactions_to_clear_stops(view: View) -> list[Transaction]:
+    stopped = (service for service in view.services.values() if service.run_state is RunState.STOPPED)
+    started = (without_stop(service, view.tasks.values()) for service in stopped)
+    return [Transaction((Update(service, version=service.version),)) for service in started]
 
 
 class Shutdown:
@@ -171,11 +177,14 @@ class Shutdown:
     async def _clear_stopped_flags(self) -> None:
         """Clear the services' `stopped` flags, so that the next `up` starts them. They stay down until then."""
         with trio.move_on_after(COMMIT_TIMEOUT_S):
-            for service in list(self._feed.best.services.values()):
-                if service.run_state is RunState.STOPPED:
-                    started = without_stop(service, self._feed.best.tasks.values())
-                    change = Transaction((Update(started, version=service.version),))
-                    await self._node_client.propose(self._powered_managers(), change, COMMIT_TIMEOUT_S)
+            while True:
+                changed = self._next_change()
+                view = self._feed.best
+                # The feed lags behind the log. Once it shows the shutdown, it also shows every earlier `stop`.
+                is_current = view.cluster is not None and view.cluster.shutting_down
+                if is_current and await self._propose_in_order(_transactions_to_clear_stops(view)):
+                    return
+                await changed.wait()
 
     def _powered_managers(self) -> list[NodeEntry]:
         return [node for node in self._registry.manifest.managers if self._usable(node.id)]
